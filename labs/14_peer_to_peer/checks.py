@@ -122,6 +122,11 @@ class Trace:
     timed_out: list[NodeId] = field(default_factory=list)
     result: NodeId | None = None
 
+    @property
+    def advice(self) -> str:
+        """Where to look if the route is wrong. After a timeout, all three functions are suspects."""
+        return "" if self.timed_out else "on_lookup_reply, and the next hops from closest_preceding_node"
+
     def __str__(self) -> str:
         route = [f"{node} (timeout)" if node in self.timed_out else node for node in self.queried[-8:]]
         return f"{self.origin}'s lookup of key {self.key} (latest requests: {listed(route)})"
@@ -147,34 +152,41 @@ def run_lookups(
     down = set(crashed)
     requests: deque[tuple[NodeId, FindSuccessor]] = deque()
 
-    def note_progress(lookup_id: int) -> None:
+    def note_progress(lookup_id: int, handler: str) -> None:
         trace, sent = traces[lookup_id], sent_by(node, FindSuccessor)
         if lookup_id in node.ended:
             trace.result = node.ended[lookup_id][1]
         elif not sent:
-            raise Broken(f"{trace} is stuck: the handler called neither self.query nor self.finish")
+            raise Broken(
+                f"{trace} is stuck: the handler called neither self.query nor self.finish", look_at=handler
+            )
         for peer, request in sent:
             if peer in trace.timed_out:
-                raise Broken(f"{trace} queries {peer} again, although {peer} has already timed out")
+                raise Broken(
+                    f"{trace} queries {peer} again, although {peer} has already timed out",
+                    look_at="how you record a failed node, and every place that chooses the next node",
+                )
             if trace.queried.count(peer) > 3 + 2 * len(trace.timed_out):
-                raise Broken(f"{trace} is in a loop: it keeps querying {peer}")
+                raise Broken(f"{trace} is in a loop: it keeps querying {peer}", look_at=trace.advice)
             trace.queried.append(peer)
             requests.append((peer, request))
 
     for key in keys:
         lookup_id = node.invoke("lookup", key).id
         traces[lookup_id] = Trace(origin, key)
-        note_progress(lookup_id)
+        note_progress(lookup_id, "on_lookup_reply")
     while requests:
         peer, request = requests.popleft()
         if peer in down:
             traces[request.lookup_id].timed_out.append(peer)
             node.fire((peer, "lookup", request.lookup_id))
+            handler = "on_lookup_timeout, and on_lookup_reply if the node queries itself"
         else:
             node.deliver(peer, reply_of(program, peer, ring.table(peer), origin, request))
             if traces[request.lookup_id].queried.count(peer) == crash_after_reply.count(peer):
                 down.add(peer)
-        note_progress(request.lookup_id)
+            handler = "on_lookup_reply"
+        note_progress(request.lookup_id, handler)
     return list(traces.values())
 
 
@@ -190,15 +202,19 @@ def expect_result(ring: Ring, trace: Trace, crashed: Collection[NodeId] = ()) ->
     wanted = ring.successor(trace.key, crashed)
     if trace.result != wanted and (trace.result is not None or ring.survives(crashed)):
         state = " which has crashed," if trace.result in crashed else ""
-        raise Broken(f"{trace} returned {trace.result},{state} but the responsible node is {wanted}")
+        raise Broken(
+            f"{trace} returned {trace.result},{state} but the responsible node is {wanted}",
+            look_at=trace.advice,
+        )
 
 
-def expect_hops(size: int, hops: Sequence[int]) -> None:
+def expect_hops(size: int, hops: Sequence[int], look_at: str = "") -> None:
     mean_limit, limit = 0.75 * log2(size) + 1, 2 * log2(size)
     found = f"on {size:,} nodes, lookups take {mean(hops):.2f} hops on average and {max(hops)} at most"
     expect(
         mean(hops) <= mean_limit and max(hops) <= limit,
         f"{found}; the limits are {mean_limit:g} and {limit:g}",
+        look_at=look_at,
     )
     trial().evidence.append(found)
 
@@ -227,17 +243,12 @@ def valid_finger_starts(program: Program) -> None:
         starts_of(program)(identifier)
 
 
-@checks(
-    "14.1",
-    "the number of hops grows logarithmically",
-    points=3,
-    source=KEY_LOCATION,
-    look_at="whether there is a useful finger for distant keys, for nearby keys and for those in between",
-)
+@checks("14.1", "the number of hops grows logarithmically", points=3, source=KEY_LOCATION)
 def logarithmic_hops(program: Program) -> None:
     for size in SIZES:
         ring, work = benchmark(size, starts_of(program))
-        expect_hops(size, [len(ring.route(origin, key)) - 1 for origin in work for key in work[origin]])
+        hops = [len(ring.route(origin, key)) - 1 for origin in work for key in work[origin]]
+        expect_hops(size, hops, look_at="the clockwise distances from the identifier to its finger starts")
 
 
 # -- 14.2 Lookups --------------------------------------------------------------------------------------
@@ -254,10 +265,22 @@ def expect_next_hop(
         f" For key {key} (failed: {listed(sorted(failed))}), closest_preceding_node returned {hop}"
     )
     if hop is not None:
-        expect(hop in usable, f"{about}, which has failed or is not in its tables")
-        expect(between(node, hop, key), f"{about}, which is not strictly between {node} and the key")
+        expect(
+            hop in usable,
+            f"{about}, which has failed or is not in its tables",
+            look_at="closest_preceding_node",
+        )
+        expect(
+            between(node, hop, key),
+            f"{about}, which is not strictly between {node} and the key",
+            look_at="closest_preceding_node",
+        )
     for other in usable:
-        expect(not between(hop or node, other, key), f"{about}, but {other} precedes the key more closely")
+        expect(
+            not between(hop or node, other, key),
+            f"{about}, but {other} precedes the key more closely",
+            look_at="closest_preceding_node",
+        )
 
 
 def sample_starts(identifier: int) -> list[int]:
@@ -294,7 +317,11 @@ def finds_responsible_node(program: Program) -> None:
                 (trace,) = run_lookups(program, ring, origin, [key])
                 expect_result(ring, trace)
                 route = ring.route(origin, key)[1:]
-                expect(len(trace.queried) <= len(route), f"{trace} needs only these hops: {listed(route)}")
+                expect(
+                    len(trace.queried) <= len(route),
+                    f"{trace} needs only these hops: {listed(route)}",
+                    look_at=trace.advice,
+                )
 
 
 def expect_despite(
@@ -322,9 +349,7 @@ def routes_around_failures(program: Program) -> None:
     expect_long_routes(program)
 
 
-@checks(
-    "14.2", "concurrent lookups do not disturb each other", points=1, look_at="state that is kept in self"
-)
+@checks("14.2", "concurrent lookups do not disturb each other", points=1)
 def concurrent_lookups(program: Program) -> None:
     ring = Ring(EIGHT, sample_starts, r=3)
     for crashed in ((), ("n33000",), ("n20000", "n60000")):
@@ -352,12 +377,7 @@ def exhausted_successor_list(program: Program) -> None:
             expect_despite(program, ring, key, ring.nodes[first : first + 2])
 
 
-@checks(
-    "14.2",
-    "lookups stay correct while many nodes crash and recover",
-    points=2,
-    look_at="state that outlives a lookup, and limits on the number of timeouts",
-)
+@checks("14.2", "lookups stay correct while many nodes crash and recover", points=2)
 def crashes_and_recoveries(program: Program) -> None:
     draw = Random(14)
     for size, r in ((5, 2), (12, 4), (24, 10)):

@@ -52,7 +52,9 @@ class Replica:
         requests = sent_by(self.node, FindNode)
         missing = sorted(self.values.keys() - self.received - {request.target for _, request in requests})
         expect(
-            not missing, f"n5 did not publish the keys {listed(missing)}, which got no Store in this period"
+            not missing,
+            f"n5 did not publish the keys {listed(missing)}, which got no Store in this period",
+            look_at="republish",
         )
         self.received.clear()
         while requests:
@@ -68,21 +70,36 @@ class Replica:
             return
         for peer, store in stores:
             valid = peer == newcomer and self.values.get(store.key) == store.value
-            expect(valid, f"n5 sent {store} to {peer}; send only its own pairs, and only to {newcomer}")
+            expect(
+                valid,
+                f"n5 sent {store} to {peer}; send only its own pairs, and only to {newcomer}",
+                look_at="on_new_contact",
+            )
         for key, value in self.values.items():
             closest = by_distance(known, key)[: self.k]
             about = f"the {self.k} closest nodes that n5 knows for key {key} are {listed(closest)}"
             if (newcomer, Store(key, value)) in stores:
                 useful = newcomer in closest or xor_distance(newcomer, key) < xor_distance("n5", key)
-                expect(useful, f"{about}, but it sent the value to {newcomer}, which is farther away")
+                expect(
+                    useful,
+                    f"{about}, but it sent the value to {newcomer}, which is farther away",
+                    look_at="on_new_contact",
+                )
             elif newcomer in closest and by_distance(set(known) - {newcomer}, key)[0] == "n5":
-                raise Broken(f"{about}, but it did not send the value to the new contact {newcomer}")
+                raise Broken(
+                    f"{about}, but it did not send the value to the new contact {newcomer}",
+                    look_at="on_new_contact",
+                )
         self._expect_values()
 
     def _expect_values(self) -> None:
         held = dict(self.node.observe()["values"])
         changed = [key for key, value in self.values.items() if held.get(key) != value]
-        expect(not changed, f"n5 has deleted or changed its replicas of the keys {listed(changed)}")
+        expect(
+            not changed,
+            f"n5 has deleted or changed its replicas of the keys {listed(changed)}",
+            look_at="every line that changes self.values",
+        )
 
 
 def expect_handoff(program: Program, k: int, contacts: Sequence[NodeId], newcomers: Sequence[NodeId]) -> None:

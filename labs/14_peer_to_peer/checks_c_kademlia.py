@@ -40,12 +40,16 @@ class RoutingTable:
         self.node.deliver(contact, message or Pong())
         old, event = before[index], f"a message from {contact}"
         if contact in old or len(old) < self.k:
-            self._expect(event, before, index, (*(node for node in old if node != contact), contact))
+            self._expect(
+                "update_bucket", event, before, index, (*(node for node in old if node != contact), contact)
+            )
             expect(
-                not sent_by(self.node, Ping), f"after {event}, n5 sent a ping, but it had room for {contact}"
+                not sent_by(self.node, Ping),
+                f"after {event}, n5 sent a ping, but it had room for {contact}",
+                look_at="update_bucket",
             )
             return
-        self._expect(event, before, index, old)
+        self._expect("update_bucket", event, before, index, old)
         pings = dict(self.node.observe()["pings"])
         pinged = [peer for peer, _ in sent_by(self.node, Ping)]
         is_new = old[0] not in was_pinged
@@ -53,6 +57,7 @@ class RoutingTable:
             pinged == [old[0]] * is_new and (not is_new or pings.get(old[0]) == contact),
             f"after {event}, whose bucket is full, n5 pinged {listed(pinged)}; "
             f"call only self.ping({old[0]!r}, {contact!r})",
+            look_at="update_bucket",
         )
 
     def ping_timeout(self, contact: NodeId) -> None:
@@ -62,7 +67,8 @@ class RoutingTable:
         wanted = tuple(dict.fromkeys(node for node in (*before[index], newcomer) if node != contact))[
             : self.k
         ]
-        self._expect(f"the timeout of the ping to {contact} (newcomer: {newcomer})", before, index, wanted)
+        event = f"the timeout of the ping to {contact} (newcomer: {newcomer})"
+        self._expect("on_ping_timeout", event, before, index, wanted)
 
     def lookup_timeout(self, contact: NodeId) -> None:
         """A request of an earlier lookup times out, so the given code removes the contact."""
@@ -72,11 +78,17 @@ class RoutingTable:
     def _buckets(self, contact: NodeId) -> tuple[tuple[tuple[NodeId, ...], ...], int]:
         return self.node.observe()["buckets"], xor_distance("n5", contact).bit_length() - 1
 
-    def _expect(self, event: str, before: Sequence[Any], changed: int, wanted: tuple[NodeId, ...]) -> None:
+    def _expect(
+        self, handler: str, event: str, before: Sequence[Any], changed: int, wanted: tuple[NodeId, ...]
+    ) -> None:
         for index, (old, got) in enumerate(zip(before, self.node.observe()["buckets"], strict=True)):
             new = wanted if index == changed else old
             was = f"with k = {self.k}, bucket {index} was [{listed(old)}]"
-            expect(got == new, f"{was}. After {event}, it is [{listed(got)}]; expected [{listed(new)}]")
+            expect(
+                got == new,
+                f"{was}. After {event}, it is [{listed(got)}]; expected [{listed(new)}]",
+                look_at=handler,
+            )
 
 
 @checks("14.7", "a bucket is ordered from the least to the most recently seen contact", points=2)
@@ -107,7 +119,7 @@ def replaces_failed_contacts(program: Program) -> None:
             table.ping_timeout(oldest)
 
 
-@checks("14.7", "a bucket may change while a ping is in flight", points=1, look_at="on_ping_timeout")
+@checks("14.7", "a bucket may change while a ping is in flight", points=1)
 def bucket_changes_during_ping(program: Program) -> None:
     for removed, added in (("n16", ["n31"]), ("n17", ["n30"]), ("n16", []), ("n16", ["n30", "n17"])):
         table = RoutingTable(program, 3, "n16", "n17", "n18")
@@ -254,7 +266,7 @@ def lookup_skips_failed_nodes(program: Program) -> None:
         expect_lookups(program, Random(size), size, k, alpha, failures=failures)
 
 
-@checks("14.8", "concurrent node lookups are independent", points=1, look_at="state that is kept in self")
+@checks("14.8", "concurrent node lookups are independent", points=1)
 def concurrent_node_lookups(program: Program) -> None:
     expect_lookups(program, Random(1), 40, 3, 2, failures=4, concurrent=3)
     for seed in range(6):  # lookups for nearby targets meet the same nodes, both live and failed
@@ -320,7 +332,6 @@ def exact_lookups(program: Program) -> None:
     "at least 90% of gets find their value under churn",
     points=3,
     source=REPUBLISHING,
-    look_at="on_new_contact and republish",
     not_shown="message loss, partitions or malicious nodes",
     fixed_seed=True,
 )

@@ -91,6 +91,7 @@ class ControllerTest:
             expect(
                 write.pod.phase != "pending" or record_of(snapshot, write.pod) is None,
                 f"a pod was created as {write.pod.name}, but the snapshot already has a pod of that name",
+                look_at="how you name a new pod",
             )
             expect(
                 action_of(snapshot, write.pod),
@@ -119,7 +120,9 @@ class ControllerTest:
                     self.node.restart()
                 again = self.react(snapshot)
                 expect(
-                    again == first[snapshot], f"one snapshot led to {first[snapshot]}, and later to {again}"
+                    again == first[snapshot],
+                    f"one snapshot led to {first[snapshot]}, and later to {again}",
+                    look_at="what reconcile uses besides the snapshot: attributes, time or random numbers",
                 )
 
     def expect_unused_names(self, snapshot: Snapshot) -> None:
@@ -184,7 +187,6 @@ def random_state(random: Random) -> Snapshot:
     "the controller creates, binds and deletes pods until the replica count is right",
     points=2,
     source=CONTROLLERS,
-    look_at="which pods count as replicas, and pods that have no machine yet",
 )
 def reaches_replica_count(program: Program) -> None:
     test = ControllerTest(program, "PinnedController", replica_rule)
@@ -198,11 +200,7 @@ def reaches_replica_count(program: Program) -> None:
 
 
 @checks(
-    "15.1",
-    "the write depends only on the snapshot, and new names are unused",
-    points=2,
-    source=CONTROLLERS,
-    look_at="attributes that you set, and how you name a new pod",
+    "15.1", "the write depends only on the snapshot, and new names are unused", points=2, source=CONTROLLERS
 )
 def is_level_triggered(program: Program) -> None:
     test = ControllerTest(program, "PinnedController", replica_rule)
@@ -212,11 +210,7 @@ def is_level_triggered(program: Program) -> None:
 
 
 @checks(
-    "15.1",
-    "failed machines and unschedulable pods do not block the controller",
-    points=2,
-    source=CONTROLLERS,
-    look_at="snapshot.machines, and what you do when schedule returns None",
+    "15.1", "failed machines and unschedulable pods do not block the controller", points=2, source=CONTROLLERS
 )
 def survives_any_state(program: Program) -> None:
     test = ControllerTest(program, "PinnedController", replica_rule)
@@ -266,13 +260,18 @@ class SchedulerTest:
                 )
         fits = [name for name, (cpu, memory) in free.items() if cpu >= pod.cpu and memory >= pod.memory]
         chose = f"schedule returned {choice!r} for a {pod.image} pod with cpu={pod.cpu}, memory={pod.memory}"
-        expect(choice in fits if fits else choice is None, f"{chose}, but the free (cpu, memory) is {free}")
+        expect(
+            choice in fits if fits else choice is None,
+            f"{chose}, but the free (cpu, memory) is {free}",
+            look_at="" if choice is None else "how you decide whether the pod fits on a machine",
+        )
         if choice is not None:
             best = min(fits, key=lambda name: replicas[zones[name]])
             expect(
                 replicas[zones[choice]] == replicas[zones[best]],
                 f"{chose}. The replica count of {pod.service} is {replicas[zones[choice]]} in its zone, but "
                 f"{replicas[zones[best]]} in the zone of {best}, which has room ({describe(snapshot)})",
+                look_at=f"how you count and compare replicas by zone, and whether you consider {best}",
             )
         return choice
 
@@ -307,13 +306,7 @@ class SchedulerTest:
         self.choose(pods[0], pods[1:], machines)
 
 
-@checks(
-    "15.2",
-    "no machine is overcommitted, and a pod that fits is placed",
-    points=2,
-    source=BORG,
-    look_at="which pods use a machine's capacity, and both resources",
-)
+@checks("15.2", "no machine is overcommitted, and a pod that fits is placed", points=2, source=BORG)
 def respects_capacity(program: Program) -> None:
     test, one = SchedulerTest(program), (Machine("m1", "east", 4, 6),)
     for cpu, memory in ((4, 6), (5, 1), (1, 7)):
@@ -327,13 +320,7 @@ def respects_capacity(program: Program) -> None:
     test.place([Pod(f"shop-{n}", n, "shop:v1", cpu=3) for n in range(5)], MACHINES)
 
 
-@checks(
-    "15.2",
-    "the replicas of a service are spread over the zones",
-    points=2,
-    source=BORG,
-    look_at="which pods you count in each zone",
-)
+@checks("15.2", "the replicas of a service are spread over the zones", points=2, source=BORG)
 def spreads_over_zones(program: Program) -> None:
     test = SchedulerTest(program)
     machines = (*MACHINES, Machine("m3", "east"), Machine("m4", "north", 1, 1))
@@ -353,13 +340,7 @@ def spreads_over_zones(program: Program) -> None:
         test.try_random_cluster(random)
 
 
-@checks(
-    "15.2",
-    "small pods leave room for large ones",
-    points=2,
-    source=BORG,
-    look_at="how you choose among the feasible machines",
-)
+@checks("15.2", "small pods leave room for large ones", points=2, source=BORG)
 def avoids_fragmentation(program: Program) -> None:
     test, workloads = SchedulerTest(program), [packing_workload(seed) for seed in range(12)]
     placements = [test.place(pods, PACKING_MACHINES) for pods in workloads]
@@ -371,4 +352,5 @@ def avoids_fragmentation(program: Program) -> None:
         f"{placed} of {total} pods were placed, expected at least {PACKING_SHARE:.0%}: "
         "the small pods left too few machines free for the large ones. "
         f"In the worst workload, the seven small pods went to {small}",
+        look_at="how you choose among the feasible machines",
     )

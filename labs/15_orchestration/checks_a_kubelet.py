@@ -44,11 +44,12 @@ class KubeletTest:
     def containers(self) -> tuple[Any, ...]:
         return tuple(self.node.storage.get("containers", ()))
 
-    def expect_running(self, after: str) -> None:
+    def expect_running(self, after: str, look_at: str) -> None:
         actual = [container.pod for container in self.containers()]
         expect(
             sorted(pod.uid for pod in actual) == sorted(self.running),
             f"after {after}, m1 runs {names_of(actual)}, expected {names_of([*self.running.values()])}",
+            look_at=look_at,
         )
 
     def snapshot(self, version: int, *pods: Pod) -> None:
@@ -61,16 +62,18 @@ class KubeletTest:
             assigned = [pod for pod in pods if pod.machine == "m1" and pod.phase != "terminating"]
             self.running = {pod.uid: pod for pod in assigned if pod.uid not in self.waiting}
             self.started_us |= dict.fromkeys(self.running.keys() - before, self.node.now_us)
-        self.expect_running(after)
+        self.expect_running(after, look_at="on_snapshot")
         for fields in self.saves():
             during = [container.pod for container in fields.get("containers", self.containers())]
             expect(
                 len({pod.name for pod in during}) == len(during),
-                f"m1 briefly ran {names_of(during)} at the same time; stop pods before you start others",
+                f"m1 briefly ran {names_of(during)} at the same time",
+                look_at="on_snapshot",
             )
             expect(
                 before & self.running.keys() <= {pod.uid for pod in during},
                 "m1 stopped and restarted a pod that should have kept running",
+                look_at="on_snapshot",
             )
 
     def saves(self) -> list[dict[str, Any]]:
@@ -83,15 +86,19 @@ class KubeletTest:
         if phase == "crashed":
             del self.running[pod.uid], self.failures[pod.uid]
         after = f"a probe of {pod.name} with {live=} and {ready=} (liveness failures in a row: {failures})"
-        self.expect_running(after)
+        self.expect_running(after, look_at="on_probe, and any other code that changes its failure counts")
         reported = [one.phase for one in sent if isinstance(one, PodStatus) and one.uid == pod.uid]
-        expect(reported[-1:] == [phase], f"after {after}, m1 reported {reported}, expected {phase!r}")
+        expect(
+            reported[-1:] == [phase],
+            f"after {after}, m1 reported {reported}, expected {phase!r}",
+            look_at="on_probe",
+        )
         if phase == "crashed":
             self.expect_backoff(pod)
 
     def expect_backoff(self, pod: Pod) -> None:
         timer = self.node.timers.get(("backoff", pod.uid))
-        expect(timer, f"m1 stopped {pod.name}, but did not call back_off")
+        expect(timer, f"m1 stopped {pod.name}, but did not call back_off", look_at="on_probe")
         delay = self.node.timers["backoff", pod.uid][0] / 1000
         uptime = (self.node.now_us - self.started_us[pod.uid]) / 1000
         previous = self.delays.get(pod.uid)
@@ -103,6 +110,7 @@ class KubeletTest:
             low <= delay <= high,
             f"{names_of([pod])} ran for {uptime:g} ms, and {earlier}; the new delay is {delay:g} ms, "
             f"expected at least {low:.0f} and at most {high:.0f}",
+            look_at="the delay in on_probe, and every line that changes the state from which you compute it",
         )
         self.delays[pod.uid] = delay
         self.waiting.add(pod.uid)
@@ -186,11 +194,7 @@ class RandomKubeletEvents:
 
 
 @checks(
-    "15.3",
-    "the kubelet runs one instance of each of its pods, and nothing else",
-    points=2,
-    source=LIFECYCLE,
-    look_at="on_snapshot: how you compare the assigned pods with self.running",
+    "15.3", "the kubelet runs one instance of each of its pods, and nothing else", points=2, source=LIFECYCLE
 )
 def runs_assigned_pods(program: Program) -> None:
     test, ready = KubeletTest(program), replace(WEB, phase="ready")
@@ -204,13 +208,7 @@ def runs_assigned_pods(program: Program) -> None:
     test.snapshot(15)
 
 
-@checks(
-    "15.3",
-    "the kubelet ignores stale snapshots, even after a crash",
-    points=2,
-    source="Sun et al. 2022",
-    look_at="on_snapshot: whether and when you persist the resource version",
-)
+@checks("15.3", "the kubelet ignores stale snapshots, even after a crash", points=2, source="Sun et al. 2022")
 def ignores_stale_snapshots(program: Program) -> None:
     test = KubeletTest(program)
     test.snapshot(5, WEB)
@@ -230,6 +228,7 @@ def ignores_stale_snapshots(program: Program) -> None:
             expect(
                 restarted.storage["containers"] == disk["containers"],
                 "m1 crashed after it had begun to act on version 12, and then acted on version 9",
+                look_at="on_snapshot: when you persist the resource version, and how you compare with it",
             )
     for pods in ((), (DB,), (replace(DB, machine="m2"),), (replace(DB, phase="terminating"),)):
         for restarts in (False, True):  # a snapshot counts as seen even if it changes nothing
@@ -246,7 +245,6 @@ def ignores_stale_snapshots(program: Program) -> None:
     "a failed readiness probe is only reported, and three failed liveness probes stop the pod",
     points=2,
     source=LIFECYCLE,
-    look_at="on_probe: which failures you count, and when the count returns to zero",
 )
 def distinguishes_probes(program: Program) -> None:
     test = KubeletTest(program)
@@ -262,13 +260,7 @@ def distinguishes_probes(program: Program) -> None:
     test.kill(WEB)
 
 
-@checks(
-    "15.3",
-    "a crashed pod restarts with exponential backoff",
-    points=2,
-    source=LIFECYCLE,
-    look_at="self.backoff and self.waiting",
-)
+@checks("15.3", "a crashed pod restarts with exponential backoff", points=2, source=LIFECYCLE)
 def backs_off_exponentially(program: Program) -> None:
     test = KubeletTest(program)
     test.snapshot(3, WEB, DB)

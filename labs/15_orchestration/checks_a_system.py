@@ -116,7 +116,6 @@ def play_sieve_patterns(run: Simulation) -> None:
     "the desired state stays reachable despite lost messages and crashes",
     points=3,
     source="Sun et al. 2024",
-    look_at="whether reconcile relies on an earlier write having arrived",
 )
 def never_gets_stuck(program: Program) -> None:
     bounds = Bounds(
@@ -138,7 +137,6 @@ def never_gets_stuck(program: Program) -> None:
     "the cluster converges after intermediate, stale and unobserved states",
     points=4,
     source="Sun et al. 2022",
-    look_at="pods that are left unbound, or that keep running without a record",
 )
 def converges_after_faults(program: Program) -> None:
     scenarios(program, CLUSTER, play_sieve_patterns, runs=6, link=UNRELIABLE, needs=SIEVE_PATTERNS)

@@ -107,7 +107,6 @@ def random_rollout(random: Random) -> Snapshot:
     "each step of a rollout depends only on the snapshot, and new names are unused",
     points=1,
     source=DEPLOYMENTS,
-    look_at="attributes that you set, and how you name a new pod",
 )
 def rollout_is_level_triggered(program: Program) -> None:
     test = ControllerTest(program, "RolloutController", rollout_rule)
@@ -116,13 +115,7 @@ def rollout_is_level_triggered(program: Program) -> None:
     test.expect_unused_names(rollout(2, 1, 0))
 
 
-@checks(
-    "15.4",
-    "a rollout finishes within min_available and max_pods",
-    points=3,
-    source=DEPLOYMENTS,
-    look_at="which pods count towards each limit",
-)
+@checks("15.4", "a rollout finishes within min_available and max_pods", points=3, source=DEPLOYMENTS)
 def rolls_within_limits(program: Program) -> None:
     test = ControllerTest(program, "RolloutController", rollout_rule)
     for replicas, surge, unavailable in product((1, 3), (1, 0, 2), (0, 1, 2)):
@@ -131,11 +124,7 @@ def rolls_within_limits(program: Program) -> None:
 
 
 @checks(
-    "15.4",
-    "a rollout continues from any state, including a broken version",
-    points=3,
-    source=DEPLOYMENTS,
-    look_at="old pods that are not ready, and surplus new pods",
+    "15.4", "a rollout continues from any state, including a broken version", points=3, source=DEPLOYMENTS
 )
 def rolls_from_any_state(program: Program) -> None:
     test = ControllerTest(program, "RolloutController", rollout_rule)
@@ -177,6 +166,7 @@ class ApiServerTest:
             f"the API server is at resource version {before.resource_version} and term {before.term}, with "
             f"leader {before.leader}; it {'accepted' if accepted else 'rejected'} a write from {source} with "
             f"resource version {write.resource_version} and term {write.term}",
+            look_at="the resource version, the term and the sender",
         )
 
     def write(self, random: Random) -> None:
@@ -205,7 +195,6 @@ class ApiServerTest:
     "only the leader's writes, in the current term and on the current version, are accepted",
     points=3,
     source="fencing in lab 04",
-    look_at="the resource version, the term and the sender",
 )
 def rejects_stale_writes(program: Program) -> None:
     test = ApiServerTest(program)
@@ -236,13 +225,20 @@ class LeaseTest:
         sent = [one for one in self.node.fire("lease") if isinstance(one, AcquireLease)]
         now_ms = self.node.now_us / 1000
         expect(
-            sent == [AcquireLease(now_ms)], f"the lease timer sent {sent}, expected {AcquireLease(now_ms)}"
+            sent == [AcquireLease(now_ms)],
+            f"the lease timer sent {sent}, expected {AcquireLease(now_ms)}",
+            look_at="on_lease_timer",
         )
-        expect("lease" in self.node.timers, 'on_lease_timer did not set the timer "lease" again')
+        expect(
+            "lease" in self.node.timers,
+            'on_lease_timer did not set the timer "lease" again',
+            look_at="on_lease_timer",
+        )
         low, high = (limit / 1000 for limit in self.node.timers["lease"])
         expect(
             low >= LEASE_MS / 20 and high <= LEASE_MS / 4,
             f"the next request is due in {high:g} ms, expected {LEASE_MS / 20:g} to {LEASE_MS / 4:g} ms",
+            look_at="on_lease_timer",
         )
         self.requests.append(LeaseGranted(self.term, now_ms))
         return self.requests[-1]
@@ -258,7 +254,11 @@ class LeaseTest:
         snapshot = replace(rollout(1, 1, 0), term=self.term, leader="ctl1")
         writes = [one for one in self.node.deliver(API, snapshot) if isinstance(one, Write)]
         if self.granted is None:
-            expect(not writes, "the controller acts as leader, but has not been granted the lease")
+            expect(
+                not writes,
+                "the controller acts as leader, but has not been granted the lease",
+                look_at="is_leader, and every line that changes the state that it reads",
+            )
             return
         age = self.node.now_us / 1000 - self.granted.sent_ms
         when = f"{age:g} ms after it sent the latest request that was granted"
@@ -267,11 +267,20 @@ class LeaseTest:
                 age / (1 - MAX_DRIFT) * (1 + MAX_DRIFT) <= LEASE_MS + 0.01,
                 f"the controller still acts as leader {when}; if its clock is slow and the API server's is "
                 "fast, the lease has already expired",
+                look_at="every line that sets the end of the lease, and the comparison in is_leader",
             )
             term = self.granted.term
-            expect(writes[0].term == term, f"its write has term {writes[0].term}, expected {term}")
+            expect(
+                writes[0].term == term,
+                f"its write has term {writes[0].term}, expected {term}",
+                look_at="every line that sets self.term",
+            )
         else:
-            expect(age >= 0.7 * LEASE_MS, f"the controller does not act as leader {when}")
+            expect(
+                age >= 0.7 * LEASE_MS,
+                f"the controller does not act as leader {when}",
+                look_at="every line that sets the end of the lease, and the comparison in is_leader",
+            )
 
     def request(self, random: Random) -> None:
         self._wait(random.randint(1, 250))
@@ -299,7 +308,6 @@ class LeaseTest:
     "the controller steps down before the API server can consider its lease expired",
     points=3,
     source=LEASES,
-    look_at="when the lease begins, and the drift of both clocks",
 )
 def steps_down_in_time(program: Program) -> None:
     test = LeaseTest(program)
@@ -313,13 +321,7 @@ def steps_down_in_time(program: Program) -> None:
         test.term += 2
 
 
-@checks(
-    "15.6",
-    "the lease is renewed, and late or duplicate grants do no harm",
-    points=2,
-    source=LEASES,
-    look_at="the timer, and grants that are older than one you already have",
-)
+@checks("15.6", "the lease is renewed, and late or duplicate grants do no harm", points=2, source=LEASES)
 def renews_the_lease(program: Program) -> None:
     test = LeaseTest(program)
     first = test._request()
@@ -377,7 +379,6 @@ def play_failover(run: Simulation) -> None:
     "two controllers keep a rollout within its limits under every interleaving",
     points=4,
     source=DEPLOYMENTS,
-    look_at="accepts, and the limits in reconcile",
 )
 def rollout_is_safe_and_live(program: Program) -> None:
     bounds = Bounds(

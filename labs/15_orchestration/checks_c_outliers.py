@@ -99,13 +99,7 @@ class BalancerTest:
             self.node.pass_ms(random.choice((0, 30, 400, 900)) + random.random())
 
 
-@checks(
-    "15.9",
-    "five failures in a row eject a replica",
-    points=2,
-    source=ENVOY,
-    look_at="how you count failures, and responses from a replica that is already ejected",
-)
+@checks("15.9", "five failures in a row eject a replica", points=2, source=ENVOY)
 def ejects_failing_replica(program: Program) -> None:
     test = BalancerTest(program, 4)
     for _ in range(2):
@@ -126,7 +120,6 @@ def ejects_failing_replica(program: Program) -> None:
     "one trial request decides between a longer ejection and a return to service",
     points=3,
     source='Fowler, "CircuitBreaker"',
-    look_at="the half-open state, and what a successful trial resets",
 )
 def tests_with_one_request(program: Program) -> None:
     test = BalancerTest(program, 2)
@@ -149,13 +142,7 @@ def tests_with_one_request(program: Program) -> None:
         test.fail("r1", 1)
 
 
-@checks(
-    "15.9",
-    "at most MAX_EJECTION_PERCENT of the replicas are ejected",
-    points=2,
-    source=ENVOY,
-    look_at="which replicas count as ejected, and the count after this ejection",
-)
+@checks("15.9", "at most MAX_EJECTION_PERCENT of the replicas are ejected", points=2, source=ENVOY)
 def limits_ejections(program: Program) -> None:
     for size in (1, 3, 4):
         test = BalancerTest(program, size)

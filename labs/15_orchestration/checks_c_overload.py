@@ -71,13 +71,7 @@ class AutoscalerTest:
             self.step(round(self.replicas * self.target * factor), after_ms, silent)
 
 
-@checks(
-    "15.7",
-    "the autoscaler scales up at once, and ignores small fluctuations",
-    points=2,
-    source=HPA,
-    look_at="rounding, TOLERANCE and the limits",
-)
+@checks("15.7", "the autoscaler scales up at once, and ignores small fluctuations", points=2, source=HPA)
 def scales_up_at_once(program: Program) -> None:
     test = AutoscalerTest(program)
     for total in (0, 420, 540, 460, 560, 1_000, 1_080, 920, 9_000):
@@ -96,7 +90,6 @@ def scales_up_at_once(program: Program) -> None:
     "the autoscaler scales down only after the stabilization window, and with complete metrics",
     points=3,
     source=HPA,
-    look_at="what you keep in self.history, and loads that are None",
 )
 def scales_down_slowly(program: Program) -> None:
     test = AutoscalerTest(program)
@@ -161,6 +154,7 @@ class BudgetTest:
             retries <= limit + 1e-6,
             f"the last {RETRY_WINDOW_MS} ms had {requests} first attempts and {retries} retries, "
             f"expected at most {limit:g} retries",
+            look_at="how much budget there is at first, how it grows, and what a retry costs",
         )
 
     def traffic(self, count: int, gap_ms: float, failures: int) -> None:
@@ -182,13 +176,7 @@ class BudgetTest:
             expect(self.request(gap_ms, 1), f"only every 20th request fails, but retry {number} was refused")
 
 
-@checks(
-    "15.8",
-    "retries stay within the budget",
-    points=3,
-    source=METASTABLE,
-    look_at="what earns budget, and whether unused budget piles up",
-)
+@checks("15.8", "retries stay within the budget", points=3, source=METASTABLE)
 def limits_retries(program: Program) -> None:
     test = BudgetTest(program)
     test.traffic(60, 10, 2)
@@ -209,13 +197,7 @@ def limits_retries(program: Program) -> None:
         test.burst(10, 20)
 
 
-@checks(
-    "15.8",
-    "occasional failures are retried",
-    points=2,
-    source=METASTABLE,
-    look_at="the initial allowance, and whether a refused retry costs budget",
-)
+@checks("15.8", "occasional failures are retried", points=2, source=METASTABLE)
 def allows_rare_retries(program: Program) -> None:
     test = BudgetTest(program)
     for number in range(1, 6):
@@ -254,7 +236,7 @@ def expect_recovery(program: Program, pause_at_ms: float) -> None:
     scenarios(program, ONE_SERVER, play, runs=1, link=LAN, needs=("pause",))
 
 
-@checks("15.L", "goodput recovers after a pause", points=3, source=METASTABLE, look_at="may_retry")
+@checks("15.L", "goodput recovers after a pause", points=3, source=METASTABLE)
 def recovers_from_overload(program: Program) -> None:
     expect_recovery(program, 2_000)
 
@@ -264,7 +246,6 @@ def recovers_from_overload(program: Program) -> None:
     "a crashed replica fails few requests, and gets traffic again after its restart",
     points=3,
     source='Envoy documentation, "Outlier detection"',
-    look_at="pick_replica and on_response",
 )
 def routes_around_a_crash(program: Program) -> None:
     def play(run: Simulation) -> None:

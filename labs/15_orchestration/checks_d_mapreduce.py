@@ -36,6 +36,7 @@ class CoordinatorTest:
         peers, size = (FILE_STORE, *self.workers), {"size": (maps, reduces)}
         self.node = by_hand(program, role, COORDINATOR, peers=peers, storage=size)
         self.allows_backups = role.startswith(("Backup", "Duplicating", "Eager"))
+        self.choosers = "assign_task and pick_backup_task" if role == "BackupCoordinator" else "assign_task"
         self.maps = [f"map-{index}" for index in range(maps)]
         self.reduces = [f"reduce-{index}" for index in range(reduces)]
         self.incarnations = dict.fromkeys(self.workers, 1)
@@ -58,7 +59,11 @@ class CoordinatorTest:
     def expect_idle(self, worker: str) -> None:
         for task in self.runnable():
             attempts = self.attempts_of(task)
-            expect(attempts, f"{worker} got no task, but {task} is neither running nor complete")
+            expect(
+                attempts,
+                f"{worker} got no task, but {task} is neither running nor complete",
+                look_at="assign_task, and any state of your own that it reads",
+            )
             first = attempts[0]
             if self.allows_backups and len(attempts) == 1 and first.kind in self.longest_ms:
                 expect(
@@ -80,14 +85,24 @@ class CoordinatorTest:
             return
         task, runnable = attempt.task, self.runnable()
         expect(attempt not in self.attempts, f"{attempt} has ended, but is still in self.running")
-        expect(task not in self.completed, f"{worker} got {task}, which is already complete")
-        expect(task in runnable, f"{worker} got {task}, but the output of {', '.join(runnable)} is missing")
+        expect(
+            task not in self.completed,
+            f"{worker} got {task}, which is already complete",
+            look_at=self.choosers,
+        )
+        expect(
+            task in runnable,
+            f"{worker} got {task}, but the output of {', '.join(runnable)} is missing",
+            look_at=self.choosers,
+        )
         others = [one.worker for one in self.attempts_of(task)]
         expect(len(others) <= self.allows_backups, f"{worker} got {task}, which already runs on {others}")
         self.running[worker] = attempt
         self.attempts.append(attempt)
 
-    def expect_state(self, after: str, names: tuple[str, ...] = ("completed", "running")) -> None:
+    def expect_state(
+        self, after: str, names: tuple[str, ...] = ("completed", "running"), look_at: str = ""
+    ) -> None:
         view = self.node.observe()
         for name in names:
             actual, expected = dict(view[name]), getattr(self, name)
@@ -96,6 +111,7 @@ class CoordinatorTest:
                     actual.get(key) == expected.get(key),
                     f"after {after}, self.{name}.get({key!r}) is {actual.get(key)}, "
                     f"expected {expected.get(key)}",
+                    look_at=look_at,
                 )
 
     def heartbeat(self, *workers: str) -> None:
@@ -114,11 +130,11 @@ class CoordinatorTest:
         if restarts:
             self.incarnations[worker] += 1
             sent = self.node.deliver(worker, Heartbeat(self.incarnations[worker]))
-            self.expect_state(f"the restart of {worker}", ("completed",))
+            self.expect_state(f"the restart of {worker}", ("completed",), look_at="on_worker_failure")
             self.expect_assignment(worker, sent)
         else:
             self.node.fire(("silent", worker))
-        self.expect_state(f"the failure of {worker}")
+        self.expect_state(f"the failure of {worker}", look_at="on_worker_failure")
 
     def report(self, attempt: Attempt) -> None:
         """Deliver a completion report, which may be late or a duplicate."""
@@ -179,7 +195,6 @@ def try_random_jobs(program: Program, role: str, jobs: int, stale_reports: bool 
     "tasks run in parallel, and reduce tasks wait for all map output",
     points=2,
     source="Dean & Ghemawat 2004, section 3.1",
-    look_at="assign_task: the difference between a running and a complete task",
 )
 def assigns_tasks_in_phases(program: Program) -> None:
     for maps, reduces in ((2, 1), (5, 4)):
@@ -190,11 +205,7 @@ def assigns_tasks_in_phases(program: Program) -> None:
 
 
 @checks(
-    "15.10",
-    "after a failure, exactly the work that was lost runs again",
-    points=3,
-    source=FAULT_TOLERANCE,
-    look_at="on_worker_failure: where each kind of output is stored",
+    "15.10", "after a failure, exactly the work that was lost runs again", points=3, source=FAULT_TOLERANCE
 )
 def re_executes_lost_work(program: Program) -> None:
     test = CoordinatorTest(program, "Coordinator", 4, 4)
@@ -229,11 +240,7 @@ def re_executes_lost_work(program: Program) -> None:
 
 
 @checks(
-    "15.11",
-    "duplicate reports and reports from failed workers are ignored",
-    points=3,
-    source=FAULT_TOLERANCE,
-    look_at="whether this very attempt is still running",
+    "15.11", "duplicate reports and reports from failed workers are ignored", points=3, source=FAULT_TOLERANCE
 )
 def ignores_stale_reports(program: Program) -> None:
     for kind in ("map", "reduce"):
@@ -262,7 +269,6 @@ def ignores_stale_reports(program: Program) -> None:
     "of two concurrent attempts, only the first to finish is committed",
     points=3,
     source=FAULT_TOLERANCE,
-    look_at="a running attempt whose task is already complete",
 )
 def commits_one_attempt(program: Program) -> None:
     for order in (("w1", "w2"), ("w2", "w1")):
@@ -296,13 +302,7 @@ def expect_repeated_backups(program: Program, kind: str) -> None:
     test.heartbeat()
 
 
-@checks(
-    "15.12",
-    "a straggling map or reduce attempt gets one backup",
-    points=3,
-    source=BACKUP_TASKS,
-    look_at="which tasks are eligible, and how many attempts each has",
-)
+@checks("15.12", "a straggling map or reduce attempt gets one backup", points=3, source=BACKUP_TASKS)
 def backs_up_stragglers(program: Program) -> None:
     for task_ms in (20, 5_000):
         test = CoordinatorTest(program, "BackupCoordinator", 3, 3, 8)
@@ -374,8 +374,13 @@ def expect_cheap_speedup(program: Program, workers: int, slow: str) -> None:
         expect(
             took_ms <= limit_ms,
             f"{setting}, the job took {took_ms:.0f} ms, expected at most {limit_ms:.0f}. {started}",
+            look_at="which attempts get a backup, and how soon",
         )
-        expect(len(backups) <= 4, f"{setting}, {len(backups)} backups ran, expected at most 4. {started}")
+        expect(
+            len(backups) <= 4,
+            f"{setting}, {len(backups)} backups ran, expected at most 4. {started}",
+            look_at="how you tell a straggler from a normal attempt",
+        )
 
 
 @checks(
@@ -383,7 +388,6 @@ def expect_cheap_speedup(program: Program, workers: int, slow: str) -> None:
     "backups halve the duration of a job with a straggler, and add few attempts",
     points=3,
     source=BACKUP_TASKS,
-    look_at="how you tell a straggler from a normal attempt",
 )
 def backups_pay_off(program: Program) -> None:
     for workers, slow in ((4, "w2"), (5, "w5"), (8, "w1"), (7, ""), (8, "")):
@@ -424,7 +428,6 @@ LOSSY = Link(delay_ms=(1, 10), loss=0.05, duplication=0.1, tail=0.03, tail_ms=60
     "the job matches a sequential run despite crashes, pauses, loss and duplication",
     points=5,
     source=FAULT_TOLERANCE,
-    look_at="lost map output, and reports that arrive late or twice",
 )
 def matches_sequential_run(program: Program) -> None:
     scenarios(

@@ -51,38 +51,36 @@ def expect_valid_proofs(program: Program, leaves: Sequence[str], indexes: Sequen
     for index in indexes:
         root, proof = prove(program, leaves, index)
         case = f"for index {index} of {len(leaves)} leaves"
-        expect(root == first_root, f"{case}, the root differs from the root for index {indexes[0]}")
-        expect(len(proof) <= limit, f"{case}, the proof has {len(proof)} elements; the limit is {limit}")
+        expect(
+            root == first_root,
+            f"{case}, the root differs from the root for index {indexes[0]}",
+            look_at="merkle_proof",
+        )
+        expect(
+            len(proof) <= limit,
+            f"{case}, the proof has {len(proof)} elements; the limit is {limit}",
+            look_at="merkle_proof: the depth of the tree, and what each level adds to the proof",
+        )
         path = [call("hash_leaf", leaves[index])]
         for side, sibling in proof:
             children = {side: sibling, OTHER_SIDE[side]: path[-1]}
             path.append(call("hash_node", children["left"], children["right"]))
         sides = [side for side, _ in proof]
         expect(
-            path[-1] == root, f"{case}, the proof (sides: {sides}) does not lead from the leaf to the root"
+            path[-1] == root,
+            f"{case}, the proof (sides: {sides}) does not lead from the leaf to the root",
+            look_at="merkle_proof",
         )
 
 
-@checks(
-    "16.1",
-    "every leaf has a proof that leads to the root",
-    points=3,
-    source=RFC_9162,
-    look_at="the order of the proof, the side of each sibling, and a node without a sibling",
-)
+@checks("16.1", "every leaf has a proof that leads to the root", points=3, source=RFC_9162)
 def proofs_lead_to_the_root(program: Program) -> None:
     for count in range(1, 34):
         expect_valid_proofs(program, numbered(count), range(count))
     expect_valid_proofs(program, ("b", "a", "a", "", "b", "b", ""), range(7))
 
 
-@checks(
-    "16.1",
-    "proofs have logarithmic length",
-    points=1,
-    source=RFC_9162,
-    look_at="whether the tree is balanced",
-)
+@checks("16.1", "proofs have logarithmic length", points=1, source=RFC_9162)
 def proofs_are_short(program: Program) -> None:
     expect_valid_proofs(program, numbered(1_000), (0, 511, 512, 999))
 
@@ -95,13 +93,7 @@ def expect_distinct_roots(program: Program, lists: Sequence[Sequence[str]]) -> N
         expect(list(other) == list(leaves), f"{list(other)} and {list(leaves)} have the same root")
 
 
-@checks(
-    "16.1",
-    "no leaf has the hash of an internal node",
-    points=2,
-    source=RFC_9162,
-    look_at="whether hash_leaf and hash_node can pass the same text to sha",
-)
+@checks("16.1", "no leaf has the hash of an internal node", points=2, source=RFC_9162)
 def domains_are_separated(program: Program) -> None:
     left, right = (program.call("hash_leaf", leaf) for leaf in "ab")
     pairs = [(left, right)]
@@ -116,6 +108,7 @@ def domains_are_separated(program: Program) -> None:
                 program.call("hash_leaf", leaf) != node,
                 f"hash_leaf({leaf[:14]!r}...) equals hash_node({pair[0][:8]!r}..., {pair[1][:8]!r}...), "
                 "so an attacker can present that internal node as a leaf",
+                look_at="whether hash_leaf and hash_node can pass the same text to sha",
             )
 
 
@@ -137,13 +130,7 @@ def leaf_affixes(program: Program) -> tuple[str, str]:
     return start, end
 
 
-@checks(
-    "16.1",
-    "different lists have different roots",
-    points=2,
-    source="CVE-2012-2459",
-    look_at="how you treat a node without a sibling, and whether the order of the leaves matters",
-)
+@checks("16.1", "different lists have different roots", points=2, source="CVE-2012-2459")
 def roots_are_distinct(program: Program) -> None:
     expect_distinct_roots(program, [("a", "b", "c"), ("a", "b", "c", "c"), ("a", "b", "c", "")])
     lists = [leaves for count in range(1, 5) for leaves in product(("a", "b", ""), repeat=count)]
@@ -205,13 +192,7 @@ def expect_forgeries_rejected(program: Program, count: int, index: int, draw: Ra
         expect_verdict(program, False, f"index {index} of {count} leaves, with {what}", root, leaf, proof)
 
 
-@checks(
-    "16.2",
-    "valid proofs are accepted",
-    points=2,
-    source=SPV,
-    look_at="the order of the two children, and the empty proof of a single leaf",
-)
+@checks("16.2", "valid proofs are accepted", points=2, source=SPV)
 def accepts_valid_proofs(program: Program) -> None:
     for leaves in (*map(numbered, range(1, 34)), ("",), ("a", "a", "", "a"), (sha("a"), sha("a") * 2)):
         for index, leaf in enumerate(leaves):
@@ -219,13 +200,7 @@ def accepts_valid_proofs(program: Program) -> None:
             expect_verdict(program, True, f"index {index} of {len(leaves)} leaves", root, leaf, proof)
 
 
-@checks(
-    "16.2",
-    "a changed leaf, proof or root is rejected",
-    points=3,
-    source=SPV,
-    look_at="whether the result depends on the leaf, on every element of the proof, and on the whole root",
-)
+@checks("16.2", "a changed leaf, proof or root is rejected", points=3, source=SPV)
 def rejects_forged_proofs(program: Program) -> None:
     draw = dice()
     for count in range(1, 34):
@@ -233,13 +208,7 @@ def rejects_forged_proofs(program: Program) -> None:
             expect_forgeries_rejected(program, count, index, draw)
 
 
-@checks(
-    "16.2",
-    "verification works with any hash_leaf and hash_node",
-    points=1,
-    source=SPV,
-    look_at="whether you call sha yourself, instead of hash_leaf and hash_node",
-)
+@checks("16.2", "verification works with any hash_leaf and hash_node", points=1, source=SPV)
 def uses_the_hash_functions(program: Program) -> None:
     proof = (("left", "[a]"), ("right", "[c]"))
     expect(
@@ -314,11 +283,7 @@ class Blocks:
 
 
 @checks(
-    "16.3",
-    "valid blocks move shells, advance nonces and reward the miner",
-    points=3,
-    source=TRANSACTIONS,
-    look_at="which state each transaction is checked against, and accounts that do not exist yet",
+    "16.3", "valid blocks move shells, advance nonces and reward the miner", points=3, source=TRANSACTIONS
 )
 def applies_valid_blocks(program: Program) -> None:
     Blocks().add().add(miner="bob").check(program)
@@ -359,13 +324,7 @@ def invalid_blocks() -> Iterator[tuple[str, list[Transaction]]]:
     yield "the nonces are out of order", [pay("alice", 1, "bob", 1), valid]
 
 
-@checks(
-    "16.3",
-    "a block with an invalid transaction is rejected",
-    points=3,
-    source=TRANSACTIONS,
-    look_at="the signature, the nonce, the sign of the amount, and the balance",
-)
+@checks("16.3", "a block with an invalid transaction is rejected", points=3, source=TRANSACTIONS)
 def rejects_invalid_blocks(program: Program) -> None:
     for reason, transactions in invalid_blocks():
         Blocks().add(*transactions, invalid=reason).check(program)
@@ -376,7 +335,6 @@ def rejects_invalid_blocks(program: Program) -> None:
     "one invalid transaction rejects the whole block and changes nothing",
     points=2,
     source=TRANSACTIONS,
-    look_at="what has already changed when you find the invalid transaction",
 )
 def blocks_are_atomic(program: Program) -> None:
     valid = [pay("erin", 0, "frank", 1), pay("erin", 1, "frank", 2)]
@@ -418,7 +376,6 @@ def random_blocks(draw: Random, count: int) -> Blocks:
     "on random blocks, only the reward changes the total of the balances",
     points=2,
     source=TRANSACTIONS,
-    look_at="accounts that have several roles in one block",
 )
 def conserves_shells(program: Program) -> None:
     for number in range(6):

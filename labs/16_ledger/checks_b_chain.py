@@ -117,21 +117,20 @@ class Follower:
         expect(
             self.tip == old_tip or forks.work(self.tip) > forks.work(old_tip),
             f"the tip changed from {old_tip} to {self.tip}, although their chains have equal work",
+            look_at="the condition under which you change the tip",
         )
         asked = [peer for peer, sent in self.node.sent[known:] if isinstance(sent, GetBlocks)]
         if is_orphan and forks.invalid.isdisjoint(forks.paths[label]):
-            expect(source in asked, f"{label} is an orphan, but n1 sent no GetBlocks to its sender, {source}")
+            expect(
+                source in asked,
+                f"{label} is an orphan, but n1 sent no GetBlocks to its sender, {source}",
+                look_at="the condition under which you call self.request_blocks, and its argument",
+            )
         elif forks.invalid.isdisjoint(forks.paths[label]):
             expect(not asked, f"n1 requested blocks after receiving {label}, which is not an orphan")
 
 
-@checks(
-    "16.4",
-    "the tip is the end of the chain with the most work",
-    points=3,
-    source=NETWORK,
-    look_at="whether you store blocks on side branches, and compare chain_work rather than heights",
-)
+@checks("16.4", "the tip is the end of the chain with the most work", points=3, source=NETWORK)
 def follows_the_most_work(program: Program) -> None:
     Follower(program, Forks().branch("a", 3)).receive("genesis", "a1", "a2", "a1", "a3", "a3")
     Follower(program, Forks().branch("a", 4).branch("b", 3)).receive("a1", "a2", "b1", "b2", "b3", "a3", "a4")
@@ -153,24 +152,14 @@ def follows_the_most_work(program: Program) -> None:
 
 
 @checks(
-    "16.4",
-    "the sender is asked for blocks exactly when its block reveals a gap",
-    points=1,
-    source=NETWORK,
-    look_at="when you call self.request_blocks: an earlier request may have been lost",
+    "16.4", "the sender is asked for blocks exactly when its block reveals a gap", points=1, source=NETWORK
 )
 def requests_missing_blocks(program: Program) -> None:
     Follower(program, Forks().branch("a", 4)).receive("a2", "a2", "a3", "a3", "a1", "a2", "a4")
     Follower(program, Forks().branch("a", 3).branch("b", 2)).receive("a1", "a2", "a3", "b2")
 
 
-@checks(
-    "16.4",
-    "on equal work, the current tip stays",
-    points=1,
-    source=NETWORK,
-    look_at="the comparison: it must be strict, and must not depend on hashes, heights, miners or times",
-)
+@checks("16.4", "on equal work, the current tip stays", points=1, source=NETWORK)
 def keeps_the_first_tip(program: Program) -> None:
     forks = Forks().branch("a", 2).branch("b", 2).branch("c", 1, work=4)
     for order in ("a1 b1 a1 b1", "b1 a1", "a1 a2 b1 b2 c1", "c1 b1 b2", "b2 a1 a2 b1"):
@@ -182,13 +171,7 @@ def keeps_the_first_tip(program: Program) -> None:
         Follower(program, forks).receive(*miners)
 
 
-@checks(
-    "16.4",
-    "a block counts as soon as all its ancestors have arrived",
-    points=3,
-    source=NETWORK,
-    look_at="orphans of orphans, several orphans with the same parent, and orphans that wait a long time",
-)
+@checks("16.4", "a block counts as soon as all its ancestors have arrived", points=3, source=NETWORK)
 def connects_orphans(program: Program) -> None:
     Follower(program, Forks().branch("a", 3)).receive("a3", "a2", "a1")
     Follower(program, Forks().branch("a", 5)).receive("a2", "a5", "a4", "a1", "a3")
@@ -205,13 +188,7 @@ def connects_orphans(program: Program) -> None:
     Follower(program, long).receive(*long.paths["a40"], "b2", "a41", "b1")
 
 
-@checks(
-    "16.4",
-    "invalid blocks and their descendants are ignored",
-    points=2,
-    source=NETWORK,
-    look_at="the result of self.connect, also for an orphan",
-)
+@checks("16.4", "invalid blocks and their descendants are ignored", points=2, source=NETWORK)
 def ignores_invalid_blocks(program: Program) -> None:
     forks = Forks().branch("a", 3).add("bad2", "a1", work=16, is_valid=False).branch("b", 1, "bad2")
     for order in ("a1 bad2 b3 a2", "b3 a1 bad2 a2", "bad2 b3 a2 a3 a1", "a2 a3 bad2 b3 a1"):
@@ -244,13 +221,7 @@ def follow_random_tree(program: Program, draw: Random, size: int) -> None:
             labels += draw.sample(labels, 3)  # peers send some blocks again
 
 
-@checks(
-    "16.4",
-    "random block trees give the best tip in any order",
-    points=2,
-    source=NETWORK,
-    look_at="whether you consider every block that you connect as a new tip",
-)
+@checks("16.4", "random block trees give the best tip in any order", points=2, source=NETWORK)
 def follows_random_trees(program: Program) -> None:
     for number in range(30):
         follow_random_tree(program, dice(number), 4 + number // 3)
@@ -306,13 +277,7 @@ def payments(sender: str, number: int) -> list[Transaction]:
     return [pay(sender, nonce, "dave", 1) for nonce in range(number)]
 
 
-@checks(
-    "16.5",
-    "mined transactions leave the mempool, and others stay",
-    points=2,
-    source=NETWORK,
-    look_at="the case in which the new tip is a child of the old one",
-)
+@checks("16.5", "mined transactions leave the mempool, and others stay", points=2, source=NETWORK)
 def removes_mined_transactions(program: Program) -> None:
     alice, bob = payments("alice", 4), payments("bob", 1)
     forks = Forks().add("a1", "genesis", alice[:2]).add("a2", "a1", alice[2:3]).add("a3", "a2")
@@ -331,7 +296,6 @@ def removes_mined_transactions(program: Program) -> None:
     "a reorg returns exactly the reverted transactions that the new chain lacks",
     points=3,
     source=NETWORK,
-    look_at="all blocks of both branches, which can differ in length",
 )
 def restores_reverted_transactions(program: Program) -> None:
     alice, bob, carol = payments("alice", 3), payments("bob", 2), payments("carol", 1)
@@ -372,25 +336,13 @@ def reorg_randomly(program: Program, draw: Random, size: int) -> None:
         node.receive(f"x{number}")
 
 
-@checks(
-    "16.5",
-    "random reorgs neither lose nor duplicate a transaction",
-    points=2,
-    source=NETWORK,
-    look_at="a transaction that is mined, reverted and mined again",
-)
+@checks("16.5", "random reorgs neither lose nor duplicate a transaction", points=2, source=NETWORK)
 def survives_random_reorgs(program: Program) -> None:
     for number in range(20):
         reorg_randomly(program, dice(number), 4 + number // 2)
 
 
-@checks(
-    "16.5",
-    "three nodes reach the best chain under any schedule",
-    points=2,
-    source=NETWORK,
-    look_at="several changes of the tip within one call of on_block",
-)
+@checks("16.5", "three nodes reach the best chain under any schedule", points=2, source=NETWORK)
 def converges_in_any_order(program: Program) -> None:
     alice, bob = payments("alice", 2), payments("bob", 1)
     forks = Forks().add("a1", "genesis", alice[:1]).add("a2", "a1", [alice[1], *bob])

@@ -54,6 +54,7 @@ def checked_target(program: Program, headers: Sequence[BlockHeader], case: str =
     expect(
         0.2499 < factor < 4.001,
         f"{case}, the target is multiplied by {factor:.3g}, but the factor must be between 1/4 and 4",
+        look_at="both limits, and the target to which you apply them",
     )
     return target
 
@@ -80,11 +81,7 @@ def pace(slowdown: float) -> str:
 
 
 @checks(
-    "16.6",
-    "the target changes in proportion to the recent block interval",
-    points=2,
-    source=PROOF_OF_WORK,
-    look_at="which headers you measure, and the direction: a larger target is easier to meet",
+    "16.6", "the target changes in proportion to the recent block interval", points=2, source=PROOF_OF_WORK
 )
 def scales_the_target(program: Program) -> None:
     for slowdown in (1, 2, 0.5, 3.5, 0.3, 1.3, 0.75):
@@ -105,7 +102,6 @@ def scales_the_target(program: Program) -> None:
     "one adjustment changes the target by at most a factor of 4",
     points=2,
     source="Bitcoin Core, pow.cpp",
-    look_at="both limits, and a measured duration that is zero or negative",
 )
 def limits_the_adjustment(program: Program) -> None:
     for slowdown, wanted in ((10, 4), (0.1, 0.25), (5, 4), (0.2, 0.25), (0, 0.25)):
@@ -117,13 +113,7 @@ def limits_the_adjustment(program: Program) -> None:
         expect_factor(program, chain, 0.25, "with timestamps that have run backwards for two periods")
 
 
-@checks(
-    "16.6",
-    "a miner with a wrong clock has little effect",
-    points=2,
-    source="Bitcoin's median time past",
-    look_at="whether you use median_time_past at both ends of the period",
-)
+@checks("16.6", "a miner with a wrong clock has little effect", points=2, source="Bitcoin's median time past")
 def tolerates_a_wrong_clock(program: Program) -> None:
     for skew_ms in (HOUR_MS, -HOUR_MS):
         for offset in range(12):
@@ -153,13 +143,7 @@ def expect_convergence(program: Program, hash_rate: float) -> None:
     )
 
 
-@checks(
-    "16.6",
-    "the block interval recovers after the hash rate changes",
-    points=2,
-    source=PROOF_OF_WORK,
-    look_at="whether you measure a whole period: single intervals vary widely",
-)
+@checks("16.6", "the block interval recovers after the hash rate changes", points=2, source=PROOF_OF_WORK)
 def restores_the_block_interval(program: Program) -> None:
     expect_convergence(program, 8)
     expect_convergence(program, 1 / 8)
@@ -179,13 +163,7 @@ def expect_probability(
     )
 
 
-@checks(
-    "16.7",
-    "special cases have their exact values",
-    points=2,
-    source=ROSENFELD,
-    look_at="the cases in which the attacker has nothing to catch up, or is certain to catch up",
-)
+@checks("16.7", "special cases have their exact values", points=2, source=ROSENFELD)
 def handles_special_cases(program: Program) -> None:
     for share, confirmations in ((0.5, 6), (0.51, 1), (0.7, 6), (1.0, 3)):
         expect_probability(program, share, confirmations, 1, 1e-6, "such an attacker always catches up")
@@ -199,24 +177,14 @@ def handles_special_cases(program: Program) -> None:
 
 
 @checks(
-    "16.7",
-    "the probability is exact for small risks and for many confirmations",
-    points=2,
-    source=ROSENFELD,
-    look_at="rounding, and any infinite sum that you cut off",
+    "16.7", "the probability is exact for small risks and for many confirmations", points=2, source=ROSENFELD
 )
 def matches_known_values(program: Program) -> None:
     for (share, confirmations), exact in EXACT_PROBABILITIES.items():
         expect_probability(program, share, confirmations, exact, 1e-6, f"the exact value is {exact:.7f}")
 
 
-@checks(
-    "16.7",
-    "the probability agrees with simulated attacks",
-    points=3,
-    source=ROSENFELD,
-    look_at="the distribution of the attacker's progress, and that equal length is enough to win",
-)
+@checks("16.7", "the probability agrees with simulated attacks", points=3, source=ROSENFELD)
 def agrees_with_simulation(program: Program) -> None:
     draw = dice()
     for share, confirmations in ((0.3, 6), (0.1, 1), (0.1, 2), (0.2, 3), (0.25, 4), (0.35, 2)):

@@ -118,7 +118,7 @@ def double_spend_across_a_partition(run: Simulation) -> None:
     expect(
         bystander in chain or bystander in run.observe(small[0])["mempool"],
         f"{small[0]} accepted [{bystander.payload}] during the partition, and has now lost it",
-        look_at="exercise 16.5",
+        look_at="reorg, and whether every change of the tip goes through self.set_tip",
     )
     expect_one_winner(run, (small[0], large[0]), conflicting)
     expect(
@@ -135,11 +135,7 @@ def run_partitions(program: Program, sizes: Sequence[int], runs: int) -> None:
 
 
 @checks(
-    "16.W",
-    "without faults, miners agree, and a block at depth 30 never changes",
-    points=2,
-    source=CONSENSUS,
-    look_at="whether a miner leaves its own branch when another has more work",
+    "16.W", "without faults, miners agree, and a block at depth 30 never changes", points=2, source=CONSENSUS
 )
 def deep_blocks_are_stable(program: Program) -> None:
     def play(run: Simulation) -> None:
@@ -155,7 +151,6 @@ def deep_blocks_are_stable(program: Program) -> None:
     "after a partition, miners agree, and only one of two conflicting payments survives",
     points=4,
     source=CONSENSUS,
-    look_at="how a miner catches up with a long branch that it has never seen",
     not_shown="that a confirmed payment is final: an attacker with enough hash rate can reverse it",
 )
 def recovers_from_partitions(program: Program) -> None:

@@ -93,13 +93,7 @@ LONG_HISTORY = [("", "aaa"), *(("a" * height, "a" * (height + 1)) for height in 
 """Safe votes, after which a request can conflict with only the oldest of them."""
 
 
-@checks(
-    "16.8",
-    "a validator never signs a double vote",
-    points=2,
-    source=CASPER,
-    look_at="whether you compare heights, and with more than the latest vote",
-)
+@checks("16.8", "a validator never signs a double vote", points=2, source=CASPER)
 def refuses_double_votes(program: Program) -> None:
     for pair in DOUBLE_VOTES:
         for first, second in permutations(pair):
@@ -109,13 +103,7 @@ def refuses_double_votes(program: Program) -> None:
         request_all(program, [*LONG_HISTORY, ("", "bbb"), ("bbb", "bbbb")], restart=restart)
 
 
-@checks(
-    "16.8",
-    "a validator never signs a surround vote",
-    points=2,
-    source=CASPER,
-    look_at="both directions: the new vote may surround an old one, or be surrounded by it",
-)
+@checks("16.8", "a validator never signs a surround vote", points=2, source=CASPER)
 def refuses_surround_votes(program: Program) -> None:
     for pair in SURROUND_VOTES:
         for first, second in permutations(pair):
@@ -125,13 +113,7 @@ def refuses_surround_votes(program: Program) -> None:
     request_all(program, [*LONG_HISTORY, ("a", "aa")])
 
 
-@checks(
-    "16.8",
-    "a validator signs votes that move forward",
-    points=2,
-    source=CASPER,
-    look_at="the first vote, a repeated source, and whether you record votes that you refuse",
-)
+@checks("16.8", "a validator signs votes that move forward", points=2, source=CASPER)
 def signs_new_votes(program: Program) -> None:
     for restart in (False, True):
         forward = [("", "a"), ("", "aa"), ("aa", "aaa"), ("aa", "aaaaa"), ("bbb", "bbbbbb")]
@@ -140,13 +122,7 @@ def signs_new_votes(program: Program) -> None:
         request_all(program, [("", "aaa"), ("aa", "aaa"), ("a", "aaaa")], restart=restart)
 
 
-@checks(
-    "16.8",
-    "slashing protection survives a crash",
-    points=2,
-    source="EIP-3076",
-    look_at="whether everything that you compare with comes from self.storage",
-)
+@checks("16.8", "slashing protection survives a crash", points=2, source="EIP-3076")
 def remembers_votes_after_a_crash(program: Program) -> None:
     for pair in DOUBLE_VOTES + SURROUND_VOTES:
         for order in permutations(pair):
@@ -165,11 +141,7 @@ def sign_randomly(program: Program, draw: Random, requests: int) -> None:
 
 
 @checks(
-    "16.8",
-    "no random sequence of requests and crashes makes a validator slashable",
-    points=2,
-    source=CASPER,
-    look_at="requests for old heights, long after the first vote",
+    "16.8", "no random sequence of requests and crashes makes a validator slashable", points=2, source=CASPER
 )
 def signs_safely_at_random(program: Program) -> None:
     for number in range(30):
@@ -215,13 +187,7 @@ class Counting:
             )
 
 
-@checks(
-    "16.9",
-    "a supermajority link needs two thirds of the stake",
-    points=3,
-    source=CASPER,
-    look_at="the threshold: at least two thirds of all stake, without rounding down",
-)
+@checks("16.9", "a supermajority link needs two thirds of the stake", points=3, source=CASPER)
 def weighs_votes_by_stake(program: Program) -> None:
     Counting(program).link("", "a", "v1 v2 v4 v5")
     Counting(program).link("", "a", "v2 v3 v4 v5")
@@ -231,13 +197,7 @@ def weighs_votes_by_stake(program: Program) -> None:
         Counting(program, {"v1": almost, "v2": 1, "v3": total - almost - 1}).link("", "a", "v1 v2")
 
 
-@checks(
-    "16.9",
-    "votes count only for their own link",
-    points=2,
-    source=CASPER,
-    look_at="whether you group votes by both source and target, and count each validator once",
-)
+@checks("16.9", "votes count only for their own link", points=2, source=CASPER)
 def counts_each_link_separately(program: Program) -> None:
     Counting(program).link("", "a", "v1 v1 v2").link("", "b", "v3 v4")
     Counting(program).link("", "a").link("a", "aa", "v1 v2").link("", "aa", "v3 v4 v1")
@@ -246,11 +206,7 @@ def counts_each_link_separately(program: Program) -> None:
 
 
 @checks(
-    "16.9",
-    "a link counts only from a justified source to one of its descendants",
-    points=2,
-    source=CASPER,
-    look_at="is_descendant, and whether the source is in self.justified",
+    "16.9", "a link counts only from a justified source to one of its descendants", points=2, source=CASPER
 )
 def requires_a_justified_ancestor(program: Program) -> None:
     Counting(program).link("a", "aa").link("aa", "aaa")
@@ -259,26 +215,14 @@ def requires_a_justified_ancestor(program: Program) -> None:
     Counting(program).link("a", "bb").link("", "a")
 
 
-@checks(
-    "16.9",
-    "only a link to its direct child finalizes a checkpoint",
-    points=2,
-    source=CASPER,
-    look_at="which end of the link is finalized, and links that skip a height",
-)
+@checks("16.9", "only a link to its direct child finalizes a checkpoint", points=2, source=CASPER)
 def finalizes_by_direct_child(program: Program) -> None:
     Counting(program).link("", "a").link("a", "aa").link("aa", "aab")
     Counting(program).link("", "a").link("a", "aaa").link("aaa", "aaaa")
     Counting(program).link("", "a").link("", "aa").link("a", "aa")
 
 
-@checks(
-    "16.9",
-    "early votes count as soon as their source is justified",
-    points=3,
-    source=CASPER,
-    look_at="whether one new link can activate a whole chain of earlier ones",
-)
+@checks("16.9", "early votes count as soon as their source is justified", points=3, source=CASPER)
 def counts_early_votes(program: Program) -> None:
     for order in permutations([("", "a"), ("a", "aa"), ("aa", "aaa")]):
         validator = Counting(program)
@@ -307,7 +251,6 @@ def count_randomly(program: Program, draw: Random, links: int) -> None:
     "random votes in a random order justify and finalize the right checkpoints",
     points=2,
     source=CASPER,
-    look_at="checkpoints that become justified below or beside the highest one",
 )
 def counts_random_votes(program: Program) -> None:
     for number in range(20):
@@ -342,9 +285,21 @@ def slashed_by(program: Program, votes: Sequence[Vote]) -> set[str]:
         expect(is_pair, f"the evidence against {validator} must be a pair of the given votes")
         case = f"{validator} is accused of {link_text(pair[0])} and {link_text(pair[1])}"
         for vote in pair:
-            expect(vote.validator == validator, f"{case}, but one of them is a vote of {vote.validator}")
-            expect(is_authentic(vote), f"{case}, but one of the signatures is forged")
-        expect(offence(*pair), f"{case}, but these votes violate no slashing condition")
+            expect(
+                vote.validator == validator,
+                f"{case}, but one of them is a vote of {vote.validator}",
+                look_at="how you match votes to validators",
+            )
+            expect(
+                is_authentic(vote),
+                f"{case}, but one of the signatures is forged",
+                look_at="is_authentic, for both votes of a pair",
+            )
+        expect(
+            offence(*pair),
+            f"{case}, but these votes violate no slashing condition",
+            look_at="which pairs of votes you treat as evidence",
+        )
     accused = {validator for validator, _ in result}
     unaccused = [vote for vote in votes if vote.validator not in accused and is_authentic(vote)]
     for one, other in combinations(unaccused, 2):
@@ -354,13 +309,7 @@ def slashed_by(program: Program, votes: Sequence[Vote]) -> set[str]:
     return accused
 
 
-@checks(
-    "16.10",
-    "an honest validator is never accused",
-    points=3,
-    source=CASPER,
-    look_at="duplicates, votes that share a source, and votes of different validators",
-)
+@checks("16.10", "an honest validator is never accused", points=3, source=CASPER)
 def spares_honest_validators(program: Program) -> None:
     slashed_by(program, [])
     slashed_by(program, [vote_of("v1", "", "a"), vote_of("v1", "", "a")])
@@ -372,13 +321,7 @@ def spares_honest_validators(program: Program) -> None:
     slashed_by(program, [vote_of("v1", "", "a"), vote_of("v1", "a", "bb")])
 
 
-@checks(
-    "16.10",
-    "every double vote and surround vote is found",
-    points=3,
-    source=CASPER,
-    look_at="all pairs of one validator's votes, in both orders",
-)
+@checks("16.10", "every double vote and surround vote is found", points=3, source=CASPER)
 def finds_every_offender(program: Program) -> None:
     for pair in DOUBLE_VOTES + SURROUND_VOTES + MALFORMED_OFFENCES:
         for order in permutations(pair):
@@ -389,13 +332,7 @@ def finds_every_offender(program: Program) -> None:
     slashed_by(program, [*history, vote_of("v1", "", "b")])
 
 
-@checks(
-    "16.10",
-    "a forged vote is not evidence",
-    points=2,
-    source=CASPER,
-    look_at="is_authentic, for both votes of a pair",
-)
+@checks("16.10", "a forged vote is not evidence", points=2, source=CASPER)
 def ignores_forged_votes(program: Program) -> None:
     for pair in (DOUBLE_VOTES[0], SURROUND_VOTES[0]):
         one, other = (vote_of("v1", *link) for link in pair)
@@ -425,13 +362,7 @@ def audit_randomly(program: Program, draw: Random, size: int) -> None:
     slashed_by(program, votes)
 
 
-@checks(
-    "16.10",
-    "exactly the offenders are found among random votes",
-    points=2,
-    source=CASPER,
-    look_at="offences whose two votes are far apart",
-)
+@checks("16.10", "exactly the offenders are found among random votes", points=2, source=CASPER)
 def audits_random_votes(program: Program) -> None:
     for number in range(30):
         audit_randomly(program, dice(number), 2 + number // 4)

@@ -92,20 +92,13 @@ def attack_with_a_minority(program: Program, byzantine: Sequence[str], runs: int
     "with less than a third of the stake Byzantine, no conflicting checkpoints are finalized",
     points=3,
     source=THEOREM_1,
-    look_at="the slashing conditions in may_sign, and the threshold in on_vote",
 )
 def safe_below_a_third(program: Program) -> None:
     for byzantine in (("v2",), ("v4", "v5")):
         attack_with_a_minority(program, byzantine, runs=12)
 
 
-@checks(
-    "16.F",
-    "safety does not depend on timing",
-    points=2,
-    source=THEOREM_1,
-    look_at="proposals that arrive out of order, and restarts between them",
-)
+@checks("16.F", "safety does not depend on timing", points=2, source=THEOREM_1)
 def safe_in_any_order(program: Program) -> None:
     work = [("propose", EVERYONE, path) for path in ("a", "b", "aa", "bbb")]
     limits = Walk(steps_max=120, restarts=3, cuts=1, duplicates=True)
@@ -142,20 +135,13 @@ def attack_with_a_third(
     "if conflicting checkpoints are finalized, a third of the stake is slashable",
     points=4,
     source=THEOREM_1,
-    look_at="whether find_slashable covers both slashing conditions",
 )
 def accountable_from_a_third(program: Program) -> None:
     attack_with_a_third(program, ("v1",), ("v2", "v4"), ("v3", "v5"), runs=8)
     attack_with_a_third(program, ("v2", "v4"), ("v1",), ("v3", "v5"), runs=8)
 
 
-@checks(
-    "16.F",
-    "finality resumes after a partition and a crash",
-    points=2,
-    source=CASPER,
-    look_at="links that skip heights, and votes that arrive late",
-)
+@checks("16.F", "finality resumes after a partition and a crash", points=2, source=CASPER)
 def finality_resumes(program: Program) -> None:
     def play(run: Simulation) -> None:
         names = dice(run.seed).sample(EVERYONE, 5)

@@ -112,6 +112,7 @@ class Endorser:
         expect(
             rwset.reads == reads,
             f"for the script {list(steps)}, reads is {listed(rwset.reads)}, expected {listed(reads)}",
+            look_at="where the read set of your response comes from",
         )
         got = {(query.start, query.end, tuple(sorted(query.results))) for query in rwset.range_queries}
         ranges = {
@@ -123,6 +124,7 @@ class Endorser:
             got == ranges,
             f"for the script {list(steps)}, the range queries (start, end, results) are {listed(got)}, "
             f"expected {listed(ranges)}",
+            look_at="where the range queries of your response come from",
         )
 
     def expect_writes(self, *steps: Step) -> None:
@@ -131,6 +133,7 @@ class Endorser:
         expect(
             writes == set(wanted),
             f"for the script {list(steps)}, writes is {listed(writes)}, expected {listed(wanted)}",
+            look_at="where the write set of your response comes from",
         )
 
 
@@ -143,7 +146,7 @@ def endorsement_changes_nothing(program: Program) -> None:
     expect(
         isinstance(response, ProposalRejected),
         f"the chaincode raised ChaincodeError, but the peer sent {type(response).__name__}",
-        look_at="whether you catch ChaincodeError",
+        look_at="whether you run the chaincode, and what happens to its ChaincodeError",
     )
 
 
@@ -152,7 +155,6 @@ def endorsement_changes_nothing(program: Program) -> None:
     "the read set has the version of every key that was read, even an absent one",
     points=2,
     source=READ_WRITE_SETS,
-    look_at="stub.keys_read; if absent keys are omitted, two farms can register the same lot",
 )
 def records_read_versions(program: Program) -> None:
     peer = Endorser(program)
@@ -163,13 +165,7 @@ def records_read_versions(program: Program) -> None:
     peer.expect_reads()
 
 
-@checks(
-    "17.1",
-    "each range query is recorded with its results",
-    points=2,
-    source=READ_WRITE_SETS,
-    look_at="stub.ranges_read",
-)
+@checks("17.1", "each range query is recorded with its results", points=2, source=READ_WRITE_SETS)
 def records_range_queries(program: Program) -> None:
     peer = Endorser(program)
     peer.expect_reads(("range", "b", "f"))
@@ -178,13 +174,7 @@ def records_range_queries(program: Program) -> None:
     peer.expect_reads(("range", "a", "g"), ("range", "b", "g"), ("get", "d"), ("put", "d", None))
 
 
-@checks(
-    "17.1",
-    "the write set has the last value written to each key",
-    points=2,
-    source=READ_WRITE_SETS,
-    look_at="stub.writes, which may have several entries for one key",
-)
+@checks("17.1", "the write set has the last value written to each key", points=2, source=READ_WRITE_SETS)
 def records_last_writes(program: Program) -> None:
     peer = Endorser(program)
     peer.expect_writes(("put", "a", 9), ("put", "c", 0), ("put", "a", 5))
@@ -193,13 +183,7 @@ def records_last_writes(program: Program) -> None:
     peer.expect_writes(("get", "a"))
 
 
-@checks(
-    "17.1",
-    "peers with the same state sign the same result",
-    points=1,
-    source=EXECUTION,
-    look_at="what you pass to self.sign",
-)
+@checks("17.1", "peers with the same state sign the same result", points=1, source=EXECUTION)
 def signs_the_result(program: Program) -> None:
     steps = (("get", "a"), ("sum", "b", "g", "c"), ("put", "a", 2), ("put", "a", 3))
     results = set()
@@ -211,6 +195,7 @@ def signs_the_result(program: Program) -> None:
             response.endorsement
             == endorsement_by(organization, result_digest(peer.proposal, response.rwset)),
             f"the endorsement is not {organization}'s signature over the proposal and the returned rwset",
+            look_at="what you pass to self.sign",
         )
     expect(len(results) == 1, "farm1 and lab1 have the same state, but returned different read-write sets")
 
@@ -241,7 +226,6 @@ class RandomProposals:
     "every proposal, even a repeated one, is simulated on the current state",
     points=2,
     source=EXECUTION,
-    look_at="anything that you keep from one call to the next",
 )
 def simulates_on_current_state(program: Program) -> None:
     peer, steps = Endorser(program), (("copy", "a", "c"), ("sum", "b", "f", "g"))
@@ -293,13 +277,7 @@ def expect_truth_table(program: Program, policy: Policy, candidates: list[frozen
         expect_evaluation(program, policy, endorsements, signers in satisfying, about)
 
 
-@checks(
-    "17.2",
-    "AND, OR and OutOf are evaluated at any depth",
-    points=3,
-    source=VALIDATION,
-    look_at="how you combine the results of the sub-policies",
-)
+@checks("17.2", "AND, OR and OutOf are evaluated at any depth", points=3, source=VALIDATION)
 def evaluates_nested_policies(program: Program) -> None:
     draw = dice()
     fixed: list[Policy] = [
@@ -318,13 +296,7 @@ def evaluates_nested_policies(program: Program) -> None:
         expect_truth_table(program, policy, subsets())
 
 
-@checks(
-    "17.2",
-    "several endorsements from one organization count once",
-    points=2,
-    source=VALIDATION,
-    look_at="whether you count endorsements or organizations",
-)
+@checks("17.2", "several endorsements from one organization count once", points=2, source=VALIDATION)
 def counts_organizations(program: Program) -> None:
     lab, farm = endorsement_by("lab", DIGEST), endorsement_by("farm", DIGEST)
     for policy in (("OutOf", 2, "farm", "lab", "retailer"), ("AND", "farm", "lab")):
@@ -332,13 +304,7 @@ def counts_organizations(program: Program) -> None:
         expect_evaluation(program, policy, [lab, lab, farm], True, "endorsements from lab, lab and farm")
 
 
-@checks(
-    "17.2",
-    "only valid signatures over this result count",
-    points=3,
-    source=VALIDATION,
-    look_at="each endorsement's digest and signature",
-)
+@checks("17.2", "only valid signatures over this result count", points=3, source=VALIDATION)
 def ignores_other_endorsements(program: Program) -> None:
     policy = ("AND", "farm", "lab")
     lab, farm = endorsement_by("lab", DIGEST), endorsement_by("farm", DIGEST)
@@ -381,22 +347,23 @@ def is_policy(value: Any) -> bool:
     return False
 
 
-@checks(
-    "17.2",
-    "no single organization can satisfy or veto the certification policy",
-    points=2,
-    look_at="certification_policy",
-)
+@checks("17.2", "no single organization can satisfy or veto the certification policy", points=2)
 def policy_tolerates_one_organization(program: Program) -> None:
     policy = program.call("certification_policy")
-    expect(is_policy(policy), f"{policy!r} is not a policy over the organizations {ORGANIZATIONS}")
+    expect(
+        is_policy(policy),
+        f"{policy!r} is not a policy over the organizations {ORGANIZATIONS}",
+        look_at="certification_policy",
+    )
     satisfying = satisfying_sets(policy, subsets())
     for organization in ORGANIZATIONS:
         expect(
             frozenset({organization}) not in satisfying,
             f"{organization} alone satisfies {policy}, so one bribe is enough to certify any lot",
+            look_at="certification_policy",
         )
         expect(
             frozenset(ORGANIZATIONS) - {organization} in satisfying,
             f"{policy} cannot be satisfied while {organization} is unavailable",
+            look_at="certification_policy",
         )

@@ -112,7 +112,7 @@ class Validator(PeerUnderTest):
             expect(
                 after[name] == before[name],
                 f"a restart changed the peer's {name} from {before[name]} to {after[name]}",
-                look_at="anything that you save in self.storage; a restart replays the blocks",
+                look_at="state that outlives a restart, as self.storage does; a restart replays the blocks",
             )
 
     def expect_block(self, about: str, *cases: tuple[Transaction, str]) -> None:
@@ -158,7 +158,6 @@ def applies_valid_writes(program: Program) -> None:
     "a transaction without the required endorsements stays in the block and has no effect",
     points=2,
     source=VALIDATION,
-    look_at="the policy and the digest that you pass to evaluate_policy",
 )
 def enforces_the_policy(program: Program) -> None:
     peer, failure = Validator(program), ENDORSEMENT_POLICY_FAILURE
@@ -175,11 +174,7 @@ def enforces_the_policy(program: Program) -> None:
 
 
 @checks(
-    "17.3",
-    "a stale read invalidates a transaction, also within a block",
-    points=3,
-    source=READ_WRITE_SETS,
-    look_at="which state you compare the read versions with",
+    "17.3", "a stale read invalidates a transaction, also within a block", points=3, source=READ_WRITE_SETS
 )
 def detects_stale_reads(program: Program) -> None:
     peer, conflict = Validator(program), MVCC_READ_CONFLICT
@@ -203,13 +198,7 @@ def detects_stale_reads(program: Program) -> None:
         peer.expect_block(f"the endorsers signed a read of a at {version}, not at (1, 0)", (claim, conflict))
 
 
-@checks(
-    "17.3",
-    "a changed range invalidates a transaction",
-    points=3,
-    source=READ_WRITE_SETS,
-    look_at="the keys and versions that each range query would see at the transaction's position",
-)
+@checks("17.3", "a changed range invalidates a transaction", points=3, source=READ_WRITE_SETS)
 def detects_phantoms(program: Program) -> None:
     for changes, code, about in (
         ([("put", "c", 1)], PHANTOM_READ_CONFLICT, "a key was inserted into the range b..f"),
@@ -231,13 +220,7 @@ def detects_phantoms(program: Program) -> None:
     peer.expect_block("an earlier block changed the range", (stale, PHANTOM_READ_CONFLICT))
 
 
-@checks(
-    "17.3",
-    "a transaction id is accepted only once",
-    points=2,
-    source=VALIDATION,
-    look_at="self.status, which covers only earlier blocks",
-)
+@checks("17.3", "a transaction id is accepted only once", points=2, source=VALIDATION)
 def rejects_duplicates(program: Program) -> None:
     peer = Validator(program)
     first, second = peer.script(("put", "a", 7)), peer.script(("put", "a", 8))
@@ -253,12 +236,7 @@ def rejects_duplicates(program: Program) -> None:
     peer.expect_block("a transaction from before a restart occurs again", (second, DUPLICATE_TXID))
 
 
-@checks(
-    "17.3",
-    "a transaction with several defects gets the code of one of them",
-    points=1,
-    look_at="which code you report when more than one applies",
-)
+@checks("17.3", "a transaction with several defects gets the code of one of them", points=1)
 def reports_the_first_code(program: Program) -> None:
     peer = Validator(program)
     steps = (("range", "a", "z"), ("get", "a"), ("put", "a", 2))
@@ -424,7 +402,7 @@ def without(organization: str) -> Callable[[Simulation], None]:
     return play
 
 
-@checks("17.V", "transactions commit while any one organization is down", points=2, look_at="your policy")
+@checks("17.V", "transactions commit while any one organization is down", points=2)
 def survives_an_outage(program: Program) -> None:
     for down, creator in zip(ORGANIZATIONS, (*ORGANIZATIONS[1:], ORGANIZATIONS[0]), strict=True):
         workload = {f"{creator}_app": [("register", "A"), ("transfer", "A", down)]}

@@ -26,6 +26,16 @@ def call_of(action: Any) -> tuple[Any, ...]:
     return action if isinstance(action, tuple) else ("record_event", action)
 
 
+def function_for(action: Any) -> str:
+    """Return the name of the learner's function that handles an action, or "" if given code handles it."""
+    match action:
+        case Transform() | Ship() | Receive():
+            return type(action).__name__.lower()
+        case ("recall", _):
+            return "recall"
+    return ""
+
+
 class Stock(PeerUnderTest):
     """A peer, and the lots, waste and debts that its valid transactions should have produced."""
 
@@ -36,6 +46,7 @@ class Stock(PeerUnderTest):
         self.waste_kg, self.harvested_kg, self.sold_kg = 0, sum(harvests.values()), 0
         self.debts: Counter[Obligation] = Counter()
         self.recalled: set[str] = set()
+        self.is_custody_only = role == "CustodyPeer"  # otherwise, events also run exercise 17.6
 
     def endorsed(self, creator: str, action: Any) -> Transaction:
         response = self.propose(creator, *call_of(action))
@@ -43,6 +54,7 @@ class Stock(PeerUnderTest):
             isinstance(response, ProposalResponse),
             f"{creator} proposed {action}, which is allowed, but the chaincode rejected it: "
             f"{getattr(response, 'reason', '')}",
+            look_at=function_for(action) if self.is_custody_only else "",
         )
         (again,) = self.node.deliver("app", signed_proposal(self.proposal))
         expect(
@@ -55,7 +67,11 @@ class Stock(PeerUnderTest):
 
     def expect_rejected(self, creator: str, action: Any, why: str) -> None:
         response = self.propose(creator, *call_of(action))
-        expect(not isinstance(response, ProposalResponse), f"{creator}'s {action} was endorsed, but {why}")
+        expect(
+            not isinstance(response, ProposalResponse),
+            f"{creator}'s {action} was endorsed, but {why}",
+            look_at=function_for(action),
+        )
 
     def do(self, creator: str, action: Any) -> None:
         self.commit(self.endorsed(creator, action))
@@ -67,7 +83,9 @@ class Stock(PeerUnderTest):
         for proposal in valid:
             self._apply(proposal.creator, proposal.function, *proposal.args)
         done = " and ".join(f"{proposal.function}{list(proposal.args)}" for proposal in valid)
-        self._compare(f"after {done or 'a block without valid transactions'}")
+        events = [proposal.args[0] for proposal in valid if proposal.function == "record_event"]
+        functions = sorted(set(map(function_for, events))) if self.is_custody_only else []
+        self._compare(f"after {done or 'a block without valid transactions'}", " and ".join(functions))
         return codes
 
     def affected(self) -> set[str]:
@@ -103,7 +121,7 @@ class Stock(PeerUnderTest):
                 self.debts[Obligation(creator, lots[lot_id].owner, lots[lot_id].price)] += 1
                 lots[lot_id] = replace(lots[lot_id], owner=creator, buyer=None, price=0)
 
-    def _compare(self, when: str) -> None:
+    def _compare(self, when: str, look_at: str) -> None:
         values = values_of(self.view)
 
         def under(prefix: str) -> dict[str, Any]:
@@ -112,17 +130,23 @@ class Stock(PeerUnderTest):
         lots = under("lot/")
         for lot_id in sorted(lots.keys() | self.lots.keys()):
             got, wanted = lots.get(lot_id), self.lots.get(lot_id)
-            expect(normalized(got) == normalized(wanted), f"{when}, {lot_id} is {got}, expected {wanted}")
+            expect(
+                normalized(got) == normalized(wanted),
+                f"{when}, {lot_id} is {got}, expected {wanted}",
+                look_at=look_at,
+            )
         waste = list(under("waste/").values())
         expect(
             all(isinstance(kg, int) for kg in waste) and sum(waste) == self.waste_kg,
             f'{when}, the values under "waste/" are {waste}, expected a total of {self.waste_kg} kg',
+            look_at='the keys and values that you write under "waste/"',
         )
         debts = Counter(under("owes/").values())
         expect(
             debts == self.debts,
             f'{when}, the values under "owes/" are {listed(debts.elements())}, '
             f"expected {listed(self.debts.elements())}",
+            look_at='the keys and values that you write under "owes/"',
         )
         total_kg = sum(lot.kg for lot in lots.values()) + self.waste_kg + self.sold_kg
         expect(
@@ -147,9 +171,7 @@ def transforms_lots(program: Program) -> None:
     stock.do("farm", Transform(("M", "D"), (("X", 1), ("Y", 77), ("Z", 77)), 5))
 
 
-@checks(
-    "17.4", "no record of waste overwrites another", points=2, look_at="the key under which you record waste"
-)
+@checks("17.4", "no record of waste overwrites another", points=2)
 def keeps_all_waste(program: Program) -> None:
     joined = [f"A{separator}B" for separator in ("", *"-_+,.:;| ")]
     stock = Stock(program, "CustodyPeer", **dict.fromkeys(["A", "B", "C", "D", "E", "F", *joined], 10))
@@ -199,7 +221,7 @@ def needs_both_signatures(program: Program) -> None:
     stock.do("packer", Transform(("B",), (("C", 100),)))
 
 
-@checks("17.4", "only a lot in the creator's stock can be used or shipped", points=2, look_at="held_lot")
+@checks("17.4", "only a lot in the creator's stock can be used or shipped", points=2)
 def requires_custody(program: Program) -> None:
     stock = Stock(program, A=100, B=50, C=10)
     stock.do("packer", ("harvest", "P", 10))
@@ -216,12 +238,7 @@ def requires_custody(program: Program) -> None:
     stock.expect_rejected("packer", Transform(("B",), (("X", 50),)), "the packer has not received B yet")
 
 
-@checks(
-    "17.4",
-    "each receipt creates exactly one obligation",
-    points=3,
-    look_at="the key and the amount of an obligation",
-)
+@checks("17.4", "each receipt creates exactly one obligation", points=3)
 def one_obligation_per_receipt(program: Program) -> None:
     stock = Stock(program, A=100)
     for number, price in enumerate((70, 70, 70, 90, 0, 5)):
@@ -232,7 +249,7 @@ def one_obligation_per_receipt(program: Program) -> None:
         stock.expect_rejected(buyer, Receive("A"), "A has already been received")
 
 
-@checks("17.4", "events on different lots do not conflict", points=2, look_at="keys that all events share")
+@checks("17.4", "events on different lots do not conflict", points=2)
 def avoids_hot_keys(program: Program) -> None:
     # One id is a prefix of the other, so a range query that is too wide causes a conflict.
     stock = Stock(program, A1=100, A=50)
@@ -242,7 +259,11 @@ def avoids_hot_keys(program: Program) -> None:
         ("packer", (Receive("X1"), Receive("X"))),
     ):
         codes = stock.commit(*(stock.endorsed(creator, event) for event in events))
-        expect(codes == (VALID, VALID), f"{events[0]} and {events[1]} in one block got the codes {codes}")
+        expect(
+            codes == (VALID, VALID),
+            f"{events[0]} and {events[1]} in one block got the codes {codes}",
+            look_at="keys that one event writes and the other reads",
+        )
 
 
 @checks("17.4", "mass is conserved in every order of two shipments and two splits", points=2)

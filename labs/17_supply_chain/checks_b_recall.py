@@ -103,12 +103,7 @@ def recalls_accumulate(program: Program) -> None:
         expect_precise(stock)
 
 
-@checks(
-    "17.6",
-    "a recall is exact when lots are split and mixed together again",
-    points=3,
-    look_at="what your search does when it reaches a lot for the second time",
-)
+@checks("17.6", "a recall is exact when lots are split and mixed together again", points=3)
 def recalls_remixed_lots(program: Program) -> None:
     for recalled in ("H1", "H2", "H3"):
         stock = Stock(program, "SupplyChainPeer", H1=10, H2=40, H3=10)
@@ -130,13 +125,7 @@ def recall_is_authorized(program: Program) -> None:
     stock.expect_rejected("inspector", ("recall", "H2"), "H2 does not exist")
 
 
-@checks(
-    "17.6",
-    "events on unaffected lots do not invalidate a recall",
-    points=3,
-    source=PHANTOMS,
-    look_at="the keys and ranges that recall reads",
-)
+@checks("17.6", "events on unaffected lots do not invalidate a recall", points=3, source=PHANTOMS)
 def recall_commits_under_load(program: Program) -> None:
     stock = warehouse(program)
     recall = stock.endorsed("inspector", ("recall", "H2"))
@@ -150,6 +139,7 @@ def recall_commits_under_load(program: Program) -> None:
         code == VALID,
         f"other lots were harvested, packed, shipped and sold while the recall of H2 was in flight, and the "
         f"recall got {code}. In a busy warehouse, it would never commit",
+        look_at="the keys and ranges that recall reads",
     )
     expect_precise(stock)
 

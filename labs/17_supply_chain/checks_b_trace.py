@@ -93,7 +93,7 @@ def expect_random_graph(program: Program, draw: Random, size: int) -> None:
     expect_traces(program, rows, wanted)
 
 
-@checks("17.5", "a link counts whatever its kind, time or weight", points=2, look_at="which events you skip")
+@checks("17.5", "a link counts whatever its kind, time or weight", points=2)
 def follows_every_link(program: Program) -> None:
     for kind, minute, kg in product(KINDS, (0, 5, 99_999), (0, 1, 9_999)):
         rows = ((5, "pack", "farm", "A", "B", 1), (minute, kind, "shop", "B", "C", kg))

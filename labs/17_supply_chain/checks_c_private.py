@@ -58,7 +58,7 @@ def expect_binding(program: Program, record: PrivateRecord, others: Iterable[Pri
         expect(
             not program.call("verify_private_data", commitment, other, shifted),
             f"the commitment to {record} also opens to {other}, if the salt gets the missing character",
-            look_at="how you turn the record into a string; serialize is unambiguous",
+            look_at="how you combine the record and the salt into the text that you hash",
         )
 
 
@@ -88,19 +88,26 @@ def salts_are_secret(program: Program) -> None:
             f"hash_private_data drew {8 * random_bytes} bits from `secrets`, expected at least 128. Hashing "
             "or padding a short random value does not make it harder to guess",
         )
-        expect(len(salt) >= 32, f"a salt has {len(salt)} characters, but 128 bits need 32 hexadecimal digits")
+        expect(
+            len(salt) >= 32,
+            f"a salt has {len(salt)} characters, but 128 bits need 32 hexadecimal digits",
+            look_at="hash_private_data",
+        )
         expect(
             not any(salt[start : start + 16] in commitment for start in range(len(salt) - 15)),
             "the commitment contains the salt, so everyone who reads the ledger can run a dictionary attack",
+            look_at="hash_private_data",
         )
         expect(
             len(commitment) == 64 and set(commitment) <= set("0123456789abcdef"),
             f"the commitment {commitment!r} is not a single hash of 64 hexadecimal digits",
+            look_at="hash_private_data",
         )
     varying = sum(len(set(column)) > 1 for column in zip(*salts, strict=False))
     expect(
         len(set(salts)) == len(salts) and varying >= 30,
         f"in 200 commitments to one record, the salts repeat or vary too little ({varying} characters vary)",
+        look_at="hash_private_data",
     )
 
 
@@ -116,7 +123,7 @@ def resists_dictionary_attack(program: Program) -> None:
             and not any(program.call("verify_private_data", commitment, guess, one) for one in tried),
             f"without being given the salt, an attacker recovered {guess.variety!r} from the commitment "
             f"at guess {number} of {len(VARIETIES)}",
-            look_at="whether the hash covers a secret, random salt",
+            look_at="whether both the commitment and its verification depend on a secret, random salt",
         )
 
 
@@ -219,11 +226,16 @@ def expect_range_proofs(program: Program, certificate: Certificate, thresholds: 
             continue
         expect(isinstance(proof, str), f"for {about}, prove_at_least returned {proof!r}, expected one hash")
         distances = [n for n, link in enumerate(links(proof, weight)) if link == credential.weight_anchor]
-        expect(distances, f"for {about}, the proof is not a link of the certificate's hash chain")
+        expect(
+            distances,
+            f"for {about}, the proof is not a link of the certificate's hash chain",
+            look_at="prove_at_least",
+        )
         expect(
             distances == [threshold],
             f"for {about}, the proof is {distances[0]} hashes from the anchor, so it tells the verifier "
             f"that the weight is at least {distances[0]}",
+            look_at="prove_at_least",
         )
         got = program.call("verify_at_least", credential, threshold, proof)
         expect(got is True, f"for {about}, verify_at_least returned {got!r} for a genuine proof")

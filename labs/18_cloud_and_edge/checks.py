@@ -34,11 +34,7 @@ def expect_random_predictions(program: Program, count: int) -> None:
 
 
 @checks(
-    "18.1",
-    "with three replicas, a write waits for the leader's nearest follower",
-    points=2,
-    source=QUORUMS,
-    look_at="how many followers the leader needs, given that it counts towards the majority",
+    "18.1", "with three replicas, a write waits for the leader's nearest follower", points=2, source=QUORUMS
 )
 def three_replicas(program: Program) -> None:
     expect_prediction(program, "London", "London", ("London", "Paris", "Sydney"))
@@ -48,11 +44,7 @@ def three_replicas(program: Program) -> None:
 
 
 @checks(
-    "18.1",
-    "the prediction matches a simulated write for any number of replicas",
-    points=2,
-    source=QUORUMS,
-    look_at="the size of a majority of 1, 2, 4 or 5 replicas",
+    "18.1", "the prediction matches a simulated write for any number of replicas", points=2, source=QUORUMS
 )
 def any_replication_factor(program: Program) -> None:
     replicas = ("Frankfurt", "Tokyo", "Dublin", "Sao Paulo", "Toronto", "Dubai")
@@ -92,7 +84,11 @@ def expect_optimal(
         len(replicas) == len(set(replicas) & set(regions)) == size and leader in replicas,
         f"{what}, expected {size} different regions from `regions`, including the leader",
     )
-    expect(constraint(replicas), f"{what}, which violates the constraint")
+    expect(
+        constraint(replicas),
+        f"{what}, which violates the constraint",
+        look_at="where you apply the constraint, and to which replicas",
+    )
     mean_ms = _mean_latency_ms(clients, leader, replicas)
     for others in allowed:
         for other in others:
@@ -108,12 +104,7 @@ def expect_random_optimum(program: Program, rng: Random) -> None:
     expect_optimal(program, clients, rng.sample(REGIONS, rng.randint(6, 9)), rng.randint(1, 5), constraint)
 
 
-@checks(
-    "18.2",
-    "the placement minimizes the clients' mean latency",
-    points=3,
-    look_at="whether you try every leader, and whether every client counts once",
-)
+@checks("18.2", "the placement minimizes the clients' mean latency", points=3)
 def minimizes_mean_latency(program: Program) -> None:
     expect_optimal(program, ("Sydney", "Singapore", "Johannesburg"), REGIONS, 3, Constraint())
     regions = ("Sydney", "Sao Paulo", "Tokyo", "Seoul", "Toronto", "Richmond", "London", "Paris")
@@ -132,12 +123,7 @@ def minimizes_mean_latency(program: Program) -> None:
                 expect_optimal(program, ("London",) * 10 + others, nearby, size, Constraint())
 
 
-@checks(
-    "18.2",
-    "the placement is the best one that meets the constraint, or None",
-    points=3,
-    look_at="which replicas you pass to the constraint, and what happens if it rejects them all",
-)
+@checks("18.2", "the placement is the best one that meets the constraint, or None", points=3)
 def meets_the_constraint(program: Program) -> None:
     expect_optimal(program, ("Oslo", "Toronto"), REGIONS, 3, Constraint(min_rtt_ms=60))
     expect_optimal(program, ("Tokyo", "Seoul"), REGIONS[::2], 3, Constraint(one_in=EU))

@@ -70,9 +70,13 @@ class BufferDriver:
         """Deliver a reading that was taken `after_ms` after the previous one."""
         self.time_ms += after_ms
         reading = Reading(sensor, self.time_ms, float(self.last_seq % 3), alarm)
-        sent, kept = self._deliver("greenhouse", reading)
+        sent, kept = self._deliver("greenhouse", reading, "enqueue")
         expect(not sent, "enqueue sent a message; leave that to the upload timer")
-        expect(kept and kept[-1].reading == reading, f"the buffer does not end with the new {reading}")
+        expect(
+            kept and kept[-1].reading == reading,
+            f"the buffer does not end with the new {reading}",
+            look_at="enqueue",
+        )
         expect(
             kept[-1].seq > self.last_seq,
             f"the new record has sequence number {kept[-1].seq}, but numbers up to {self.last_seq} "
@@ -86,75 +90,103 @@ class BufferDriver:
         seqs = {record.seq for record in kept}
         what = f"the buffer is {_numbers(kept)}"
         if len(full) <= self.capacity:
-            expect(kept == full, f"{what}, expected {_numbers(full)}: the disk is not full")
+            expect(
+                kept == full, f"{what}, expected {_numbers(full)}: the disk is not full", look_at="enqueue"
+            )
             return
-        expect(kept == tuple(r for r in full if r.seq in seqs), f"{what}; records were changed or reordered")
+        expect(
+            kept == tuple(r for r in full if r.seq in seqs),
+            f"{what}; records were changed or reordered",
+            look_at="enqueue",
+        )
         if not (error := _downsampling_error(full, kept)):
             return
         for index, record in enumerate(full):
             is_protected = _downsampling_error(full, full[:index] + full[index + 1 :])
             expect(
-                is_protected, f"the gateway discarded {error}. It could have discarded record {record.seq}"
+                is_protected,
+                f"the gateway discarded {error}. It could have discarded record {record.seq}",
+                look_at="enqueue: which records it discards",
             )
         oldest = next(record for record in full if not record.reading.alarm)
         expect(
             kept == tuple(record for record in full if record != oldest),
             f"no record can be downsampled, and {what}; expected it to lose only record {oldest.seq}, "
             "the oldest that is not an alarm",
+            look_at="enqueue: which records it discards",
         )
 
     def ack(self, *seqs: int) -> None:
         """Deliver an acknowledgement."""
         wanted = tuple(record for record in self.records if record.seq not in seqs)
-        sent, kept = self._deliver(CLOUD, Ack(seqs))
+        sent, kept = self._deliver(CLOUD, Ack(seqs), "on_ack")
         expect(
-            kept == wanted, f"after {Ack(seqs)}, the buffer is {_numbers(kept)}, expected {_numbers(wanted)}"
+            kept == wanted,
+            f"after {Ack(seqs)}, the buffer is {_numbers(kept)}, expected {_numbers(wanted)}",
+            look_at="on_ack: which records it removes",
         )
         if wanted and wanted != self.records:
             expect(
                 sent == [Batch(wanted[:BATCH_SIZE])],
                 f"{Ack(seqs)} removed records and {_numbers(wanted)} remain; expected one Batch that starts "
                 f"with record {wanted[0].seq}, but the gateway sent {str(sent)[:200] if sent else 'nothing'}",
+                look_at="on_ack: when it calls self.upload()",
             )
         else:
             reason = "removed nothing" if wanted else "left the buffer empty"
-            expect(not sent, f"{Ack(seqs)} {reason}, but the gateway sent a batch")
+            expect(
+                not sent,
+                f"{Ack(seqs)} {reason}, but the gateway sent a batch",
+                look_at="on_ack: when it calls self.upload()",
+            )
         self.records = kept
 
-    def _deliver(self, source: str, message: Any) -> tuple[list[Any], tuple[Record, ...]]:
+    def _deliver(self, source: str, message: Any, handler: str) -> tuple[list[Any], tuple[Record, ...]]:
         """Return the messages sent and the new buffer. Also check the disk as each write leaves it."""
         disk = dict(self.node.storage)
         sent = self.node.deliver(source, message)
         kept = self.node.observe()["buffer"]
-        expect(all(isinstance(r, Record) for r in kept), "the buffer must contain only Record objects")
+        expect(
+            all(isinstance(r, Record) for r in kept),
+            "the buffer must contain only Record objects",
+            look_at=handler,
+        )
         expect(
             len(kept) <= self.capacity,
             f"the buffer has {len(kept)} records, but self.capacity is {self.capacity}",
+            look_at=handler,
         )
         old = {record.seq for record in kept if record.seq <= self.last_seq}
         for fields in (effect[1] for effect in self.node.effects if effect[0] == "save"):
             disk |= fields
-            self._expect_recoverable(disk, old)
+            self._expect_recoverable(disk, old, handler)
         expect(
             disk.get("buffer", ()) == kept,
             f"self.buffer is {_numbers(kept)}, but the disk has {_numbers(disk.get('buffer', ()))}",
-            look_at="whether you save the buffer after your last change to it",
+            look_at=f"{handler}: what you save after your last change to the buffer",
         )
         return sent, kept
 
-    def _expect_recoverable(self, disk: dict[str, Any], old: set[int]) -> None:
+    def _expect_recoverable(self, disk: dict[str, Any], old: set[int], handler: str) -> None:
         saved, next_seq = disk.get("buffer", ()), disk.get("next_seq", 1)
         expect(
             isinstance(saved, tuple) and all(isinstance(record, Record) for record in saved),
             "save the buffer as a tuple of Record objects",
+            look_at=handler,
         )
         what = f"one of the writes leaves the buffer {_numbers(saved)} on the disk"
-        expect(len(saved) <= self.capacity, f"{what}, which holds only {self.capacity} records")
-        expect(old <= {record.seq for record in saved}, f"{what}; a crash at that point would lose records")
+        expect(
+            len(saved) <= self.capacity, f"{what}, which holds only {self.capacity} records", look_at=handler
+        )
+        expect(
+            old <= {record.seq for record in saved},
+            f"{what}; a crash at that point would lose records",
+            look_at=handler,
+        )
         expect(
             next_seq > max([self.last_seq, *(record.seq for record in saved)]),
             f"{what}, with next_seq = {next_seq}; after a crash, a sequence number would be used twice",
-            look_at="whether one call to self.storage.save stores both buffer and next_seq",
+            look_at=f"{handler}: the value of next_seq on the disk after each save",
         )
 
 
@@ -191,7 +223,6 @@ class BufferModel:
     "readings are numbered and persisted, and no number is reused after a restart",
     points=2,
     source=AT_LEAST_ONCE,
-    look_at="what enqueue saves",
 )
 def persists_readings(program: Program) -> None:
     driver = BufferDriver(program, capacity=6)
@@ -210,7 +241,6 @@ def persists_readings(program: Program) -> None:
     "an acknowledgement removes exactly its records, and only a new one triggers the next batch",
     points=2,
     source="RFC 1123, section 4.2.3.1",
-    look_at="which records on_ack removes, and when it calls self.upload()",
 )
 def handles_acknowledgements(program: Program) -> None:
     driver = BufferDriver(program, capacity=30)
@@ -224,12 +254,7 @@ def handles_acknowledgements(program: Program) -> None:
     driver.ack(driver.records[0].seq)
 
 
-@checks(
-    "18.3",
-    "a full disk is downsampled without losing alarms, end points or long stretches",
-    points=3,
-    look_at="which records you consider, and whether their neighbours are from the same sensor",
-)
+@checks("18.3", "a full disk is downsampled without losing alarms, end points or long stretches", points=3)
 def downsamples_when_full(program: Program) -> None:
     driver = BufferDriver(program, capacity=8)
     for minute in range(30):
@@ -256,12 +281,7 @@ def downsamples_when_full(program: Program) -> None:
             driver.read(sensor, MINUTE_MS if step in (index, index + 1) else MAX_GAP_MS)
 
 
-@checks(
-    "18.3",
-    "if nothing can be downsampled, the oldest ordinary record is discarded",
-    points=1,
-    look_at="what enqueue does when every record is protected",
-)
+@checks("18.3", "if nothing can be downsampled, the oldest ordinary record is discarded", points=1)
 def evicts_as_last_resort(program: Program) -> None:
     driver = BufferDriver(program, capacity=5)
     for step in range(10):
@@ -324,7 +344,6 @@ def _expect_delivered(received: Sequence[Reading], stored: Sequence[Reading]) ->
     "after an outage, the cloud has every alarm exactly once and no long gaps",
     points=3,
     source=AT_LEAST_ONCE,
-    look_at="the checks above, which show smaller cases",
 )
 def survives_outages(program: Program) -> None:
     for minutes in (1, 40):

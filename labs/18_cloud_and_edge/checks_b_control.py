@@ -46,13 +46,20 @@ def count_reports(program: Program, readings: Iterable[Reading]) -> int:
             earlier.append(reading)
             node.deliver(CLOUD, Ack(tuple(record.seq for record in buffer)))
         else:
-            expect(earlier, f"{reading} is the first reading of its sensor, but it was not reported")
-            expect(not reading.alarm, f"{reading} is an alarm, but it was not reported")
+            expect(
+                earlier,
+                f"{reading} is the first reading of its sensor, but it was not reported",
+                look_at="should_report",
+            )
+            expect(
+                not reading.alarm, f"{reading} is an alarm, but it was not reported", look_at="should_report"
+            )
             silence_ms = reading.time_ms - earlier[-1].time_ms
             expect(
                 silence_ms < HEARTBEAT_MS,
                 f"{reading} was not reported, although that sensor's last report is {silence_ms:,} ms "
                 f"older; HEARTBEAT_MS is {HEARTBEAT_MS:,}",
+                look_at="should_report",
             )
         estimate = program.call("reconstruct", tuple(earlier[-REPORTS_KEPT:]), reading.time_ms)
         tolerance = TOLERANCE[reading.sensor]
@@ -61,6 +68,7 @@ def count_reports(program: Program, readings: Iterable[Reading]) -> int:
                 False,
                 f"for {reading}, the cloud reconstructs {estimate!r}, but the tolerance is {tolerance}. "
                 f"That sensor's last report is {earlier[-1]}",
+                look_at="reconstruct" if buffer else "should_report, and the estimate from reconstruct",
             )
     return sum(map(len, reports.values()))
 
@@ -83,12 +91,7 @@ def random_walk(rng: Random, steps: int) -> list[Reading]:
     return readings
 
 
-@checks(
-    "18.4",
-    "alarms and heartbeats are reported even if the value has not changed",
-    points=2,
-    look_at="reading.alarm, and the time since the last report of the same sensor",
-)
+@checks("18.4", "alarms and heartbeats are reported even if the value has not changed", points=2)
 def reports_alarms_and_heartbeats(program: Program) -> None:
     for sensor in SENSORS:
         count_reports(program, [Reading(sensor, step * SAMPLE_MS, 6.0, step > 1) for step in range(5)])
@@ -99,12 +102,7 @@ def reports_alarms_and_heartbeats(program: Program) -> None:
     count_reports(program, readings)
 
 
-@checks(
-    "18.4",
-    "the cloud can reconstruct every reading to within the sensor's tolerance",
-    points=3,
-    look_at="whether you compare with what the cloud knows, in both directions",
-)
+@checks("18.4", "the cloud can reconstruct every reading to within the sensor's tolerance", points=3)
 def stays_within_tolerance(program: Program) -> None:
     for sensor in SENSORS:
         for slope in (0.21, -0.21):
@@ -116,13 +114,7 @@ def stays_within_tolerance(program: Program) -> None:
     count_reports(program, random_walk(dice(), 250))
 
 
-@checks(
-    "18.4",
-    "in calm weather, at most 15% of the readings are reported",
-    points=2,
-    look_at="which readings you report although the cloud could predict them",
-    fixed_seed=True,
-)
+@checks("18.4", "in calm weather, at most 15% of the readings are reported", points=2, fixed_seed=True)
 def saves_bandwidth(program: Program) -> None:
     readings = weather(45, seed=dice().random())
     reported = count_reports(program, readings)
@@ -130,6 +122,7 @@ def saves_bandwidth(program: Program) -> None:
         reported <= 0.15 * len(readings),
         f"{reported} of {len(readings)} readings were reported ({reported / len(readings):.0%}), "
         "expected at most 15%",
+        look_at="should_report, and any estimate from reconstruct that it uses",
     )
 
 
@@ -169,9 +162,17 @@ class ControlDriver:
             else:  # chunks from before a restart may have been persisted
                 allowed = [old, config] if set(chunks) <= self.ever else [old]
                 reason = f"version {config.version} is incomplete"
-            expect(got in allowed, f"self.config is {got}, expected {allowed[0]}: {reason}")
+            expect(
+                got in allowed,
+                f"self.config is {got}, expected {allowed[0]}: {reason}",
+                look_at="on_config, and any other code that changes self.config or the stored chunks",
+            )
             saved = self.node.storage.get("config")
-            expect(saved == got, f"self.config is {got}, but a restart would load {saved}")
+            expect(
+                saved == got,
+                f"self.config is {got}, but a restart would load {saved}",
+                look_at="what you save whenever self.config changes",
+            )
             self.config = got
 
     def restart(self) -> None:
@@ -183,11 +184,16 @@ class ControlDriver:
         self.latest[sensor] = reading = Reading(sensor, self.sensor_time_ms, value, alarm)
         self.node.deliver("greenhouse", reading)
         is_open, reason = self.node.sent_to("greenhouse", RoofCommand).open, self._reason_to_close()
-        expect(not (is_open and reason), f"after {reading}, the roof is open, although {reason}")
+        expect(
+            not (is_open and reason),
+            f"after {reading}, the roof is open, although {reason}",
+            look_at="decide",
+        )
         expect(
             is_open or reason,
             f"after {reading}, the roof is closed, although there is no alarm, and every rule of a valid "
             f"configuration holds (self.now_ms is {self.node.now_us // 1000:,})",
+            look_at="decide",
         )
 
     def fair_weather(self) -> None:
@@ -274,7 +280,6 @@ def summer(version: int, valid_until_ms: int = HOUR_MS) -> Config:
     "18.5",
     "a configuration is applied and persisted atomically, once all of its chunks have arrived",
     points=3,
-    look_at="how you tell the chunks of different versions, and duplicates, apart",
 )
 def applies_config_atomically(program: Program) -> None:
     driver = ControlDriver(program)
@@ -292,12 +297,7 @@ def applies_config_atomically(program: Program) -> None:
     expect_interleaved_versions(program, dice())
 
 
-@checks(
-    "18.5",
-    "only a higher version replaces the current configuration",
-    points=2,
-    look_at="what you compare a chunk's version with, also after a restart",
-)
+@checks("18.5", "only a higher version replaces the current configuration", points=2)
 def ignores_older_versions(program: Program) -> None:
     driver = ControlDriver(program)
     driver.send(summer(2, 5 * HOUR_MS), 0, 1)
@@ -314,7 +314,6 @@ def ignores_older_versions(program: Program) -> None:
     "18.5",
     "the roof stays closed without a certainly valid configuration or a reading from every sensor",
     points=3,
-    look_at="how far ahead of self.now_ms the cloud's clock may be",
 )
 def fails_safe(program: Program) -> None:
     driver = ControlDriver(program)
@@ -332,12 +331,7 @@ def fails_safe(program: Program) -> None:
     questions(program, ControlModel, nodes=12, longest=30)
 
 
-@checks(
-    "18.5",
-    "the roof is open exactly when there is no alarm and every rule holds",
-    points=2,
-    look_at="whether you use the latest reading of every sensor",
-)
+@checks("18.5", "the roof is open exactly when there is no alarm and every rule holds", points=2)
 def follows_rules_and_alarms(program: Program) -> None:
     driver = ControlDriver(program)
     driver.send(Config(1, HOUR_MS, (*SUMMER_RULES, Rule("wind", 1.0, 20.0))))

@@ -47,12 +47,7 @@ def expect_disconnected_operation(program: Program, skew_ms: int) -> None:
                 expect(is_open, f"{what} the weather is fine and the configuration is valid")
 
 
-@checks(
-    "18.G",
-    "the gateway controls the roof through an outage, a power failure and clock skew",
-    points=3,
-    look_at="the checks of exercise 18.5, which show smaller cases",
-)
+@checks("18.G", "the gateway controls the roof through an outage, a power failure and clock skew", points=3)
 def operates_disconnected(program: Program) -> None:
     expect_disconnected_operation(program, -MAX_SKEW_MS)
 
@@ -93,7 +88,6 @@ def expect_better_than_baselines(
     "18.G",
     "the hybrid design is as responsive as edge-only, and delivers more than cloud-only in fewer bytes",
     points=3,
-    look_at="decide for the roof, should_report for the bytes, and enqueue for the coverage",
     not_shown="what happens if it hails while the gateway is down",
 )
 def beats_the_baselines(program: Program) -> None:

@@ -71,8 +71,16 @@ def local_update(
 ) -> ModelUpdate:
     update = program.call("client_update", model, tuple(readings), steps, rate)
     expect(isinstance(update, ModelUpdate), f"client_update returned {update!r}, expected a ModelUpdate")
-    expect(is_model(update.weights), f"the update has the weights {update.weights}, expected five numbers")
-    expect(update.count == len(readings), f"the update has count {update.count} for {len(readings)} readings")
+    expect(
+        is_model(update.weights),
+        f"the update has the weights {update.weights}, expected five numbers",
+        look_at="client_update",
+    )
+    expect(
+        update.count == len(readings),
+        f"the update has count {update.count} for {len(readings)} readings",
+        look_at="client_update",
+    )
     return update
 
 
@@ -94,6 +102,7 @@ def expect_steps(
             f"with len(readings) == {len(readings)} and learning_rate={rate}, step {step} goes from "
             f"{shown(before)} to {shown(after)}. That implies the gradient {shown(implied)}, "
             f"but it is {shown(slope)}",
+            look_at="client_update",
         )
         before = after
 
@@ -113,13 +122,7 @@ def expect_weighted(program: Program, updates: Sequence[ModelUpdate]) -> None:
         )
 
 
-@checks(
-    "18.6",
-    "each local step is a step of gradient descent",
-    points=2,
-    source=FEDAVG,
-    look_at="the sign of the step, and the model at which you compute the gradient",
-)
+@checks("18.6", "each local step is a step of gradient descent", points=2, source=FEDAVG)
 def takes_gradient_steps(program: Program) -> None:
     for count, steps, rate in ((6, 3, 0.5), (1, 2, 0.1), (120, 12, 0.25)):
         expect_gradient_descent(program, dice(count), count, steps, rate)
@@ -131,11 +134,7 @@ def takes_gradient_steps(program: Program) -> None:
 
 
 @checks(
-    "18.6",
-    "combining the updates is equivalent to a step on the pooled readings",
-    points=2,
-    source=FEDAVG,
-    look_at="how much influence each reading has on the result",
+    "18.6", "combining the updates is equivalent to a step on the pooled readings", points=2, source=FEDAVG
 )
 def weights_by_sample_count(program: Program) -> None:
     rng = dice()
@@ -155,18 +154,15 @@ def weights_by_sample_count(program: Program) -> None:
     expect_weighted(program, [ModelUpdate(INITIAL_MODEL, 2)])  # all weights are 0
 
 
-@checks(
-    "18.6",
-    "a greenhouse without readings has no influence",
-    points=2,
-    look_at="what both functions do when a count is 0",
-)
+@checks("18.6", "a greenhouse without readings has no influence", points=2)
 def handles_empty_greenhouses(program: Program) -> None:
     rng = dice()
     model = random_model(rng)
     empty = local_update(program, model, (), LOCAL_STEPS, LEARNING_RATE)
     expect(
-        is_close(empty.weights, model), f"without readings, {shown(model)} changed to {shown(empty.weights)}"
+        is_close(empty.weights, model),
+        f"without readings, {shown(model)} changed to {shown(empty.weights)}",
+        look_at="client_update",
     )
     expect_weighted(program, [empty, ModelUpdate(random_model(rng), 3), empty])
     for updates in ((), (empty,), (empty, empty)):
@@ -190,15 +186,14 @@ def expect_no_secrets(what: str, value: Any, secrets: Sequence[tuple[float, str]
     for text in re.findall(r"\d+\.\d+(?:e[-+]?\d+)?", canonical(encode(value))):
         index = bisect_left(secrets, (float(text) - 1e-12, ""))
         if index < len(secrets) and secrets[index][0] <= float(text) + 1e-12:
-            expect(False, f"{what} contains {secrets[index][1]}")
+            expect(
+                False,
+                f"{what} contains {secrets[index][1]}",
+                look_at="what client_update puts into the update",
+            )
 
 
-@checks(
-    "18.6",
-    "the metrics contain no feature value and no difference of two",
-    points=1,
-    look_at="what your metrics reveal about a greenhouse with very few readings",
-)
+@checks("18.6", "the metrics contain no feature value and no difference of two", points=1)
 def keeps_readings_out_of_metrics(program: Program) -> None:
     rng = dice()
     for count in (1, 2, 3, 8):
@@ -213,7 +208,6 @@ def keeps_readings_out_of_metrics(program: Program) -> None:
     "15 rounds of FedAvg come within 0.01 of the loss of centralized training",
     points=2,
     source=FEDAVG,
-    look_at="whether client_update starts from the model that it is given",
 )
 def matches_centralized_training(program: Program) -> None:
     data, model = training_data(offset=dice().randrange(12)), INITIAL_MODEL
@@ -252,7 +246,11 @@ class RoundDriver:
         if len(self.updates) == self.goal_count:
             self._expect_next_round(sent, may_discard=False)
         else:
-            expect(not sent, f"{self._status()}, but the aggregator ended the round")
+            expect(
+                not sent,
+                f"{self._status()}, but the aggregator ended the round",
+                look_at="when on_update ends a round, and what remains of the previous round",
+            )
 
     def deadline(self) -> None:
         self._expect_next_round(
@@ -312,11 +310,7 @@ class RoundModel:
 
 
 @checks(
-    "18.7",
-    "a round ends as soon as goal_count different greenhouses have reported",
-    points=2,
-    source=ROUNDS,
-    look_at="how you count duplicates, and what remains of the previous round",
+    "18.7", "a round ends as soon as goal_count different greenhouses have reported", points=2, source=ROUNDS
 )
 def ends_at_the_goal_count(program: Program) -> None:
     for goal_count in (3, 1, 8, 11):
@@ -332,13 +326,7 @@ def ends_at_the_goal_count(program: Program) -> None:
     driver.report("g03")
 
 
-@checks(
-    "18.7",
-    "at its deadline, a round ends with the updates that have arrived",
-    points=2,
-    source=ROUNDS,
-    look_at="on_deadline with half of the updates, with a few, and with none",
-)
+@checks("18.7", "at its deadline, a round ends with the updates that have arrived", points=2, source=ROUNDS)
 def ends_at_the_deadline(program: Program) -> None:
     for goal_count, arrivals in ((4, (2, 0, 1, 3, 0)), (5, (3, 2, 1, 4)), (8, (4, 3, 7))):
         driver = RoundDriver(program, goal_count)
@@ -353,13 +341,7 @@ def ends_at_the_deadline(program: Program) -> None:
         driver.deadline()
 
 
-@checks(
-    "18.7",
-    "stale updates are neither counted nor aggregated",
-    points=2,
-    source=ROUNDS,
-    look_at="report.round",
-)
+@checks("18.7", "stale updates are neither counted nor aggregated", points=2, source=ROUNDS)
 def ignores_stale_updates(program: Program) -> None:
     driver = RoundDriver(program, 2)
     driver.deadline()
@@ -369,12 +351,7 @@ def ignores_stale_updates(program: Program) -> None:
     questions(program, RoundModel, nodes=10, longest=30)
 
 
-@checks(
-    "18.7",
-    "the new model does not depend on the order of arrival",
-    points=1,
-    look_at="the order of the updates that you pass to federated_average",
-)
+@checks("18.7", "the new model does not depend on the order of arrival", points=1)
 def is_independent_of_arrival_order(program: Program) -> None:
     values = dict(zip(GREENHOUSES, (1e40, 1e20, 1.0, -1e20, -1e40), strict=False))
     names = list(values)
@@ -390,4 +367,8 @@ def is_independent_of_arrival_order(program: Program) -> None:
             expect(train.round == 2, f"the round is {train.round}, expected 2")
             models[train.model] = ", ".join(order)
         found = " and ".join(f"{shown(model)} in the order {order}" for model, order in models.items())
-        expect(len(models) == 1, f"the same five updates give {found}")
+        expect(
+            len(models) == 1,
+            f"the same five updates give {found}",
+            look_at="the order in which you combine the updates",
+        )

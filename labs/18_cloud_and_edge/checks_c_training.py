@@ -29,7 +29,6 @@ from labkit.nodes.program import Program
     "with a third of the greenhouses offline, the loss comes within 0.02 of centralized training",
     points=3,
     source=ROUNDS,
-    look_at="the checks of exercises 18.6 and 18.7, which show smaller cases",
 )
 def trains_despite_dropouts(program: Program) -> None:
     data = training_data(offset=dice().randrange(12))
@@ -67,7 +66,6 @@ def expect_no_canaries(program: Program, data: Mapping[str, Sequence[Example]]) 
     "18.T",
     "no message contains a reading or the difference of two readings",
     points=3,
-    look_at="what client_update puts into the update's metrics",
     not_shown="privacy, because it cannot detect rounded, encoded or inferred readings",
 )
 def sends_no_readings(program: Program) -> None:

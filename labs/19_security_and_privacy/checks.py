@@ -32,15 +32,28 @@ class Exchange:
         self.server = Party(enroll(server, expires=self.now + 1), client, draw.randbytes(32), self.now)
         self.hello = self.client_hello(self.client)
         accepted = self.server_hello(self.server, self.hello)
-        expect(accepted is not None, f"{server} rejected a genuine ClientHello from {client}")
+        expect(
+            accepted is not None,
+            f"{server} rejected a genuine ClientHello from {client}",
+            look_at="what client_hello sends and signs, and what server_hello verifies",
+        )
         self.reply, self.key = accepted
         expect(
             isinstance(self.key, bytes) and len(self.key) == 32,
             "server_hello returned a session key that is not 32 bytes",
+            look_at="derive_session_key, and what server_hello returns",
         )
         client_key = self.client_finish(self.reply)
-        expect(client_key is not None, f"{client} rejected a genuine ServerHello from {server}")
-        expect(client_key == self.key, f"{client} and {server} derived different session keys")
+        expect(
+            client_key is not None,
+            f"{client} rejected a genuine ServerHello from {server}",
+            look_at="what server_hello sends and signs, and what client_finish verifies",
+        )
+        expect(
+            client_key == self.key,
+            f"{client} and {server} derived different session keys",
+            look_at="derive_session_key, and how server_hello and client_finish call it",
+        )
 
     def client_hello(self, party: Party) -> Any:
         hello = self.program.call("probe_forged_hello", party)
@@ -104,7 +117,7 @@ class Exchange:
             yield replace(hello, **{name: value}), f"{type(hello).__name__}.{name}"
 
 
-@checks("19.1", "both parties derive the same key", points=1, source=TLS, look_at="what each side signs")
+@checks("19.1", "both parties derive the same key", points=1, source=TLS)
 def handshake_agrees_on_key(program: Program) -> None:
     draw = dice()
     for client, server in (("n1", "n2"), ("n2", "n1"), ("billing", "n10")):
@@ -114,6 +127,7 @@ def handshake_agrees_on_key(program: Program) -> None:
             run.hello
             == ClientHello(server, own.certificate, own.x25519_key, own.mlkem_key, run.hello.signature),
             "the ClientHello must contain self.peer, self.certificate, self.x25519_key and self.mlkem_key",
+            look_at="client_hello",
         )
 
 
@@ -190,7 +204,6 @@ def handshake_refuses_downgrade(program: Program) -> None:
     "the key depends on both secrets and on the whole transcript",
     points=2,
     source=TLS,
-    look_at="derive_session_key, and the arguments that you pass to it",
     not_shown="resistance to timing attacks and other side channels",
 )
 def key_binds_secrets_and_transcript(program: Program) -> None:
@@ -200,6 +213,7 @@ def key_binds_secrets_and_transcript(program: Program) -> None:
     expect(
         run.key in (key, run.derive(post_quantum, classical, run.hello, run.reply)),
         "the session key is not derive_session_key(X25519 secret, ML-KEM secret, hello, reply)",
+        look_at="derive_session_key, and how server_hello and client_finish call it",
     )
     changes = [((classical, post_quantum, hello, run.reply), f) for hello, f in run.modified(run.hello)]
     changes += [((classical, post_quantum, run.hello, reply), f) for reply, f in run.modified(run.reply)]
@@ -208,7 +222,11 @@ def key_binds_secrets_and_transcript(program: Program) -> None:
         changes.append(((classical, flip_bit(post_quantum, byte), run.hello, run.reply), "the ML-KEM secret"))
     for arguments, what in changes:
         equal = sum(a == b for a, b in zip(key, run.derive(*arguments), strict=True))
-        expect(equal < 16, f"after a change to {what}, the session key stayed wholly or partly the same")
+        expect(
+            equal < 16,
+            f"after a change to {what}, the session key stayed wholly or partly the same",
+            look_at="derive_session_key",
+        )
 
 
 # -- 19.3 Authorization ------------------------------------------------------------------------------
@@ -232,7 +250,6 @@ def expect_decisions(program: Program, cases: list[tuple[Case, bool, str]]) -> N
     "every combination of certificate, policy and origin gets the right decision",
     points=4,
     source=ZERO_TRUST,
-    look_at="the condition named in the message",
 )
 def authorize_matches_decision_table(program: Program) -> None:
     draw = dice()
@@ -273,13 +290,7 @@ def authorize_matches_decision_table(program: Program) -> None:
     expect_decisions(program, cases)
 
 
-@checks(
-    "19.3",
-    "each request is decided on the current state",
-    points=2,
-    source=ZERO_TRUST,
-    look_at="anything that you remember between requests",
-)
+@checks("19.3", "each request is decided on the current state", points=2, source=ZERO_TRUST)
 def authorize_decides_each_request(program: Program) -> None:
     old, new = enroll("c7", 5, TODAY + 10).certificate, enroll("c7", 6, TODAY + 30).certificate
     policies = (Policy("c7", "write", "orders", TODAY + 20),)

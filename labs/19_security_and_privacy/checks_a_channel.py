@@ -20,6 +20,7 @@ from labkit.runs.runtime import Runtime
 IPSEC = "RFC 4303, section 3.4.3"
 AEAD = "RFC 8439"
 DOLEV_YAO = "Dolev & Yao 1983"
+IN_WINDOW = "every line that consults, updates, saves or restores the replay window"
 TAG_BYTES = 16
 SAMPLE_BYTES = 16
 BLOCK_MAX = 10_000
@@ -94,16 +95,18 @@ class End:
         delivered = self.node.deliver(self.peer, record)
         return delivered[0].data if delivered else None
 
-    def must_reject(self, record: Record, what: str) -> None:
-        expect(self.decrypt(record) is None, f"{self.id} accepted {what}{self.crash_note}")
+    def must_reject(self, record: Record, what: str, look_at: str = "") -> None:
+        expect(self.decrypt(record) is None, f"{self.id} accepted {what}{self.crash_note}", look_at=look_at)
 
     def receive(self, record: Record, plaintext: bytes) -> None:
         """Deliver a genuine record, and compare the outcome with the model."""
         number, highest = record.sequence_number, max(self.accepted, default=-1)
         if number in self.accepted:
-            self.must_reject(record, f"record {number} a second time")
+            self.must_reject(record, f"record {number} a second time", IN_WINDOW)
         elif number <= highest - WINDOW_SIZE:
-            self.must_reject(record, f"record {number}, which is {highest - number} below the highest")
+            self.must_reject(
+                record, f"record {number}, which is {highest - number} below the highest", IN_WINDOW
+            )
         elif (result := self.decrypt(record)) is not None:
             expect(result == plaintext, f"{self.id} decrypted {result!r}, expected {plaintext!r}")
             self.accepted.add(number)
@@ -133,7 +136,11 @@ class Session:
             record = end.encrypt(b"%s %04d" % (end.id.encode(), len(end.sent)) + bytes(2 * SAMPLE_BYTES))
             keystream = record.ciphertext[-TAG_BYTES - SAMPLE_BYTES : -TAG_BYTES]
             name = f"record {record.sequence_number} of {end.id}"
-            expect(bytes(SAMPLE_BYTES) not in record.ciphertext, f"{name} contains its plaintext")
+            expect(
+                bytes(SAMPLE_BYTES) not in record.ciphertext,
+                f"{name} contains its plaintext",
+                look_at="encrypt",
+            )
             expect(
                 keystream not in self.keystreams,
                 f"{name} was encrypted with the same key and nonce as {self.keystreams.get(keystream)}",
@@ -242,13 +249,7 @@ def channel_never_reuses_nonce(program: Program) -> None:
             session.send(0)
 
 
-@checks(
-    "19.2",
-    "each record is accepted once, in any order within the window",
-    points=2,
-    source=IPSEC,
-    look_at="decrypt: when you consult and update the window",
-)
+@checks("19.2", "each record is accepted once, in any order within the window", points=2, source=IPSEC)
 def channel_accepts_once(program: Program) -> None:
     session = Session(program)
     session.send(0, 4)
@@ -271,7 +272,6 @@ def channel_accepts_once(program: Program) -> None:
     "modified and reflected records are rejected, and change nothing",
     points=2,
     source=IPSEC,
-    look_at="whether the two directions differ, and whether you verify the tag before updating the window",
     not_shown="that tags are compared in constant time; aead_decrypt does that for you",
 )
 def channel_rejects_forgeries(program: Program) -> None:
@@ -291,13 +291,7 @@ def channel_rejects_forgeries(program: Program) -> None:
     Session(program).ends[1].must_reject(other.ends[0].sent[0][0], "a record of a session with another key")
 
 
-@checks(
-    "19.2",
-    "a restarted receiver rejects replays and accepts new records",
-    points=2,
-    source=IPSEC,
-    look_at="what decrypt saves, and what restore reads",
-)
+@checks("19.2", "a restarted receiver rejects replays and accepts new records", points=2, source=IPSEC)
 def channel_survives_restarts(program: Program) -> None:
     session = Session(program)
     session.send(0, 6)
@@ -370,7 +364,6 @@ def expect_all_payments(run: Simulation) -> None:
     "a node accepts only what its peer sent, and only once",
     points=4,
     source=DOLEV_YAO,
-    look_at="the packet that Mallory injected last",
     not_shown="security against attacks that Mallory does not try; that needs a proof",
 )
 def mallory_cannot_forge(program: Program) -> None:
@@ -381,13 +374,7 @@ def mallory_cannot_forge(program: Program) -> None:
     scenarios(program, system, crash_replicas, runs=30, link=link, judge=authenticity)
 
 
-@checks(
-    "19.A",
-    "injected packets do not block genuine ones",
-    points=2,
-    source=IPSEC,
-    look_at="any state that a rejected packet changes",
-)
+@checks("19.A", "injected packets do not block genuine ones", points=2, source=IPSEC)
 def mallory_cannot_block(program: Program) -> None:
     system = System.of(with_adversary("SecureReplica", "Mallory", 3))
     scenarios(program, system, expect_all_payments, runs=12, link=Link(delay_ms=(1, 30)), judge=authenticity)

@@ -30,6 +30,7 @@ from labkit.nodes.telling import brief
 SHAMIR = "Shamir 1979"
 BONAWITZ = "Bonawitz et al. 2017"
 PAILLIER = "Paillier 1999"
+IN_TALLY = "tally, and add_ciphertexts if tally calls it"
 FIVE = ("n1", "n2", "n3", "n4", "n5")
 
 
@@ -49,10 +50,16 @@ def expect_shares(shares: Any, prime: int, count: int) -> None:
     is_pairs = isinstance(shares, tuple) and all(isinstance(s, tuple) and len(s) == 2 for s in shares)
     expect(is_pairs, f"split_secret returned {brief(shares)}, not a sequence of pairs (x, y)")
     xs = [x for x, _ in shares]
-    expect(xs == list(range(1, count + 1)), f"the {count} shares have x = {xs}, expected 1 to {count}")
+    expect(
+        xs == list(range(1, count + 1)),
+        f"the {count} shares have x = {xs}, expected 1 to {count}",
+        look_at="split_secret",
+    )
     for _, y in shares:
         expect(
-            type(y) is int and 0 <= y < prime, f"a share has y = {brief(y)}, not an integer modulo the prime"
+            type(y) is int and 0 <= y < prime,
+            f"a share has y = {brief(y)}, not an integer modulo the prime",
+            look_at="split_secret",
         )
 
 
@@ -94,35 +101,28 @@ def expect_secrecy(program: Program, prime: int, threshold: int, count: int) -> 
                     f"in a {threshold}-of-{count} split modulo {prime}, the shares {list(seen)} occur with "
                     f"probability {first.get(seen, 0)} if the secret is 0, but {other.get(seen, 0)} if it is "
                     f"{secret}, so they leak information",
+                    look_at="split_secret",
                 )
 
 
-@checks(
-    "19.4",
-    "any threshold or more shares reconstruct the secret",
-    points=3,
-    source=SHAMIR,
-    look_at="the degree of the polynomial, signs and division in the interpolation, and cached values",
-)
+@checks("19.4", "any threshold or more shares reconstruct the secret", points=3, source=SHAMIR)
 def shares_reconstruct_secret(program: Program) -> None:
     for prime in (11, PRIME):
         expect_reconstruction(program, prime, ((3, 5), (2, 3), (1, 2), (4, 4), (1, 1), (5, 7)))
 
 
-@checks(
-    "19.4",
-    "fewer than threshold shares reveal nothing",
-    points=3,
-    source=SHAMIR,
-    look_at="how many coefficients you draw, and from which range",
-)
+@checks("19.4", "fewer than threshold shares reveal nothing", points=3, source=SHAMIR)
 def shares_are_perfectly_secret(program: Program) -> None:
     for prime, threshold, count in ((11, 3, 5), (7, 2, 4), (5, 4, 4)):
         expect_secrecy(program, prime, threshold, count)
     splits = program.call("probe_split", PRIME, dice().getrandbits(32), *[(0, 2, 2)] * 4)
     values = {shares[0][1] for shares in splits}
-    expect(len(values) == 4, "two splits of the same secret gave the same share; draw new coefficients")
-    expect(max(values) > PRIME >> 32, "the shares of 0 are all small; draw from the whole field")
+    expect(len(values) == 4, "two splits of the same secret gave the same share", look_at="split_secret")
+    expect(
+        max(values) > PRIME >> 32,
+        "the shares of 0 are all small, so they do not hide the secret",
+        look_at="split_secret",
+    )
 
 
 # -- 19.5 Secure aggregation -------------------------------------------------------------------------
@@ -135,17 +135,15 @@ def expect_sum(rounds: Rounds, survivors: Sequence[str]) -> None:
     result, dropped = rounds.finish(survivors), sorted(set(rounds.ids) - set(survivors))
     clients, gone = ", ".join(rounds.ids), ", ".join(dropped) or "none"
     about = f"in round {rounds.start.round} with the clients {clients}, {gone} dropped out"
-    expect(result is not None, f"{about}, and the server got too few shares", look_at="reveal_share")
+    expect(
+        result is not None,
+        f"{about}, and the server has no result",
+        look_at="what reveal_share and unmask return",
+    )
     expect(result == expected, f"{about}; the server computed {result}, expected {expected}")
 
 
-@checks(
-    "19.5",
-    "an update is hidden by the self-mask and by every pairwise mask",
-    points=2,
-    source=BONAWITZ,
-    look_at="mask_input",
-)
+@checks("19.5", "an update is hidden by the self-mask and by every pairwise mask", points=2, source=BONAWITZ)
 def input_is_double_masked(program: Program) -> None:
     rounds, helper = Rounds(program, FIVE[:4], modulus=2**61 - 1, length=3), Aggregator()
     helper.modulus, helper.length = 2**61 - 1, 3
@@ -160,16 +158,11 @@ def input_is_double_masked(program: Program) -> None:
                 rounds.masked[id].masked in candidates,
                 f"in round {rounds.start.round}, the masked input of {id} is not its update plus or minus "
                 "its self-mask and each of its 3 pairwise masks, modulo self.modulus",
+                look_at="mask_input",
             )
 
 
-@checks(
-    "19.5",
-    "a client never reveals both of its shares for one client",
-    points=3,
-    source=BONAWITZ,
-    look_at="what reveal_share remembers",
-)
+@checks("19.5", "a client never reveals both of its shares for one client", points=3, source=BONAWITZ)
 def client_reveals_one_share(program: Program) -> None:
     rounds = Rounds(program, FIVE)
     for claims in (("", "n4", "n4", ""), ("n4", "", "", "n4"), ("n2 n3", "n3 n5", "n2", "n4 n5", "", "")):
@@ -185,22 +178,17 @@ def client_reveals_one_share(program: Program) -> None:
                     first_share[owner] = correct
                     kind = "private key" if dropped else "self-mask seed"
                     what = f"told that {owner} {state}, n1 did not reveal its share of {owner}'s {kind}"
-                    expect(shares.get(owner) == correct, what)
+                    expect(shares.get(owner) == correct, what, look_at="reveal_share")
                 else:
                     expect(
                         shares.get(owner) in (None, first_share[owner]),
                         f"told later in the same round that {owner} {state}, n1 revealed a second, different "
                         f"share; with both of {owner}'s secrets, the server can unmask its update",
+                        look_at="reveal_share",
                     )
 
 
-@checks(
-    "19.5",
-    "the server computes the survivors' sum for every set of dropouts",
-    points=3,
-    source=BONAWITZ,
-    look_at="the signs of the pairwise masks in mask_input and in unmask",
-)
+@checks("19.5", "the server computes the survivors' sum for every set of dropouts", points=3, source=BONAWITZ)
 def sum_survives_dropouts(program: Program) -> None:
     draw, rounds = dice(), Rounds(program, FIVE)
     for size in (5, 4, 3):
@@ -225,32 +213,32 @@ def small_key(draw: Random) -> PaillierPrivateKey:
             return PaillierPrivateKey(p, q)
 
 
-def decrypted(key: PaillierPrivateKey, ciphertext: Any) -> int:
+def decrypted(key: PaillierPrivateKey, ciphertext: Any, look_at: str) -> int:
     """Decrypt a value that the answer returned."""
     n = key.public_key.n
+    is_too_large = type(ciphertext) is int and ciphertext >= n * n
+    expect(
+        not is_too_large, "the result is at least n², but a ciphertext is a number modulo n²", look_at=look_at
+    )
     is_valid = type(ciphertext) is int and 0 < ciphertext < n * n and gcd(ciphertext, n) == 1
-    expect(is_valid, f"{brief(ciphertext, 20)} is not a valid ciphertext modulo n²")
+    expect(is_valid, f"{brief(ciphertext, 20)} is not a valid ciphertext modulo n²", look_at=look_at)
     return paillier_decrypt(key, ciphertext)
 
 
-@checks(
-    "19.6", "the combined ciphertext decrypts to the sum", points=2, source=PAILLIER, look_at="the modulus"
-)
+@checks("19.6", "the combined ciphertext decrypts to the sum", points=2, source=PAILLIER)
 def ciphertexts_add(program: Program) -> None:
     draw = dice()
     small = small_key(draw)
     for key, a, b in ((small, 2, 3), (small, 0, 0), (small, small.public_key.n - 1, 5), (ELECTION_KEY, 1, 1)):
         public = key.public_key
         left, right = (paillier_encrypt(public, value, draw.randrange) for value in (a, b))
-        result = decrypted(key, program.call("add_ciphertexts", public, left, right))
+        result = decrypted(key, program.call("add_ciphertexts", public, left, right), "add_ciphertexts")
         expected = (a + b) % public.n
         what = f"your {brief(a, 20)} + {b} decrypts to {brief(result, 20)}, expected {expected}"
-        expect(result == expected, what)
+        expect(result == expected, what, look_at="add_ciphertexts")
 
 
-@checks(
-    "19.6", "the tally counts every vote", points=3, source=PAILLIER, look_at="the initial value in tally"
-)
+@checks("19.6", "the tally counts every vote", points=3, source=PAILLIER)
 def tally_counts_votes(program: Program) -> None:
     draw = dice()
     key = small_key(draw)
@@ -262,8 +250,13 @@ def tally_counts_votes(program: Program) -> None:
         )
         totals = program.call("tally", key.public_key, ballots)
         expect(isinstance(totals, tuple), f"tally returned {brief(totals, 20)}, not a sequence")
-        counts, expected = [decrypted(key, t) for t in totals], [choices.count(c) for c in range(candidates)]
-        expect(counts == expected, f"{voters} ballots decrypt to {brief(tuple(counts))}, expected {expected}")
+        counts = [decrypted(key, total, IN_TALLY) for total in totals]
+        expected = [choices.count(c) for c in range(candidates)]
+        expect(
+            counts == expected,
+            f"{voters} ballots decrypt to {brief(tuple(counts))}, expected {expected}",
+            look_at=IN_TALLY,
+        )
 
 
 # -- 19.S The whole protocol -------------------------------------------------------------------------
@@ -274,7 +267,6 @@ def tally_counts_votes(program: Program) -> None:
     "the server's view depends only on the survivors' sum",
     points=3,
     source=BONAWITZ,
-    look_at="which masks remain once the server has removed those that it can compute",
     not_shown="privacy against clients that collude with the server",
 )
 def server_learns_only_sum(program: Program) -> None:
@@ -299,6 +291,7 @@ def server_learns_only_sum(program: Program) -> None:
                 views[inputs] == views[0, 0, 0],
                 f"when {when}, the server can tell the inputs {inputs} from (0, 0, 0), although the "
                 "survivors' sum modulo 3 is the same",
+                look_at="mask_input",
             )
 
 
@@ -319,13 +312,7 @@ def crash_clients(run: Simulation) -> None:
     )
 
 
-@checks(
-    "19.S",
-    "the sum is exact when clients crash mid-round",
-    points=3,
-    source=BONAWITZ,
-    look_at="unmask, with several dropouts",
-)
+@checks("19.S", "the sum is exact when clients crash mid-round", points=3, source=BONAWITZ)
 def sum_is_exact_under_crashes(program: Program) -> None:
     link = Link(delay_ms=(1, 10), duplication=0.1)
     for clients in (7, 4):

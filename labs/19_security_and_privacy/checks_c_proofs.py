@@ -47,31 +47,44 @@ class Keys:
         return self.program.call("probe_schnorr", self.group, self.draw.getrandbits(32), oracle, *calls)
 
     def expect_verdict(
-        self, call: tuple[Any, ...], verdict: bool, what: str, oracle: int | None = None
+        self, call: tuple[Any, ...], verdict: bool, what: str, oracle: int | None = None, look_at: str = ""
     ) -> None:
         ((result, _),) = self.calls(call, oracle=oracle)
-        expect(result is verdict, f"{call[0]} returned {brief(result)}, expected {verdict}, for {what}")
+        expect(
+            result is verdict,
+            f"{call[0]} returned {brief(result)}, expected {verdict}, for {what}",
+            look_at=look_at,
+        )
 
     def prove(self, context: str = CONTEXT) -> Proof:
         """Return a proof for the first key, which must verify."""
         ((proof, _),) = self.calls(("schnorr_prove", self.private[0], context))
         expect(isinstance(proof, Proof), f"schnorr_prove returned {brief(proof)}, not a Proof")
-        expect(0 <= proof.response < self.group.q, "the response is not from 0 to q - 1")
+        expect(
+            0 <= proof.response < self.group.q, "the response is not from 0 to q - 1", look_at="schnorr_prove"
+        )
         what = f"an honest proof in a group with a {self.group.p.bit_length()}-bit modulus"
-        self.expect_verdict(("schnorr_verify", self.public[0], context, proof), True, what)
+        both = "both schnorr_prove and schnorr_verify"
+        self.expect_verdict(("schnorr_verify", self.public[0], context, proof), True, what, look_at=both)
         return proof
 
     def sign(self, index: int, text: str = CONTEXT) -> RingSignature:
         """Return a ring signature by one member, which must verify."""
         ((signature, _),) = self.calls(("ring_sign", self.private[index], index, self.public, text))
         expect(isinstance(signature, RingSignature), f"ring_sign returned {brief(signature)}")
-        expect(len(signature.responses) == len(self.public), "there is not one response for each key")
+        expect(
+            len(signature.responses) == len(self.public),
+            "there is not one response for each key",
+            look_at="ring_sign",
+        )
         expect(
             all(0 <= value < self.group.q for value in (signature.challenge, *signature.responses)),
             "the signature contains a number that is not from 0 to q - 1",
+            look_at="ring_sign",
         )
         what = f"a signature by ring[{index}] in a ring of {len(self.public)}"
-        self.expect_verdict(("ring_verify", self.public, text, signature), True, what)
+        both = "both ring_sign and ring_verify"
+        self.expect_verdict(("ring_verify", self.public, text, signature), True, what, look_at=both)
         return signature
 
 
@@ -83,14 +96,14 @@ def expect_distinct_challenges(program: Program, calls: list[tuple[Any, ...]]) -
         expect(
             other == call,
             f"{call[0]} computes the same challenge for {other[1:]} and {call[1:]}",
-            look_at="the inputs of the hash: pass each one whole, as a separate value",
+            look_at="which values reach self.hash_to_scalar, and whether each is a whole, separate argument",
         )
 
 
 # -- 19.7 Schnorr proofs -----------------------------------------------------------------------------
 
 
-@checks("19.7", "honest proofs verify in every group", points=1, source=SCHNORR, look_at="mod p and mod q")
+@checks("19.7", "honest proofs verify in every group", points=1, source=SCHNORR)
 def schnorr_is_complete(program: Program) -> None:
     for group, count in ((SMALL_GROUP, 2), (TOY_GROUP, 100), (GROUP, 1)):
         keys = Keys(program, group)
@@ -98,13 +111,7 @@ def schnorr_is_complete(program: Program) -> None:
             keys.prove(f"login {number}")
 
 
-@checks(
-    "19.7",
-    "a proof is valid only unmodified, for its key and its context",
-    points=2,
-    source=SCHNORR,
-    look_at="the inputs of the hash, and the range checks",
-)
+@checks("19.7", "a proof is valid only unmodified, for its key and its context", points=2, source=SCHNORR)
 def schnorr_rejects_modified_proof(program: Program) -> None:
     keys = Keys(program)
     proof, key, (p, q) = keys.prove(), keys.public[0], (keys.group.p, keys.group.q)
@@ -128,13 +135,7 @@ def schnorr_rejects_modified_proof(program: Program) -> None:
         keys.expect_verdict(("schnorr_verify", key, CONTEXT, at_bound), False, what, oracle=2)
 
 
-@checks(
-    "19.7",
-    "a proof cannot be forged by computing the challenge first",
-    points=3,
-    source=FIAT_SHAMIR,
-    look_at="whether the challenge hashes both the public key and the commitment",
-)
+@checks("19.7", "a proof cannot be forged by computing the challenge first", points=3, source=FIAT_SHAMIR)
 def schnorr_resists_forgery(program: Program) -> None:
     keys = Keys(program)
     proof, key, (p, q, g) = keys.prove(), keys.public[0], (keys.group.p, keys.group.q, keys.group.g)
@@ -154,7 +155,6 @@ def schnorr_resists_forgery(program: Program) -> None:
     "proofs reveal nothing about the private key",
     points=3,
     source=SCHNORR,
-    look_at="where the nonce comes from, and whether the challenge is the result of self.hash_to_scalar",
     not_shown="resistance to timing attacks and other side channels",
 )
 def schnorr_is_zero_knowledge(program: Program) -> None:
@@ -171,8 +171,13 @@ def schnorr_is_zero_knowledge(program: Program) -> None:
     expect(
         len({proof.commitment for proof, _ in results}) == len(results),
         "two proofs used the same nonce; with different challenges, extract_key recovers the private key",
+        look_at="schnorr_prove: where the nonce comes from",
     )
-    expect(nonces[-1] - nonces[0] > q >> 24, "the nonces come from a small range, so they can be guessed")
+    expect(
+        nonces[-1] - nonces[0] > q >> 24,
+        "the nonces come from a small range, so they can be guessed",
+        look_at="schnorr_prove",
+    )
     expect_full_nonce_range(program)
 
 
@@ -189,20 +194,20 @@ def expect_full_nonce_range(program: Program) -> None:
     expect(
         not missing,
         f"with q = {TOY_GROUP.q}, none of 300 proofs used a nonce in {missing}; biased nonces leak the key",
+        look_at="schnorr_prove",
     )
     bits, wanted = max(nonces_of(Keys(program, GROUP), 2)).bit_length(), GROUP.q.bit_length()
     expect(
         bits > wanted - 24,
         f"q has {wanted} bits, but the nonces have only {bits}; short nonces leak the key",
+        look_at="schnorr_prove",
     )
 
 
 # -- 19.8 Ring signatures ----------------------------------------------------------------------------
 
 
-@checks(
-    "19.8", "every member of a ring can sign", points=2, source=AOS, look_at="where the ring wraps around"
-)
+@checks("19.8", "every member of a ring can sign", points=2, source=AOS)
 def ring_members_can_sign(program: Program) -> None:
     for group, count in ((SMALL_GROUP, 5), (SMALL_GROUP, 1), (SMALL_GROUP, 2), (TOY_GROUP, 7)):
         keys = Keys(program, group, count)
@@ -243,17 +248,11 @@ def expect_only_members_signatures(program: Program) -> None:
             result is False,
             f"in a group of order {keys.group.q}, ring_verify returned {brief(result)} for {other}, "
             "which ring_sign never produces for any member",
-            look_at="whether ring_verify goes around the whole ring, and the range of ring_sign's draws",
+            look_at="which signatures ring_verify accepts, and the range of ring_sign's draws",
         )
 
 
-@checks(
-    "19.8",
-    "all members' signatures are identically distributed",
-    points=3,
-    source=AOS,
-    look_at="which challenge you publish, and the range of every random value",
-)
+@checks("19.8", "all members' signatures are identically distributed", points=3, source=AOS)
 def ring_hides_signer(program: Program) -> None:
     expect_anonymity(program, TINY_GROUP, 3)
     expect_anonymity(program, TOY_GROUP, 2)
@@ -261,9 +260,15 @@ def ring_hides_signer(program: Program) -> None:
     results = keys.calls(*[("ring_sign", keys.private[1], 1, keys.public, CONTEXT)] * 3)
     responses = [response for signature, _ in results for response in signature.responses]
     expect(
-        len(set(responses)) == len(responses), "a response occurs twice; draw new values for each signature"
+        len(set(responses)) == len(responses),
+        "a response occurs twice in three signatures",
+        look_at="ring_sign",
     )
-    expect(min(responses) > keys.group.q >> 64, "some responses are small, so the signer's stands out")
+    expect(
+        min(responses) > keys.group.q >> 64,
+        "some responses are small, so the signer's stands out",
+        look_at="ring_sign",
+    )
 
 
 def expect_anonymity(program: Program, group: Group, count: int) -> None:
@@ -280,16 +285,11 @@ def expect_anonymity(program: Program, group: Group, count: int) -> None:
                 first.get(seen) == other.get(seen),
                 f"in a group of order {group.q}, ring[0] produces {seen} with probability "
                 f"{first.get(seen, 0)}, but ring[{index}] with probability {other.get(seen, 0)}",
+                look_at="ring_sign",
             )
 
 
-@checks(
-    "19.8",
-    "an outsider cannot sign, or adapt a signature",
-    points=3,
-    source=AOS,
-    look_at="the inputs of the hash, and the length and range checks in ring_verify",
-)
+@checks("19.8", "an outsider cannot sign, or adapt a signature", points=3, source=AOS)
 def ring_rejects_forgeries(program: Program) -> None:
     keys = Keys(program, count=5)
     ring, q = keys.public, keys.group.q

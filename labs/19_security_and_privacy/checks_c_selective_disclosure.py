@@ -88,18 +88,22 @@ class Parties:
         self.expect_results((presentation, None, what))
 
 
-@checks("19.9", "exactly the requested claims are disclosed", points=2, source=SD_JWT, look_at="present")
+@checks("19.9", "exactly the requested claims are disclosed", points=2, source=SD_JWT)
 def presentation_discloses_requested_claims(program: Program) -> None:
     parties = Parties(program)
     subsets = (("over_18",), tuple(dict(CLAIMS)), (), ("fines", "birth_date"))
     requests = [(names, parties.audience, parties.nonce) for names in subsets]
     for names, shown in zip(subsets, program.call("probe_present", parties.wallet, *requests), strict=True):
         disclosed = sorted(disclosure.name for disclosure in shown.disclosures)
-        expect(disclosed == sorted(names), f"asked for {sorted(names)}, the holder disclosed {disclosed}")
+        expect(
+            disclosed == sorted(names),
+            f"asked for {sorted(names)}, the holder disclosed {disclosed}",
+            look_at="present, and the disclosures that issue returns",
+        )
         parties.expect_results((shown, names, f"a presentation of {sorted(names)}"))
 
 
-@checks("19.9", "a hidden claim cannot be guessed from its digest", points=2, source=SD_JWT, look_at="issue")
+@checks("19.9", "a hidden claim cannot be guessed from its digest", points=2, source=SD_JWT)
 def digests_hide_claims(program: Program) -> None:
     parties = Parties(program)
     many = tuple((f"claim_{number:02}", True) for number in range(24))
@@ -112,28 +116,37 @@ def digests_hide_claims(program: Program) -> None:
             "issue did not return one disclosure for each claim",
         )
         digests = sorted(sha256(disclosure) for disclosure in disclosures)
-        expect(sorted(credential.digests) == digests, "the digests are not sha256(d) for each disclosure d")
-        expect(list(credential.digests) == digests, "the digests are not sorted, so their order is a hint")
+        expect(
+            sorted(credential.digests) == digests,
+            "the digests are not sha256(d) for each disclosure d",
+            look_at="issue",
+        )
+        expect(
+            list(credential.digests) == digests,
+            "the digests are not sorted, so their order is a hint",
+            look_at="issue",
+        )
         salts += [disclosure.salt for disclosure in disclosures]
     shortest = min(map(len, salts))
-    expect(shortest >= 16, f"a salt has {shortest} bytes, so a dictionary attack may find the claim")
     expect(
-        len(set(salts)) == len(salts), "two claims have the same salt, so disclosing one exposes the other"
+        shortest >= 16,
+        f"a salt has {shortest} bytes, so a dictionary attack may find the claim",
+        look_at="issue",
+    )
+    expect(
+        len(set(salts)) == len(salts),
+        "two claims have the same salt, so disclosing one exposes the other",
+        look_at="issue",
     )
     ((_, _, again),) = parties.issue(parties.issuer_key, CLAIMS)
     expect(
         not {disclosure.salt for disclosure in again} & set(salts),
         "the salts do not come from self.random_bytes, so a verifier may be able to compute them",
+        look_at="issue",
     )
 
 
-@checks(
-    "19.9",
-    "forged, transplanted, expired and revoked claims are rejected",
-    points=3,
-    source=SD_JWT,
-    look_at="what the issuer signs, and what verify compares",
-)
+@checks("19.9", "forged, transplanted, expired and revoked claims are rejected", points=3, source=SD_JWT)
 def verifier_rejects_invalid_credential(program: Program) -> None:
     parties = Parties(program)
     key, credential, disclosures = parties.wallet
@@ -159,7 +172,7 @@ def verifier_rejects_invalid_credential(program: Program) -> None:
         parties.must_reject(shown, f"a credential in which digests[{index}] was changed")
     serial, digit = divmod(credential.serial, 10)
     shifted = replace(credential, serial=serial, expires=int(f"{digit}{credential.expires}"))
-    what = "a credential in which a digit was moved from serial to expires; sign them as separate values"
+    what = "a credential in which a digit was moved from serial to expires"
     parties.must_reject(parties.forge((key, shifted, ())), what)
     for signer, forgery, what in (
         (key, replace(credential, serial=credential.serial + 1), "serial"),
@@ -184,13 +197,7 @@ def verifier_rejects_invalid_credential(program: Program) -> None:
         expect(result is None, f"verify did not return None for a credential that {what}")
 
 
-@checks(
-    "19.9",
-    "a presentation is valid once, for one verifier, from its holder",
-    points=3,
-    source=SD_JWT,
-    look_at="what the holder signs, and self.nonces",
-)
+@checks("19.9", "a presentation is valid once, for one verifier, from its holder", points=3, source=SD_JWT)
 def presentation_cannot_be_replayed(program: Program) -> None:
     parties = Parties(program)
     genuine, wallet, names = parties.genuine, parties.wallet, ("over_16", "name")
@@ -219,7 +226,7 @@ def presentation_cannot_be_replayed(program: Program) -> None:
         ),
         (
             replace(relayed, audience=parties.audience, nonce=parties.nonce),
-            "a presentation in which a letter was moved from nonce to audience; sign them as separate values",
+            "a presentation in which a letter was moved from nonce to audience",
         ),
         (
             parties.forge((parties.mallory_key, *wallet[1:])),

@@ -51,12 +51,7 @@ def expect_flags(
         )
 
 
-@checks(
-    "20.1",
-    "a value is compared with its own hour of the week, in both directions",
-    points=2,
-    look_at="which past values you use, and the sign of the deviation",
-)
+@checks("20.1", "a value is compared with its own hour of the week, in both directions", points=2)
 def respects_seasonality(program: Program) -> None:
     expect_flags(
         program,
@@ -71,12 +66,7 @@ def respects_seasonality(program: Program) -> None:
     )
 
 
-@checks(
-    "20.1",
-    "an incident in the history does not mask the next one",
-    points=2,
-    look_at="whether outliers move your estimates of the centre and the spread",
-)
+@checks("20.1", "an incident in the history does not mask the next one", points=2)
 def resists_past_incidents(program: Program) -> None:
     for week, factor in ((0, 0), (3, 0), (2, 5), (1, 0.6)):
         history = with_incident(hourly_history({}), week, factor)
@@ -85,12 +75,7 @@ def resists_past_incidents(program: Program) -> None:
         expect_flags(program, history, about, *cases, (TUESDAY_9, 1_250, True))
 
 
-@checks(
-    "20.1",
-    "the score is measured in standard deviations",
-    points=1,
-    look_at="what you divide by, and MAD_TO_SIGMA",
-)
+@checks("20.1", "the score is measured in standard deviations", points=1)
 def scales_with_the_spread(program: Program) -> None:
     for level, noise in ((1_000, 0.02), (1_000, 0.1), (0.05, 0.02), (0.05, 0.002), (5_000_000, 0.002)):
         sigma = level * noise * 0.72  # of five equally spaced values
@@ -102,7 +87,7 @@ def scales_with_the_spread(program: Program) -> None:
         )
 
 
-@checks("20.1", "a constant history is handled", points=1, look_at="what happens when the spread is 0")
+@checks("20.1", "a constant history is handled", points=1)
 def handles_zero_spread(program: Program) -> None:
     for level in (0, 40, 5_000_000):
         cases = (TUESDAY_9, level, False), (TUESDAY_9, level + 1, True), (TUESDAY_9, level - 1, True)
@@ -140,7 +125,6 @@ def expect_detection(program: Program, rows: Sequence[tuple[int, int, str]], mar
     "the detector finds incidents in a held-out month, with few false positives",
     points=2,
     source=NAB,
-    look_at="how you estimate the usual value and its spread",
     fixed_seed=True,
 )
 def detects_held_out_incidents(program: Program) -> None:
@@ -158,13 +142,7 @@ def expect_page(
     expect(got == wanted, f"with an SLO of {slo}, {about}: should_page returned {got!r}, expected {wanted}")
 
 
-@checks(
-    "20.2",
-    "an outage pages only once it has used 2% of the budget",
-    points=2,
-    source=WORKBOOK,
-    look_at="the long window",
-)
+@checks("20.2", "an outage pages only once it has used 2% of the budget", points=2, source=WORKBOOK)
 def ignores_short_outages(program: Program) -> None:
     for ago in range(7):
         for seconds in (40, 60):
@@ -173,13 +151,7 @@ def ignores_short_outages(program: Program) -> None:
                 expect_page(program, minutes, seconds == 60, f"{ago} min after an outage of {seconds} s")
 
 
-@checks(
-    "20.2",
-    "the windows are the last 60 and the last 5 minutes",
-    points=2,
-    source=WORKBOOK,
-    look_at="which minutes each window covers, and whether both must exceed the threshold",
-)
+@checks("20.2", "the windows are the last 60 and the last 5 minutes", points=2, source=WORKBOOK)
 def uses_both_windows(program: Program) -> None:
     for ago in (4, 5, 30):
         minutes = error_series((60, 0), (10, 1), (ago, 0))
@@ -192,13 +164,7 @@ def uses_both_windows(program: Program) -> None:
         expect_page(program, error_series((60, 0), (10, 1), (5, rate)), rate > 0.0144, about)
 
 
-@checks(
-    "20.2",
-    "the threshold is a burn rate of 14.4, for any SLO",
-    points=2,
-    source=WORKBOOK,
-    look_at="how you compute a burn rate from the counts and slo",
-)
+@checks("20.2", "the threshold is a burn rate of 14.4, for any SLO", points=2, source=WORKBOOK)
 def pages_on_burn_rate(program: Program) -> None:
     for slo in (0.999, 0.99, 0.9999, 0.9975, 0.99995, 0.999999):
         near_threshold = (14.399, 14.401) if slo <= 0.9999 else ()  # allow for a tiny term added to 1 - slo
@@ -216,12 +182,7 @@ def pages_on_burn_rate(program: Program) -> None:
                     expect_page(program, minutes, burn_rate > 14.4, about, slo)
 
 
-@checks(
-    "20.2",
-    "uneven traffic, idle minutes and a short history are handled",
-    points=2,
-    look_at="whether you add up the counts before dividing, and what you divide by",
-)
+@checks("20.2", "uneven traffic, idle minutes and a short history are handled", points=2)
 def weighs_minutes_by_requests(program: Program) -> None:
     healthy, idle = error_series((60, 0)), error_series((60, 0), requests=0)
     cases = (
@@ -259,12 +220,7 @@ def expect_predictions(program: Program, scale: float, margin: float = 0) -> Non
     trial().evidence.append(summary)
 
 
-@checks(
-    "20.3",
-    "the same week always gets the same prediction",
-    points=1,
-    look_at="state that predict_failure changes, and random choices without a fixed seed",
-)
+@checks("20.3", "the same week always gets the same prediction", points=1)
 def predicts_consistently(program: Program) -> None:
     rng = dice()
     history, disks = (generate_disks(rng.getrandbits(32), 300) for _ in range(2))
@@ -279,15 +235,11 @@ def predicts_consistently(program: Program) -> None:
         changed == 0,
         f"two predictors were trained on the same history and asked about {len(mixed)} disks several times, "
         f"in different orders. For {changed} disk(s), the predictions included both True and False",
+        look_at="state that predict_failure changes, and random choices without a fixed seed",
     )
 
 
-@checks(
-    "20.3",
-    "a prediction uses only what is known at the time",
-    points=2,
-    look_at="when each field of a DiskDay gets its value",
-)
+@checks("20.3", "a prediction uses only what is known at the time", points=2)
 def has_no_target_leakage(program: Program) -> None:
     rng = dice()
     history = generate_disks(rng.getrandbits(32), 300)
@@ -298,26 +250,15 @@ def has_no_target_leakage(program: Program) -> None:
         changed == 0,
         f"for {changed} of {len(later)} disks, the prediction depends on repaired_on, "
         "which is only filled in after the failure",
+        look_at="when each field of a DiskDay gets its value",
     )
 
 
-@checks(
-    "20.3",
-    "precision and recall are high on held-out disks",
-    points=3,
-    look_at="your features: there are two kinds of wear, and disks differ in age and in traffic",
-    fixed_seed=True,
-)
+@checks("20.3", "precision and recall are high on held-out disks", points=3, fixed_seed=True)
 def predicts_held_out_failures(program: Program) -> None:
     expect_predictions(program, 1)
 
 
-@checks(
-    "20.3",
-    "the predictor learns another type of disk from its history",
-    points=2,
-    look_at="constants that should come from the history",
-    fixed_seed=True,
-)
+@checks("20.3", "the predictor learns another type of disk from its history", points=2, fixed_seed=True)
 def learns_from_the_history(program: Program) -> None:
     expect_predictions(program, 10)

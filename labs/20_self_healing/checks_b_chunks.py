@@ -92,6 +92,7 @@ class ManagerUnderTest:
                 not sent,
                 f"{len(self.suspected)} of {len(self.servers)} servers are suspected, which is more than a "
                 f"third, but the plan has {len(sent)} step(s)",
+                look_at="the comparison with a third of self.servers",
             )
             return
         live = {chunk: self.live(chunk) for chunk in range(len(self.replicas))}
@@ -105,15 +106,39 @@ class ManagerUnderTest:
             about = (
                 f"chunk {chunk} has live replicas on {live.get(chunk)}, and is cloned {source} -> {target}"
             )
-            expect(source in live.get(chunk, ()), f"{about}, but {source} has no live replica")
+            expect(
+                source in live.get(chunk, ()),
+                f"{about}, but {source} has no live replica",
+                look_at="how you choose the source",
+            )
             expect(len(live[chunk]) < self.factor, f"{about}, but the replication factor is {self.factor}")
-            expect(chunk not in self.clones, f"{about}, but it already has a clone in flight")
-            expect(target in self.servers, f"{about}, but {target} is not a chunkserver")
-            expect(target not in self.suspected, f"{about}, but {target} is suspected")
-            expect(target not in live[chunk], f"{about}, but {target} already has a replica")
+            expect(
+                chunk not in self.clones,
+                f"{about}, but it already has a clone in flight",
+                look_at="how you account for the clones in self.clones and in this plan",
+            )
+            expect(
+                target in self.servers,
+                f"{about}, but {target} is not a chunkserver",
+                look_at="how you choose the target",
+            )
+            expect(
+                target not in self.suspected,
+                f"{about}, but {target} is suspected",
+                look_at="how you choose the target",
+            )
+            expect(
+                target not in live[chunk],
+                f"{about}, but {target} already has a replica",
+                look_at="how you choose the target",
+            )
             self.clones[chunk] = clone
         in_flight = f"the plan leaves {len(self.clones)} clone(s) in flight, with max_clones = "
-        expect(len(self.clones) <= self.max_clones, f"{in_flight}{self.max_clones}")
+        expect(
+            len(self.clones) <= self.max_clones,
+            f"{in_flight}{self.max_clones}",
+            look_at="how you count clones against self.max_clones",
+        )
         for chunk, holders in live.items():
             if chunk in self.clones or not 0 < len(holders) < min(self.factor, unsuspected):
                 continue
@@ -124,6 +149,7 @@ class ManagerUnderTest:
                 expect(
                     count <= len(holders),
                     f"chunk {clone.chunk} has {count} live replicas and is cloned, while {waits}",
+                    look_at="the order in which you consider the chunks, and which ones you skip",
                 )
 
     def _check_deletes(
@@ -133,6 +159,7 @@ class ManagerUnderTest:
             expect(
                 server not in self.suspected,
                 f"the plan deletes chunk {delete.chunk} on {server}, which is suspected",
+                look_at="how you choose the replicas to delete",
             )
             self.replicas[delete.chunk].pop(server, None)
         deleted = Counter(delete.chunk for _, delete in sent)
@@ -189,13 +216,7 @@ class RandomManagerEvents:
     suspect_another = suspect
 
 
-@checks(
-    "20.4",
-    "clones are throttled, with at most one for each chunk",
-    points=2,
-    source=GFS,
-    look_at="self.clones and self.max_clones",
-)
+@checks("20.4", "clones are throttled, with at most one for each chunk", points=2, source=GFS)
 def throttles_clones(program: Program) -> None:
     for max_clones in (2, 1, 4):
         manager = ManagerUnderTest(program, ["1", "12", "13", "23", "34", "123"], max_clones=max_clones)
@@ -218,13 +239,7 @@ def throttles_clones(program: Program) -> None:
         manager.plan()
 
 
-@checks(
-    "20.4",
-    "a chunk is cloned from a live replica to an unsuspected server",
-    points=2,
-    source=GFS,
-    look_at="how you choose the source and the target",
-)
+@checks("20.4", "a chunk is cloned from a live replica to an unsuspected server", points=2, source=GFS)
 def clones_missing_replicas(program: Program) -> None:
     for layout, suspects in (("123", "s1"), ("123", "s3"), ("456", "s6"), ("23", "s1"), ("45", "s6")):
         manager = ManagerUnderTest(program, [layout])
@@ -238,25 +253,14 @@ def clones_missing_replicas(program: Program) -> None:
         manager.plan()
 
 
-@checks(
-    "20.4",
-    "chunks with the fewest live replicas come first",
-    points=2,
-    source=GFS,
-    look_at="the order in which you consider the chunks",
-)
+@checks("20.4", "chunks with the fewest live replicas come first", points=2, source=GFS)
 def repairs_most_urgent_first(program: Program) -> None:
     manager = ManagerUnderTest(program, ["34", "134", "35", "125", "45", "126", "56"])
     manager.suspect("s1", "s2")
     manager.plan()
 
 
-@checks(
-    "20.4",
-    "a chunk without a source or a target does not block the others",
-    points=1,
-    look_at="what you do with a chunk that cannot be cloned now",
-)
+@checks("20.4", "a chunk without a source or a target does not block the others", points=1)
 def skips_impossible_clones(program: Program) -> None:
     manager = ManagerUnderTest(program, ["1", "12", "134"], max_clones=1)
     manager.suspect("s1", "s2")
@@ -266,13 +270,7 @@ def skips_impossible_clones(program: Program) -> None:
     manager.plan()
 
 
-@checks(
-    "20.4",
-    "only live replicas beyond the replication factor are deleted",
-    points=2,
-    source=GFS,
-    look_at="which replicas you count before you delete one",
-)
+@checks("20.4", "only live replicas beyond the replication factor are deleted", points=2, source=GFS)
 def deletes_only_excess_replicas(program: Program) -> None:
     manager = ManagerUnderTest(program, ["123"])
     manager.suspect("s1")
@@ -295,12 +293,7 @@ def deletes_only_excess_replicas(program: Program) -> None:
         manager.plan()
 
 
-@checks(
-    "20.4",
-    "the manager waits while more than a third of the servers are suspected",
-    points=2,
-    look_at="the comparison with a third of self.servers",
-)
+@checks("20.4", "the manager waits while more than a third of the servers are suspected", points=2)
 def waits_during_mass_suspicion(program: Program) -> None:
     for servers in (6, 5, 7, 9):
         for suspects in (servers // 3, servers // 3 + 1):
@@ -311,11 +304,6 @@ def waits_during_mass_suspicion(program: Program) -> None:
             manager.plan()
 
 
-@checks(
-    "20.4",
-    "every plan is correct in random sequences of events",
-    points=2,
-    look_at="state that you keep or modify between calls",
-)
+@checks("20.4", "every plan is correct in random sequences of events", points=2)
 def plans_for_random_events(program: Program) -> None:
     questions(program, RandomManagerEvents, nodes=24, longest=24)

@@ -53,13 +53,7 @@ class Follower:
         )
 
 
-@checks(
-    "20.5",
-    "the timeout is ten RTTs, within its limits",
-    points=2,
-    source=TIMING,
-    look_at="the factor, the two limits, and the cases with few samples",
-)
+@checks("20.5", "the timeout is ten RTTs, within its limits", points=2, source=TIMING)
 def follows_the_rtt(program: Program) -> None:
     for rtts in ([], [2], [40], [14, 14], [16] * 3, [120] * 4, [490] * 5, [900] * 6, [16.7], [40.4] * 5):
         Follower(program).expect_timeout_after(rtts)
@@ -68,12 +62,7 @@ def follows_the_rtt(program: Program) -> None:
             Follower(program).expect_timeout_after([rtt] * count)
 
 
-@checks(
-    "20.5",
-    "a single outlier does not move the timeout",
-    points=2,
-    look_at="how you estimate the typical RTT",
-)
+@checks("20.5", "a single outlier does not move the timeout", points=2)
 def ignores_one_outlier(program: Program) -> None:
     for usual, outlier in ((4, 600), (40, 2_000), (300, 2)):
         for count, position in ((5, 4), (5, 0), (5, 2), (10, 9), (10, 5)):
@@ -88,12 +77,7 @@ def ignores_one_outlier(program: Program) -> None:
             Follower(program).expect_timeout_after(rtts)
 
 
-@checks(
-    "20.5",
-    "the timeout rises and falls with the network's latency",
-    points=1,
-    look_at="state that you keep besides self.rtts",
-)
+@checks("20.5", "the timeout rises and falls with the network's latency", points=1)
 def adapts_in_both_directions(program: Program) -> None:
     follower = Follower(program)
     for rtt in (20, 400, 30):
@@ -107,13 +91,7 @@ def static_twin(run: Simulation, link: Link) -> Simulation:
     return Simulation(FixedTimeoutRaft, system, seed=run.seed, link=link)
 
 
-@checks(
-    "20.5",
-    "on fast links, failover is as quick as with the fixed timeout",
-    points=1,
-    look_at="the timeout for small RTTs",
-    fixed_seed=True,
-)
+@checks("20.5", "on fast links, failover is as quick as with the fixed timeout", points=1, fixed_seed=True)
 def fails_over_quickly(program: Program) -> None:
     link = Link(delay_ms=(1, 5))
 
@@ -122,6 +100,7 @@ def fails_over_quickly(program: Program) -> None:
         expect(
             adaptive <= 1.2 * fixed,
             f"failover took {adaptive:g} ms, more than 1.2 times the {fixed:g} ms of the fixed timeout",
+            look_at="the timeout for small RTTs",
         )
 
     scenarios(program, System.of(3, "AdaptiveRaft"), play, runs=4, link=link)
@@ -132,7 +111,6 @@ def fails_over_quickly(program: Program) -> None:
     "on slow links, there are a tenth as many elections as with the fixed timeout",
     points=2,
     source=TIMING,
-    look_at="the timeout for large RTTs",
     fixed_seed=True,
 )
 def avoids_spurious_elections(program: Program) -> None:
@@ -148,6 +126,7 @@ def avoids_spurious_elections(program: Program) -> None:
             10 * adaptive <= fixed,
             f"with delays of 150 to 250 ms, the nodes started {adaptive} elections from second 2 to "
             f"second 12; with the fixed timeout, they started {fixed}",
+            look_at="the timeout for large RTTs",
         )
 
     scenarios(program, System.of(3, "AdaptiveRaft"), play, runs=3, link=link)

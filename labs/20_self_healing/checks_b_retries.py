@@ -18,12 +18,7 @@ def retries_allowed(program: Program, before: str, events: str) -> int:
     return sum(program.call("budget_decisions", before + events)[before.count("t") :])
 
 
-@checks(
-    "20.6",
-    "a burst of retries is allowed, but limited",
-    points=2,
-    look_at="how many retries a long healthy period allows",
-)
+@checks("20.6", "a burst of retries is allowed, but limited", points=2)
 def limits_bursts(program: Program) -> None:
     cases = (
         ("", "a new budget"),
@@ -39,15 +34,14 @@ def limits_bursts(program: Program) -> None:
         )
 
 
-@checks(
-    "20.6",
-    "retries stop during an outage, and resume in proportion to successes",
-    points=2,
-    look_at="which events make further retries possible, and how many",
-)
+@checks("20.6", "retries stop during an outage, and resume in proportion to successes", points=2)
 def earns_by_success(program: Program) -> None:
     allowed = retries_allowed(program, DRAIN, "ft" * 500)
-    expect(allowed == 0, f"after a refusal, you allowed {allowed} retries although no attempt succeeded")
+    expect(
+        allowed == 0,
+        f"after a refusal, you allowed {allowed} retries although no attempt succeeded",
+        look_at="what lets allow_retry return True when nothing has succeeded",
+    )
     allowed = retries_allowed(program, DRAIN, "fst" * 1_000)
     expect(
         49 <= allowed <= 200 + MAX_TOKENS,
@@ -55,29 +49,18 @@ def earns_by_success(program: Program) -> None:
     )
 
 
-@checks(
-    "20.6",
-    "the number of refusals does not affect later decisions",
-    points=1,
-    look_at="whether your state changes when you return False",
-)
+@checks("20.6", "the number of refusals does not affect later decisions", points=1)
 def refusals_are_free(program: Program) -> None:
     few, many = (retries_allowed(program, "t" * count, "fs" * 45 + DRAIN) for count in (30, 500))
     expect(
         few == many > 0,
         f"45 successes earned {few} retries after 30 timeouts in a row, and {many} after 500; "
         "expected the same positive number",
+        look_at="how a refused retry changes your state" if few != many else "",
     )
 
 
-@checks(
-    "20.6",
-    "goodput recovers after a slowdown",
-    points=3,
-    source=METASTABLE,
-    look_at="how many retries you allow while nothing succeeds",
-    fixed_seed=True,
-)
+@checks("20.6", "goodput recovers after a slowdown", points=3, source=METASTABLE, fixed_seed=True)
 def recovers_from_a_slowdown(program: Program) -> None:
     rng = dice()
     goodput = run_retry_budget(program, RetryScenario(seconds=60), rng.getrandbits(32)).goodput(50, 60)
@@ -93,13 +76,7 @@ def recovers_from_a_slowdown(program: Program) -> None:
     trial().evidence.append(summary)
 
 
-@checks(
-    "20.6",
-    "occasional packet loss is still masked by retries",
-    points=1,
-    look_at="whether you allow retries while the server is healthy",
-    fixed_seed=True,
-)
+@checks("20.6", "occasional packet loss is still masked by retries", points=1, fixed_seed=True)
 def masks_packet_loss(program: Program) -> None:
     scenario, seed = RetryScenario(slowdown=False, loss=0.01, seconds=60), dice().getrandbits(32)
     own = run_retry_budget(program, scenario, seed).failures()

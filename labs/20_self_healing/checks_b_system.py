@@ -37,13 +37,7 @@ def no_replica_is_lost(run: Runtime) -> Violation | None:
     return None
 
 
-@checks(
-    "20.H",
-    "no needed replica is deleted, in any schedule with false suspicions",
-    points=2,
-    source=GFS,
-    look_at="when plan_repairs deletes a replica",
-)
+@checks("20.H", "no needed replica is deleted, in any schedule with false suspicions", points=2, source=GFS)
 def never_deletes_needed_replicas(program: Program) -> None:
     nodes = dict.fromkeys(storage_cluster("", 4), "SmallChunkServer") | {MANAGER: "ReplicationManager"}
     limits = Walk(steps_max=120, timers=60, restarts=1, cuts=1, duplicates=True)
@@ -85,7 +79,6 @@ def expect_three_replicas(run: Simulation) -> None:
     "after crashes, every chunk returns to three replicas without delaying reads",
     points=3,
     source=GFS,
-    look_at="plan_repairs: its limit on clones, and its deletions",
 )
 def repairs_without_harm(program: Program) -> None:
     def play(run: Simulation) -> None:
@@ -103,12 +96,7 @@ def repairs_without_harm(program: Program) -> None:
     scenarios(program, system, play, runs=3, link=link, judge=no_read_is_late, needs=("restart",))
 
 
-@checks(
-    "20.H",
-    "a partition does not trigger mass re-replication",
-    points=2,
-    look_at="what plan_repairs does while half of the servers are suspected",
-)
+@checks("20.H", "a partition does not trigger mass re-replication", points=2)
 def waits_out_a_partition(program: Program) -> None:
     def play(run: Simulation) -> None:
         unreachable = dice(run.seed).sample(chunkservers(run.system.node_ids), 3)
@@ -117,6 +105,7 @@ def waits_out_a_partition(program: Program) -> None:
         expect(
             clones <= MAX_CONCURRENT_CLONES,  # the three suspicions do not begin at the same instant
             f"the manager started {clones} clones while it could not reach three of the six servers",
+            look_at="what plan_repairs does while half of the servers are suspected",
         )
         run.heal()
         expect_three_replicas(run)
@@ -135,12 +124,17 @@ def expect_a_better_month(program: Program, controllers: Sequence[str]) -> None:
             own <= static + DAILY_BUDGET_S / 10,
             f"day {day} ({', '.join(cost.incident for cost in today)}) cost {own:.0f} s of outage, and "
             f"{static:.0f} s with the static baseline; expected at most {DAILY_BUDGET_S / 10:.1f} s more",
+            look_at="the exercise of the controller or incident that the message names",
         )
     for controller in controllers:
         own = sum(cost.controlled_s for cost in costs if cost.controller == controller)
         static = sum(cost.static_s for cost in costs if cost.controller == controller)
         summary = f"{controller}: {own:.0f} s of outage, static baseline {static:.0f} s"
-        expect(own < static, f"{summary}. The controller must do better over the month")
+        expect(
+            own < static,
+            f"{summary}. The controller must do better over the month",
+            look_at="the exercise of the controller or incident that the message names",
+        )
         trial().evidence.append(summary)
 
 
@@ -148,7 +142,6 @@ def expect_a_better_month(program: Program, controllers: Sequence[str]) -> None:
     "20.H",
     "remediation beats the static baseline over a month, and no day is much worse",
     points=3,
-    look_at="the exercise of the controller or incident that the message names",
     fixed_seed=True,
 )
 def remediation_beats_the_baseline(program: Program) -> None:

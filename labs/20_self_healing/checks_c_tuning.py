@@ -47,15 +47,11 @@ def expect_even_spread(program: Program, loads: tuple[int, ...]) -> None:
             picks[most] - picks[least] <= 6 * (picks[most] + picks[least]) ** 0.5,  # six standard deviations
             f"with loads {loads}, server {most} got {picks[most]} requests and server {least} got "
             f"{picks[least]}, although their loads are equal",
+            look_at="how you draw servers and break ties",
         )
 
 
-@checks(
-    "20.7",
-    "servers with equal loads are equally likely, in a cluster of any size",
-    points=2,
-    look_at="how you draw servers and break ties",
-)
+@checks("20.7", "servers with equal loads are equally likely, in a cluster of any size", points=2)
 def spreads_over_equal_servers(program: Program) -> None:
     for loads in ((3,), (0, 0), (2, 2, 2), (0,) * 10, (1, 5, 1, 1, 5, 9, 1), (4,) * 13, (0, 2, 7) * 8):
         expect_even_spread(program, loads)
@@ -75,28 +71,21 @@ def expect_p99(program: Program, report_interval: float, bound: float, requests:
 
 
 @checks(
-    "20.7",
-    "tail latency is low with fresh load reports",
-    points=2,
-    source=OLD_INFORMATION,
-    look_at="whether you prefer shorter queues",
-    fixed_seed=True,
+    "20.7", "tail latency is low with fresh load reports", points=2, source=OLD_INFORMATION, fixed_seed=True
 )
 def uses_fresh_reports(program: Program) -> None:
     for loads in ((9, 0), (0, 20, 20, 0), (0,) * 5 + (9,) * 5):
         picks = sample_picks(program, loads, 4_000)
         idle = fmean(loads[server] == 0 for server in picks)
-        expect(idle >= 0.57, f"with loads {loads}, idle servers got {idle:.0%} of the requests, expected 60%")
+        expect(
+            idle >= 0.57,
+            f"with loads {loads}, idle servers got {idle:.0%} of the requests, expected 60%",
+            look_at="whether you prefer shorter queues",
+        )
     expect_p99(program, 0.5, 9)
 
 
-@checks(
-    "20.7",
-    "stale load reports do not cause herding",
-    points=3,
-    source=OLD_INFORMATION,
-    look_at="what share of the requests goes to the server that looks best",
-)
+@checks("20.7", "stale load reports do not cause herding", points=3, source=OLD_INFORMATION)
 def tolerates_stale_reports(program: Program) -> None:
     expect_p99(program, 10, 16, requests=60_000)  # long queues make this p99 the noisiest
     expect_p99(program, 3, 10)
@@ -117,13 +106,7 @@ def expect_capacity(program: Program, load: float, forecast: Sequence[float]) ->
     )
 
 
-@checks(
-    "20.8",
-    "a forecast never removes capacity",
-    points=2,
-    source=PREDICTIVE_SCALING,
-    look_at="what you do when the forecast is below the current load",
-)
+@checks("20.8", "a forecast never removes capacity", points=2, source=PREDICTIVE_SCALING)
 def forecast_only_adds_capacity(program: Program) -> None:
     for load in (3_000, 851, 0):
         for expected in (0, load / 3, load * 0.95, load):
@@ -131,12 +114,7 @@ def forecast_only_adds_capacity(program: Program) -> None:
         expect_capacity(program, load, [load] + [load / 2] * (FORECAST_STEPS - 1))
 
 
-@checks(
-    "20.8",
-    "a missing forecast and extreme loads are handled",
-    points=1,
-    look_at="short forecasts, and MAX_REPLICAS",
-)
+@checks("20.8", "a missing forecast and extreme loads are handled", points=1)
 def handles_extreme_inputs(program: Program) -> None:
     for length in (0, 1, 2, FORECAST_STEPS):
         for load, expected in ((500, 600), (500, 1e6), (1e6, 500), (0, 0)):
@@ -148,7 +126,6 @@ def handles_extreme_inputs(program: Program) -> None:
     "two weeks of load are served with few misses and little waste",
     points=3,
     source=PREDICTIVE_SCALING,
-    look_at="how far ahead you look in the forecast",
     fixed_seed=True,
 )
 def scales_ahead_of_the_load(program: Program) -> None:
@@ -190,43 +167,27 @@ def expect_guardrail(
     """Expect no day's loss above 1.12 times the default's, plus `margin` for noise."""
     days, about = tuned_month(program, before, after, baseline_loss)
     summary = f"{about}, the loss on day {days.index(max(days)) + 1} is {max(days):.3f} times the default's"
-    expect(max(days) <= 1.12 + margin, f"{summary}, expected at most 1.12")
+    expect(
+        max(days) <= 1.12 + margin,
+        f"{summary}, expected at most 1.12",
+        look_at="your guardrail: how you limit the loss of one day",
+    )
 
 
-@checks(
-    "20.9",
-    "the tuner finds and exploits the best arm",
-    points=2,
-    source=BANDITS,
-    look_at="whether every arm is tried, and whether you minimize the loss",
-    fixed_seed=True,
-)
+@checks("20.9", "the tuner finds and exploits the best arm", points=2, source=BANDITS, fixed_seed=True)
 def exploits_the_best_arm(program: Program) -> None:
     for traffic, baseline_loss in (("light", 4.0), ("heavy", 200.0), ("idle", 0.05)):
         expect_gain(program, traffic, traffic, baseline_loss)
 
 
-@checks(
-    "20.9",
-    "the tuner follows a change in the traffic",
-    points=3,
-    source=BANDITS,
-    look_at="whether old trials are forgotten, and whether bad arms are tried again",
-    fixed_seed=True,
-)
+@checks("20.9", "the tuner follows a change in the traffic", points=3, source=BANDITS, fixed_seed=True)
 def follows_a_change(program: Program) -> None:
     expect_gain(program, "light", "heavy", 4.0)
     expect_gain(program, "heavy", "moderate", 50.0)
     expect_gain(program, "heavy", "idle", 0.3)  # the worst arm becomes the best
 
 
-@checks(
-    "20.9",
-    "no day is more than 12% worse than the default",
-    points=3,
-    look_at="your guardrail: self.today, and the margin for one more bad trial and for noise",
-    fixed_seed=True,
-)
+@checks("20.9", "no day is more than 12% worse than the default", points=3, fixed_seed=True)
 def respects_the_guardrail(program: Program) -> None:
     expect_guardrail(program, "busy", "busy", 4.0)
     expect_guardrail(program, "light", "heavy", 0.05)
@@ -241,7 +202,6 @@ def respects_the_guardrail(program: Program) -> None:
     "20.M",
     "every controller beats the static baseline over a month, and no day is much worse",
     points=5,
-    look_at="the exercise of the controller or incident that the message names",
     fixed_seed=True,
 )
 def controllers_beat_the_baseline(program: Program) -> None:

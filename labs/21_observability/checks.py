@@ -7,7 +7,7 @@ import json
 import random
 import runpy
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -74,14 +74,25 @@ class Result:
     name: str
     case: str
     tables: str = ""
+    function: str = ""
+    path: tuple[object, ...] = ()
+    """The keys that lead from the function's result to this part."""
+
+    @property
+    def look_at(self) -> str:
+        return f"how {self.function} computes {self.path[0]!r}" if self.path else self.function
 
     def require(self, condition: object, wanted: str) -> None:
         """Fail unless `condition` holds; `wanted` describes the expected value."""
-        expect(condition, f"{self.case}: {self.name} is {brief(self.value)}, expected {wanted}{self.tables}")
+        expect(
+            condition,
+            f"{self.case}: {self.name} is {brief(self.value)}, expected {wanted}{self.tables}",
+            look_at=self.look_at,
+        )
 
     def __getitem__(self, key: object) -> Result:
         self.require(isinstance(self.value, dict) and str(key) in self.value, f"a dict with the key {key!r}")
-        return Result(self.value[str(key)], f"{self.name}[{key!r}]", self.case, self.tables)
+        return replace(self, value=self.value[str(key)], name=f"{self.name}[{key!r}]", path=(*self.path, key))
 
     def equals(self, wanted: Any) -> None:
         self.require(self.value == wanted, brief(wanted))
@@ -104,7 +115,11 @@ class Result:
         has_keys = isinstance(self.value, dict) and set(self.value) == set(map(str, wanted))
         if isinstance(self.value, dict) and not has_keys:  # JSON has turned the student's keys into strings
             got, keys = (cut(", ".join(map(str, one)), 160) for one in (self.value, wanted))
-            expect(False, f"{self.case}: {self.name} has the keys [{got}], expected [{keys}]{self.tables}")
+            expect(
+                False,
+                f"{self.case}: {self.name} has the keys [{got}], expected [{keys}]{self.tables}",
+                look_at=self.look_at,
+            )
         self.require(has_keys, f"a dict with the keys {brief(sorted(wanted))}")
         for key, value in wanted.items():
             if tolerance is None:
@@ -121,4 +136,4 @@ def analyse(
     value = json.loads(program.call("call_with_dataframes", name, sent, *arguments))
     is_small = sum(len(rows) for _, rows in tables) <= SHOWN_ROWS_MAX
     shown = "".join(f"\n\n{printed(table)}" for table in tables) if is_small else ""
-    return Result(value, "your result", case, shown)
+    return Result(value, "your result", case, shown, function=name)

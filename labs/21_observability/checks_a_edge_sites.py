@@ -119,6 +119,7 @@ def check_edge_months(program: Program, count: int, slack: float = 1) -> None:
         expect(
             len(wrong) <= 2 * slack,
             f"in a generated month, {len(wrong)} of 12 causes are wrong: {'; '.join(wrong)}",
+            look_at=result["cause"].look_at,
         )
 
 

@@ -57,13 +57,13 @@ def check_forecasts(program: Program, count: int, slack: float = 1) -> None:
         fmean(coverages) >= COVERAGE_MIN - slack * COVERAGE_ERROR,
         f"your intervals contain {fmean(coverages):.1%} of the following months, "
         f"expected {COVERAGE_MIN:.0%} or more",
-        look_at="outages come in bursts, and one year is a small sample: backtest, then widen the interval",
+        look_at="forecast_downtime",
     )
     expect(
         width <= WIDTH_MAX * (1 + slack * WIDTH_ERROR),
         f"your intervals are {width:.2f} times as wide as the mean monthly downtime, "
         f"expected at most {WIDTH_MAX}",
-        look_at="the width must scale with the service's own downtime",
+        look_at="forecast_downtime",
     )
 
 
@@ -172,8 +172,16 @@ def harmless_anomalies(program: Program) -> None:
     log = model("accesses").generate("no attacks", "password_guessing", ())
     flagged = flagged_in(program, "in a log without attacks", log.rows)
     wrong = [f"{account} ({kind})" for account, kind in log.harmless.items() if str(account) in flagged]
-    expect(not wrong, f"in a log without attacks, you report these harmless accounts: {', '.join(wrong)}")
-    expect(len(flagged) <= 1, f"in a log without attacks, you report {len(flagged)} ordinary accounts")
+    expect(
+        not wrong,
+        f"in a log without attacks, you report these harmless accounts: {', '.join(wrong)}",
+        look_at="suspicious_accounts",
+    )
+    expect(
+        len(flagged) <= 1,
+        f"in a log without attacks, you report {len(flagged)} ordinary accounts",
+        look_at="suspicious_accounts",
+    )
 
 
 @checks("21.7", "harmless situations at different times do not add up to an attack", points=1)
@@ -198,7 +206,11 @@ def separate_anomalies(program: Program) -> None:
             f"{kind} on days {days[0]} to {days[-1]}" if len(days) > 1 else f"one odd day, day {days[0]}"
             for kind, days in situation.items()
         )
-        expect(str(account) not in flagged, f"you report account {account}, which has only {story}")
+        expect(
+            str(account) not in flagged,
+            f"you report account {account}, which has only {story}",
+            look_at="suspicious_accounts",
+        )
 
 
 @checks("21.7", "the weakest overt attacks are found", points=1)
@@ -220,7 +232,11 @@ def weakest_attacks(program: Program) -> None:
         for account, kind in zip(victims, accesses.ATTACKS * 8, strict=True)
         if flagged.get(str(account)) != kind
     ]
-    expect(len(missed) <= 1, f"{case}, you miss {len(missed)}: {'; '.join(missed[:3])}")
+    expect(
+        len(missed) <= 1,
+        f"{case}, you miss {len(missed)}: {'; '.join(missed[:3])}",
+        look_at="suspicious_accounts",
+    )
 
 
 @checks("21.7", "a burst at a few accounts is not a growing attack type", points=1)
@@ -273,10 +289,12 @@ def check_access_logs(program: Program, count: int) -> None:
     expect(
         len(missed) <= count // 3,
         f"in {count} generated logs, you miss {len(missed)} attacks: {'; '.join(missed[:3])}",
+        look_at="suspicious_accounts",
     )
     expect(
         false_positives <= found,
         f"in {count} generated logs, you report {false_positives} false positives and {found} attacks",
+        look_at="suspicious_accounts",
     )
 
 

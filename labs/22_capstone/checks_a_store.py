@@ -33,23 +33,32 @@ LIMITS = ((5_000, 100), (5_000, 1_200), (1_000, 200), (60_000, 0))
 """Pairs of a staleness bound and a maximum clock skew, in milliseconds."""
 STATES = (("follower", "n2"), ("leader", "n1"), ("follower", None), ("candidate", None))
 """Pairs of the role of the replica n1 and the leader that it knows of."""
-ADVICE = {
-    "availability": "the timeouts and the retry policy: how long does a failover take?",
-    "order_latency": "the round trip to the leader plus the leader's round trip to a majority",
-    "menu_latency": "each region's nearest replica, and when follower_read serves a read locally",
-    "cost": "the heartbeat interval, the client timeout and the backoff",
-    "order_consistency": "follower_read, and your answers to labs 09 and 10",
-    "menu_staleness": "follower_read",
+ADVICE = {"menu_staleness": "follower_read"}
+"""Where to look if the whole store misses an objective. The others depend on several exercises."""
+CONFIG_ADVICE = {
+    "availability": "the heartbeat interval, the timeouts and the retry policy",
+    "order_latency": "the round trips to the leader and from there to a majority, and how the timers compare",
+    "menu_latency": "the round trip from each region to its nearest replica, and the client timeout",
+    "cost": "the heartbeat interval, the timeouts and the retry policy",
 }
+"""Where to look if BasicStore misses an objective. It uses no exercise of this lab but the configuration."""
 
 
 def valid_config(program: Program) -> DeploymentConfig:
     """Return the learner's configuration, if it is valid and tolerates the loss of any continent."""
     config: DeploymentConfig = program.call("deployment_config")
     expect(not config_error(config), config_error(config), look_at="deployment_config")
-    expect(len(config.replicas) == 5, f"expected 5 replicas, but got {len(config.replicas)}")
+    expect(
+        len(config.replicas) == 5,
+        f"expected 5 replicas, but got {len(config.replicas)}",
+        look_at="deployment_config: replicas",
+    )
     continent, count = Counter(CONTINENT_OF[region] for region in config.replicas).most_common(1)[0]
-    expect(count <= 2, f"losing {continent} would leave {5 - count} of 5 replicas, which is not a majority")
+    expect(
+        count <= 2,
+        f"losing {continent} would leave {5 - count} of 5 replicas, which is not a majority",
+        look_at="deployment_config: replicas",
+    )
     return config
 
 
@@ -60,9 +69,9 @@ def simulated(program: Program, role: str, schedule: Sequence[Outage], **options
     return report
 
 
-def expect_none(missed: dict[str, str], where: str) -> None:
+def expect_none(missed: dict[str, str], where: str, advice: dict[str, str] = ADVICE) -> None:
     for objective, evidence in missed.items():
-        expect(False, f"{objective} was missed {where}: {evidence}", look_at=ADVICE[objective])
+        expect(False, f"{objective} was missed {where}: {evidence}", look_at=advice.get(objective, ""))
 
 
 def faults_of(report: Report) -> str:
@@ -72,7 +81,7 @@ def faults_of(report: Report) -> str:
 # -- 22.2 ------------------------------------------------------------------------------------------
 
 
-@checks("22.2", "five replicas keep a majority when any continent is lost", points=2, look_at="replicas")
+@checks("22.2", "five replicas keep a majority when any continent is lost", points=2)
 def survives_a_continent(program: Program) -> None:
     valid_config(program)
 
@@ -83,7 +92,11 @@ def public_schedules(program: Program) -> None:
         report = simulated(program, "BasicStore", schedule, seed=number)
         missed = missed_objectives(report)
         missed.pop("menu_staleness", None)
-        expect_none(missed, f"under PUBLIC_SCHEDULES[{number}] with seed={number} ({faults_of(report)})")
+        expect_none(
+            missed,
+            f"under PUBLIC_SCHEDULES[{number}] with seed={number} ({faults_of(report)})",
+            CONFIG_ADVICE,
+        )
 
 
 # -- 22.3 ------------------------------------------------------------------------------------------
@@ -306,9 +319,7 @@ def refuses_stale_reads(program: Program) -> None:
         replica.expect_read(False, 2_001, state=state, bound_ms=2_000)
 
 
-@checks(
-    "22.4", "the staleness bound holds if the replica's clock is slow", points=2, look_at="self.max_skew_ms"
-)
+@checks("22.4", "the staleness bound holds if the replica's clock is slow", points=2)
 def allows_for_clock_skew(program: Program) -> None:
     replica = Replica(program)
     for state, key, (bound_ms, skew_ms) in product(STATES, ("menu:today", "menu:new"), LIMITS):

@@ -99,12 +99,7 @@ def election(
     return len(sends) / len(ring), max(map(end_ms, run.history)) / 1000
 
 
-@checks(
-    "23.1",
-    "small rings agree on a leader when messages are reordered and nodes start late",
-    points=3,
-    look_at="messages that overtake each other or arrive before elect, and assumptions about the form of IDs",
-)
+@checks("23.1", "small rings agree on a leader when messages are reordered and nodes start late", points=3)
 def small_rings(program: Program) -> None:
     for size in 2, 3, 5:
         run_scenario(program, ring_system(size), election, 12, RANDOM_DELAYS)
@@ -114,12 +109,7 @@ def small_rings(program: Program) -> None:
         run_scenario(program, ring_of(pair), election, 2, RANDOM_DELAYS)
 
 
-@checks(
-    "23.1",
-    "a ring agrees on a leader when all links are as slow, or as fast, as possible",
-    points=2,
-    look_at="timeouts, and assumptions about how long a lap takes",
-)
+@checks("23.1", "a ring agrees on a leader when all links are as slow, or as fast, as possible", points=2)
 def extreme_delays(program: Program) -> None:
     for size, delay_ms in (32, 100), (8, 1):
         play = partial(election, extreme_starts=True)
@@ -130,12 +120,7 @@ def extreme_delays(program: Program) -> None:
         run_scenario(program, ring_system(32), play, 1, Link(delay_ms=(100, 100)))
 
 
-@checks(
-    "23.1",
-    "two nodes agree on a leader when their first random numbers are nearly equal",
-    points=1,
-    look_at="how a tie between random numbers is broken",
-)
+@checks("23.1", "two nodes agree on a leader when their first random numbers are nearly equal", points=1)
 def equal_random_numbers(program: Program) -> None:
     run_scenario(program, ring_of(ids_with_equal_draws()), election, 1, RANDOM_DELAYS)
 

@@ -145,12 +145,7 @@ def crash_before_late_saves(run: Simulation) -> None:
     expect_valid_ids(run)
 
 
-@checks(
-    "23.2",
-    "IDs are unique when requests arrive in the same millisecond",
-    points=2,
-    look_at="what distinguishes two IDs from one node, and two IDs from different nodes",
-)
+@checks("23.2", "IDs are unique when requests arrive in the same millisecond", points=2)
 def simultaneous_requests(program: Program) -> None:
     def play(run: Simulation) -> None:
         connect_clients(run)
@@ -165,12 +160,7 @@ def simultaneous_requests(program: Program) -> None:
     )
 
 
-@checks(
-    "23.2",
-    "IDs stay unique and increasing after a crash that sets the clock back",
-    points=2,
-    look_at="what is on disk at the moment when a Reply is sent",
-)
+@checks("23.2", "IDs stay unique and increasing after a crash that sets the clock back", points=2)
 def crash_and_clock_jump(program: Program) -> None:
     def play(run: Simulation) -> None:
         connect_clients(run)
@@ -194,12 +184,7 @@ def crash_and_clock_jump(program: Program) -> None:
     run_scenario(program, ID_SYSTEM, crash_before_late_saves, runs=1, link=ID_LINK)
 
 
-@checks(
-    "23.2",
-    "IDs stay unique and increasing under heavy load while a clock is behind",
-    points=1,
-    look_at="a sequence number that runs out before the clock has caught up",
-)
+@checks("23.2", "IDs stay unique and increasing under heavy load while a clock is behind", points=1)
 def load_after_clock_jump(program: Program) -> None:
     def play(run: Simulation) -> None:
         connect_clients(run)
@@ -215,12 +200,7 @@ def load_after_clock_jump(program: Program) -> None:
     run_scenario(program, system_of(FIVE_NODES, "IdNode", "RetryingClient", ("n2",) * 6), play, 1, ID_LINK)
 
 
-@checks(
-    "23.2",
-    "a partitioned node keeps issuing IDs, also after a restart",
-    points=2,
-    look_at="anything that a node needs from its peers before it can reply",
-)
+@checks("23.2", "a partitioned node keeps issuing IDs, also after a restart", points=2)
 def partitioned_nodes(program: Program) -> None:
     def play(run: Simulation) -> None:
         rng = random_for(run)

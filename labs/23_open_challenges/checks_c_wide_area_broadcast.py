@@ -141,12 +141,7 @@ class Broadcasts:
             expect(False, f"{missing!r} was acknowledged, but {node} lacks it 6 s after the faults ended")
 
 
-@checks(
-    "23.3",
-    "values cross a partition after it heals, even if their origin has restarted",
-    points=2,
-    look_at="who retransmits a value, for how long, and whether it resumes after a restart",
-)
+@checks("23.3", "values cross a partition after it heals, even if their origin has restarted", points=2)
 def isolated_datacenter(program: Program) -> None:
     def play(run: Simulation) -> None:
         broadcasts = Broadcasts(run)
@@ -161,12 +156,7 @@ def isolated_datacenter(program: Program) -> None:
     run_scenario(program, BROADCAST_SYSTEM, play, runs=1, link=WIDE_AREA)
 
 
-@checks(
-    "23.3",
-    "acknowledged values survive crashes of any nodes",
-    points=2,
-    look_at="what is on disk when a node acknowledges a value, and what a node missed while it was down",
-)
+@checks("23.3", "acknowledged values survive crashes of any nodes", points=2)
 def crashed_nodes(program: Program) -> None:
     def play(run: Simulation) -> None:
         broadcasts = Broadcasts(run)
@@ -198,12 +188,7 @@ def crashed_nodes(program: Program) -> None:
     run_scenario(program, BROADCAST_SYSTEM, play, runs=1, link=WIDE_AREA)
 
 
-@checks(
-    "23.3",
-    "values from clients that share a node survive crashes in the middle of a handler",
-    points=2,
-    look_at="what identifies a value, and what is on disk when a node acknowledges another node's message",
-)
+@checks("23.3", "values from clients that share a node survive crashes in the middle of a handler", points=2)
 def crashes_while_receiving(program: Program) -> None:
     def delay_ms(sender: NodeId, receiver: NodeId) -> float:
         return 10 if datacenter_of(sender) == datacenter_of(receiver) else 100

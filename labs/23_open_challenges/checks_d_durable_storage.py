@@ -87,12 +87,7 @@ class Store:
         return {node: sum(map(size_of, (*disk, *disk.values()))) for node, disk in disks.items()}
 
 
-@checks(
-    "23.4",
-    "a value survives two disk failures at the moment when it is acknowledged",
-    points=3,
-    look_at="which disks hold the value when the Reply is sent",
-)
+@checks("23.4", "a value survives two disk failures at the moment when it is acknowledged", points=3)
 def failure_at_acknowledgement(program: Program) -> None:
     def play(run: Simulation, slow_nodes: int) -> None:
         store = Store(run)
@@ -110,12 +105,7 @@ def failure_at_acknowledgement(program: Program) -> None:
         run_scenario(program, STORAGE_SYSTEM, partial(play, slow_nodes=count), runs=8, link=STORAGE_LINK)
 
 
-@checks(
-    "23.4",
-    "concurrent operations succeed, with any keys and with clients that share a node",
-    points=1,
-    look_at="what identifies an operation in progress, and assumptions about the form of keys",
-)
+@checks("23.4", "concurrent operations succeed, with any keys and with clients that share a node", points=1)
 def concurrent_operations(program: Program) -> None:
     def play(run: Simulation) -> None:
         store, clients = Store(run), run.system.client_ids
@@ -156,12 +146,7 @@ def scored_storage(program: Program) -> Samples:
     return [run_scenario(program, STORAGE_SYSTEM, play, 3, STORAGE_LINK)]
 
 
-@checks(
-    "23.4",
-    "values survive the loss of every pair of disks in turn, 2.5 s apart",
-    points=2,
-    look_at="how a node refills an empty disk, and what happens if one of those messages is lost",
-)
+@checks("23.4", "values survive the loss of every pair of disks in turn, 2.5 s apart", points=2)
 def repeated_disk_failures(program: Program) -> None:
     def play(run: Simulation) -> None:
         store = Store(run)

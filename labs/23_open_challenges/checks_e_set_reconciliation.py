@@ -95,7 +95,6 @@ def reconcile_once(run: Simulation, first: Iterable[int], second: Iterable[int])
     "23.5",
     "repeated reconciliations succeed despite lost, duplicated and late messages",
     points=3,
-    look_at="retransmission, state left over from the previous reconciliation, and the length of your hashes",
     not_shown="a failure chance of one in a million: 1,000 trials rule out only about 1 in 300",
 )
 def repeated_reconciliations(program: Program) -> None:
@@ -116,12 +115,7 @@ def repeated_reconciliations(program: Program) -> None:
     run_scenario(program, SET_SYSTEM, reconcile_near_misses, runs=TRIAL_RUNS, link=Link(delay_ms=(5, 50)))
 
 
-@checks(
-    "23.5",
-    "empty, disjoint and deceptively similar sets are reconciled",
-    points=3,
-    look_at="different sets with equal sizes, sums or XORs, and differences larger than you expect",
-)
+@checks("23.5", "empty, disjoint and deceptively similar sets are reconciled", points=3)
 def unusual_sets(program: Program) -> None:
     cases: list[tuple[Iterable[int], Iterable[int]]] = [
         ((), ()),

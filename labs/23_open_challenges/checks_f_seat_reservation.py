@@ -88,12 +88,7 @@ def expect_sell_out(run: Simulation, rng: Random) -> None:
     )
 
 
-@checks(
-    "23.6",
-    "duplicated and late messages neither sell a seat twice nor lose one",
-    points=2,
-    look_at="a second or late copy of each message, including a request that you rejected",
-)
+@checks("23.6", "duplicated and late messages neither sell a seat twice nor lose one", points=2)
 def duplicated_messages(program: Program) -> None:
     def play(run: Simulation) -> None:
         rng = random_for(run)
@@ -104,12 +99,7 @@ def duplicated_messages(program: Program) -> None:
     run_scenario(program, seat_system(), play, runs=3, link=link)
 
 
-@checks(
-    "23.6",
-    "a late copy of a rejected request takes no seat",
-    points=1,
-    look_at="whether a node remembers the requests that it has answered with None",
-)
+@checks("23.6", "a late copy of a rejected request takes no seat", points=1)
 def late_copy_of_a_rejected_request(program: Program) -> None:
     def play(run: Simulation) -> None:
         """Exhaust an isolated node, then let it obtain seats while copies of its rejections are in flight."""
@@ -128,12 +118,7 @@ def late_copy_of_a_rejected_request(program: Program) -> None:
     run_scenario(program, seat_system(), play, runs=2, link=Link(delay_ms=(5, 15)))
 
 
-@checks(
-    "23.6",
-    "lost messages and a partition neither sell a seat twice nor lose one",
-    points=2,
-    look_at="who owns a seat while a message about it is in flight",
-)
+@checks("23.6", "lost messages and a partition neither sell a seat twice nor lose one", points=2)
 def lost_messages(program: Program) -> None:
     def play(run: Simulation) -> None:
         rng = random_for(run)
@@ -173,12 +158,7 @@ def scored_sale(run: Simulation) -> Costs:
     return 100 * (SEATS - sold) / SEATS, messages / max(1, sold)
 
 
-@checks(
-    "23.6",
-    "crashes in the middle of a handler neither sell a seat twice nor lose one",
-    points=2,
-    look_at="the order of saves and sends, and state that needs more than one save",
-)
+@checks("23.6", "crashes in the middle of a handler neither sell a seat twice nor lose one", points=2)
 def crashes_in_handlers(program: Program) -> None:
     def play(run: Simulation, probabilities: tuple[float, float]) -> None:
         rng = random_for(run)

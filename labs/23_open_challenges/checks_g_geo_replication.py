@@ -116,12 +116,7 @@ def expect_linearizable(history: History) -> None:
     expect(judgement, what, about=subjects_of(judgement), safety=True)
 
 
-@checks(
-    "23.7",
-    "concurrent reads and writes of one key are linearizable",
-    points=2,
-    look_at="how writes are ordered, and which replicas have a write when it completes",
-)
+@checks("23.7", "concurrent reads and writes of one key are linearizable", points=2)
 def contended_key(program: Program) -> None:
     def play(run: Simulation) -> None:
         regions = Regions(run, keys=1, write_fraction=0.3)
@@ -143,12 +138,7 @@ def contended_key(program: Program) -> None:
     run_scenario(program, shared_system(dice().choice(FIVE_NODES)), simultaneous_writes, runs=2)
 
 
-@checks(
-    "23.7",
-    "reads are linearizable while a write has reached only some regions",
-    points=2,
-    look_at="a new value that one read returns and a later read misses, or a write that is applied twice",
-)
+@checks("23.7", "reads are linearizable while a write has reached only some regions", points=2)
 def delayed_write(program: Program) -> None:
     def play(run: Simulation, write_fraction: float) -> None:
         regions = Regions(run, keys=1, write_fraction=write_fraction)
@@ -167,12 +157,7 @@ def delayed_write(program: Program) -> None:
     run_scenario(program, GEO_SYSTEM, partial(play, write_fraction=0.15), runs=1)
 
 
-@checks(
-    "23.7",
-    "operations are linearizable while each region in turn is partitioned or down",
-    points=2,
-    look_at="what a partitioned region may answer, and what a restarted one has forgotten or still receives",
-)
+@checks("23.7", "operations are linearizable while each region in turn is partitioned or down", points=2)
 def regional_outages(program: Program) -> None:
     def write_during_outage(run: Simulation, kind: str) -> None:
         regions, clients = Regions(run, keys=1, write_fraction=0), run.system.client_ids
