@@ -121,11 +121,8 @@ class Trace:
     queried: list[NodeId] = field(default_factory=list)
     timed_out: list[NodeId] = field(default_factory=list)
     result: NodeId | None = None
-
-    @property
-    def advice(self) -> str:
-        """Where to look if the route is wrong. After a timeout, all three functions are suspects."""
-        return "" if self.timed_out else "on_lookup_reply, and the next hops from closest_preceding_node"
+    advice: str = ""
+    """Where to look if the route or the result is wrong."""
 
     def __str__(self) -> str:
         route = [f"{node} (timeout)" if node in self.timed_out else node for node in self.queried[-8:]]
@@ -150,6 +147,9 @@ def run_lookups(
     node = running or new_case(program, "LookupNode", origin, ring.nodes, **ring.table(origin))
     traces: dict[int, Trace] = {}
     down = set(crashed)
+    # After a timeout, even one in another lookup, all three functions are suspects.
+    may_time_out = bool(crashed or crash_after_reply or running)
+    advice = "" if may_time_out else "on_lookup_reply, and the next hops from closest_preceding_node"
     requests: deque[tuple[NodeId, FindSuccessor]] = deque()
 
     def note_progress(lookup_id: int, handler: str) -> None:
@@ -162,10 +162,7 @@ def run_lookups(
             )
         for peer, request in sent:
             if peer in trace.timed_out:
-                raise Broken(
-                    f"{trace} queries {peer} again, although {peer} has already timed out",
-                    look_at="how you record a failed node, and every place that chooses the next node",
-                )
+                raise Broken(f"{trace} queries {peer} again, although {peer} has already timed out")
             if trace.queried.count(peer) > 3 + 2 * len(trace.timed_out):
                 raise Broken(f"{trace} is in a loop: it keeps querying {peer}", look_at=trace.advice)
             trace.queried.append(peer)
@@ -173,7 +170,7 @@ def run_lookups(
 
     for key in keys:
         lookup_id = node.invoke("lookup", key).id
-        traces[lookup_id] = Trace(origin, key)
+        traces[lookup_id] = Trace(origin, key, advice=advice)
         note_progress(lookup_id, "on_lookup_reply")
     while requests:
         peer, request = requests.popleft()

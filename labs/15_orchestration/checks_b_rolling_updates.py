@@ -267,7 +267,7 @@ class LeaseTest:
                 age / (1 - MAX_DRIFT) * (1 + MAX_DRIFT) <= LEASE_MS + 0.01,
                 f"the controller still acts as leader {when}; if its clock is slow and the API server's is "
                 "fast, the lease has already expired",
-                look_at="every line that sets the end of the lease, and the comparison in is_leader",
+                look_at="is_leader, and every line that sets the end of the lease",
             )
             term = self.granted.term
             expect(
@@ -279,7 +279,7 @@ class LeaseTest:
             expect(
                 age >= 0.7 * LEASE_MS,
                 f"the controller does not act as leader {when}",
-                look_at="every line that sets the end of the lease, and the comparison in is_leader",
+                look_at="is_leader, and every line that sets the end of the lease",
             )
 
     def request(self, random: Random) -> None:

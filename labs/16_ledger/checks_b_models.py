@@ -54,7 +54,6 @@ def checked_target(program: Program, headers: Sequence[BlockHeader], case: str =
     expect(
         0.2499 < factor < 4.001,
         f"{case}, the target is multiplied by {factor:.3g}, but the factor must be between 1/4 and 4",
-        look_at="both limits, and the target to which you apply them",
     )
     return target
 

@@ -112,7 +112,6 @@ class Endorser:
         expect(
             rwset.reads == reads,
             f"for the script {list(steps)}, reads is {listed(rwset.reads)}, expected {listed(reads)}",
-            look_at="where the read set of your response comes from",
         )
         got = {(query.start, query.end, tuple(sorted(query.results))) for query in rwset.range_queries}
         ranges = {
@@ -124,7 +123,6 @@ class Endorser:
             got == ranges,
             f"for the script {list(steps)}, the range queries (start, end, results) are {listed(got)}, "
             f"expected {listed(ranges)}",
-            look_at="where the range queries of your response come from",
         )
 
     def expect_writes(self, *steps: Step) -> None:
@@ -133,7 +131,6 @@ class Endorser:
         expect(
             writes == set(wanted),
             f"for the script {list(steps)}, writes is {listed(writes)}, expected {listed(wanted)}",
-            look_at="where the write set of your response comes from",
         )
 
 
@@ -145,7 +142,7 @@ def endorsement_changes_nothing(program: Program) -> None:
     response = peer.propose(("put", "a", 9), ("reject",))
     expect(
         isinstance(response, ProposalRejected),
-        f"the chaincode raised ChaincodeError, but the peer sent {type(response).__name__}",
+        f"the chaincode rejects this proposal, but the peer sent {type(response).__name__}",
         look_at="whether you run the chaincode, and what happens to its ChaincodeError",
     )
 

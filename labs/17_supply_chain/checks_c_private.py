@@ -123,7 +123,6 @@ def resists_dictionary_attack(program: Program) -> None:
             and not any(program.call("verify_private_data", commitment, guess, one) for one in tried),
             f"without being given the salt, an attacker recovered {guess.variety!r} from the commitment "
             f"at guess {number} of {len(VARIETIES)}",
-            look_at="whether both the commitment and its verification depend on a secret, random salt",
         )
 
 

@@ -137,8 +137,8 @@ def expect_sum(rounds: Rounds, survivors: Sequence[str]) -> None:
     about = f"in round {rounds.start.round} with the clients {clients}, {gone} dropped out"
     expect(
         result is not None,
-        f"{about}, and the server has no result",
-        look_at="what reveal_share and unmask return",
+        f"{about}, and the server got too few shares",
+        look_at="reveal_share",
     )
     expect(result == expected, f"{about}; the server computed {result}, expected {expected}")
 

@@ -109,7 +109,7 @@ class ManagerUnderTest:
             expect(
                 source in live.get(chunk, ()),
                 f"{about}, but {source} has no live replica",
-                look_at="how you choose the source",
+                look_at="which servers you treat as possible sources",
             )
             expect(len(live[chunk]) < self.factor, f"{about}, but the replication factor is {self.factor}")
             expect(
@@ -120,17 +120,17 @@ class ManagerUnderTest:
             expect(
                 target in self.servers,
                 f"{about}, but {target} is not a chunkserver",
-                look_at="how you choose the target",
+                look_at="which servers you treat as possible targets",
             )
             expect(
                 target not in self.suspected,
                 f"{about}, but {target} is suspected",
-                look_at="how you choose the target",
+                look_at="which servers you treat as possible targets",
             )
             expect(
                 target not in live[chunk],
                 f"{about}, but {target} already has a replica",
-                look_at="how you choose the target",
+                look_at="which servers you treat as possible targets",
             )
             self.clones[chunk] = clone
         in_flight = f"the plan leaves {len(self.clones)} clone(s) in flight, with max_clones = "
@@ -149,7 +149,6 @@ class ManagerUnderTest:
                 expect(
                     count <= len(holders),
                     f"chunk {clone.chunk} has {count} live replicas and is cloned, while {waits}",
-                    look_at="the order in which you consider the chunks, and which ones you skip",
                 )
 
     def _check_deletes(
@@ -159,7 +158,7 @@ class ManagerUnderTest:
             expect(
                 server not in self.suspected,
                 f"the plan deletes chunk {delete.chunk} on {server}, which is suspected",
-                look_at="how you choose the replicas to delete",
+                look_at="which replicas you treat as candidates for deletion",
             )
             self.replicas[delete.chunk].pop(server, None)
         deleted = Counter(delete.chunk for _, delete in sent)
