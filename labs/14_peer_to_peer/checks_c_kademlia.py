@@ -13,7 +13,7 @@ from checks_c_handoff import RandomReplication, Replica, expect_handoff, expect_
 from given import RING_SIZE
 from given_c_kademlia import ALPHA, FindNode, FindNodeReply, K, Ping, Pong, by_distance, xor_distance
 
-from labkit import NodeId, checks, dice, expect, questions
+from labkit import NodeId, checks, dice, expect, expect_equal, questions
 from labkit.judging.by_hand import ByHand
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
@@ -84,11 +84,7 @@ class RoutingTable:
         for index, (old, got) in enumerate(zip(before, self.node.observe()["buckets"], strict=True)):
             new = wanted if index == changed else old
             was = f"with k = {self.k}, bucket {index} was [{listed(old)}]"
-            expect(
-                got == new,
-                f"{was}. After {event}, it is [{listed(got)}]; expected [{listed(new)}]",
-                look_at=handler,
-            )
+            expect_equal(got, new, f"{was}. After {event}, it is wrong", look_at=handler)
 
 
 @checks("14.7", "a bucket is ordered from the least to the most recently seen contact", points=2)
@@ -209,7 +205,7 @@ class ObservedLookup:
         if self.is_finished:
             got = self.node.ended[self.operation.id][1]
             expect(not missing, f"{self.about} finished without a reply from {listed(missing)}")
-            expect(got == shortlist, f"{self.about} returned ({listed(got)}); expected ({listed(shortlist)})")
+            expect_equal(got, shortlist, f"{self.about} did not return the closest nodes in order")
         elif was_idle:
             least = min(self.alpha, len(unqueried))
             expect(missing, f"{self.about} has a reply from each of the closest nodes, but does not finish")
@@ -319,7 +315,7 @@ def exact_lookups(program: Program) -> None:
             lookups += observe_lookups(node, network, draw.sample(range(RING_SIZE), 10))
     for lookup in lookups:
         got, wanted = lookup.node.ended[lookup.operation.id][1], network.closest(lookup.target)
-        expect(got == wanted, f"{lookup.about} returned ({listed(got)}); the closest are ({listed(wanted)})")
+        expect_equal(got, wanted, f"{lookup.about} did not return the closest nodes in order")
     queried, rounds = (
         mean(len(one.rounds) for one in lookups),
         mean(max(one.rounds.values()) for one in lookups),

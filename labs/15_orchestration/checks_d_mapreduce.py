@@ -19,7 +19,7 @@ from given_d_job import (
 )
 from given_d_mapreduce import job_nodes
 
-from labkit import Link, Simulation, System, by_hand, checks, dice, expect, scenarios
+from labkit import Link, Simulation, System, by_hand, checks, dice, expect, expect_equal, scenarios
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 from labkit.runs.nemesis import calm
@@ -107,10 +107,10 @@ class CoordinatorTest:
         for name in names:
             actual, expected = dict(view[name]), getattr(self, name)
             for key in sorted({*actual, *expected}, key=str):
-                expect(
-                    actual.get(key) == expected.get(key),
-                    f"after {after}, self.{name}.get({key!r}) is {actual.get(key)}, "
-                    f"expected {expected.get(key)}",
+                expect_equal(
+                    actual.get(key),
+                    expected.get(key),
+                    f"after {after}, self.{name}.get({key!r}) is wrong",
                     look_at=look_at,
                 )
 

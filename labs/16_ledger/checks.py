@@ -12,7 +12,7 @@ from typing import Any
 
 from given import BLOCK_REWARD, GENESIS, Proof, Transaction, make_block, pay, sha, sign
 
-from labkit import checks, dice, expect
+from labkit import checks, dice, expect, expect_equal
 from labkit.nodes.program import Program
 
 RFC_9162 = "RFC 9162, section 2.1"
@@ -273,13 +273,14 @@ class Blocks:
                 expect(outcome == "rejected", f"{case} was accepted, although {invalid}")
             else:
                 expect(outcome == "accepted", f"{case} was rejected, although it is valid")
-            expect(
-                nonzero(original) == before,
-                f"{case} was {outcome}, and changed the original ledger to {nonzero(original)}",
+            expect_equal(
+                nonzero(original),
+                before,
+                f"{case} was {outcome}, and changed the (balances, nonces) of the original ledger",
                 look_at="whether you copy both dicts before you change them",
             )
             for name, got, right in zip(("balances", "nonces"), nonzero(result), wanted, strict=True):
-                expect(got == right, f"{case} gives {name} {got}, but it must give {right}")
+                expect_equal(got, right, f"{case} gives the wrong {name}")
 
 
 @checks(

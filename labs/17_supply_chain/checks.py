@@ -22,7 +22,7 @@ from given import (
 )
 from given_a_peer import SetEntry
 
-from labkit import by_hand, checks, dice, expect, questions
+from labkit import by_hand, checks, dice, expect, expect_equal, questions
 from labkit.nodes.program import Program
 
 EXECUTION = "Androulaki et al. 2018, section 3.2"
@@ -109,29 +109,21 @@ class Endorser:
         rwset = self.endorse(*steps).rwset
         versions = {key: version for key, _, version in self.entries}
         reads = {(step[1], versions.get(step[1])) for step in steps if step[0] in ("get", "copy")}
-        expect(
-            rwset.reads == reads,
-            f"for the script {list(steps)}, reads is {listed(rwset.reads)}, expected {listed(reads)}",
-        )
+        expect_equal(rwset.reads, reads, f"for the script {list(steps)}, the read set is wrong")
         got = {(query.start, query.end, tuple(sorted(query.results))) for query in rwset.range_queries}
         ranges = {
             (step[1], step[2], tuple(pair for pair in versions.items() if step[1] <= pair[0] < step[2]))
             for step in steps
             if step[0] in ("range", "sum")
         }
-        expect(
-            got == ranges,
-            f"for the script {list(steps)}, the range queries (start, end, results) are {listed(got)}, "
-            f"expected {listed(ranges)}",
+        expect_equal(
+            got, ranges, f"for the script {list(steps)}, the range queries (start, end, results) are wrong"
         )
 
     def expect_writes(self, *steps: Step) -> None:
         writes = self.endorse(*steps).rwset.writes
         wanted = run_script({key: value for key, value, _ in self.entries}, steps).items()
-        expect(
-            writes == set(wanted),
-            f"for the script {list(steps)}, writes is {listed(writes)}, expected {listed(wanted)}",
-        )
+        expect_equal(writes, set(wanted), f"for the script {list(steps)}, the write set is wrong")
 
 
 @checks("17.1", "endorsement leaves the world state unchanged", points=2, source=EXECUTION)

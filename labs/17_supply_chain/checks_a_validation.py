@@ -40,7 +40,7 @@ from given import (
 )
 from given_a_peer import deployment, values_of
 
-from labkit import Link, Simulation, System, by_hand, checks, dice, expect, questions, scenarios
+from labkit import Link, Simulation, System, by_hand, checks, dice, expect, expect_equal, questions, scenarios
 from labkit.nodes.program import Program
 from labkit.runs.nemesis import calm
 
@@ -109,9 +109,10 @@ class Validator(PeerUnderTest):
         self.node.restart()
         after = self.node.observe()
         for name in ("codes", "state"):
-            expect(
-                after[name] == before[name],
-                f"a restart changed the peer's {name} from {before[name]} to {after[name]}",
+            expect_equal(
+                after[name],
+                before[name],
+                f"a restart changed the peer's {name}",
                 look_at="state that outlives a restart, as self.storage does; a restart replays the blocks",
             )
 

@@ -14,7 +14,7 @@ from given import VALID, ProposalResponse, Transaction, signed_proposal
 from given_a_peer import values_of
 from given_b_custody import Lot, Obligation, Receive, Ship, Transform
 
-from labkit import checks, expect, questions
+from labkit import checks, expect, expect_equal, questions
 from labkit.nodes.program import Program
 
 TRACKING_EVENTS = "FDA Food Traceability Rule, critical tracking events"
@@ -130,10 +130,8 @@ class Stock(PeerUnderTest):
         lots = under("lot/")
         for lot_id in sorted(lots.keys() | self.lots.keys()):
             got, wanted = lots.get(lot_id), self.lots.get(lot_id)
-            expect(
-                normalized(got) == normalized(wanted),
-                f"{when}, {lot_id} is {got}, expected {wanted}",
-                look_at=look_at,
+            expect_equal(
+                normalized(got), normalized(wanted), f"{when}, the lot {lot_id} is wrong", look_at=look_at
             )
         waste = list(under("waste/").values())
         expect(

@@ -26,7 +26,7 @@ from given_b_scenarios import (
     weather,
 )
 
-from labkit import by_hand, checks, dice, expect, questions
+from labkit import by_hand, checks, dice, expect, expect_equal, questions
 from labkit.nodes.program import Program
 
 HOUR_MS = 60 * MINUTE_MS
@@ -162,15 +162,18 @@ class ControlDriver:
             else:  # chunks from before a restart may have been persisted
                 allowed = [old, config] if set(chunks) <= self.ever else [old]
                 reason = f"version {config.version} is incomplete"
-            expect(
-                got in allowed,
-                f"self.config is {got}, expected {allowed[0]}: {reason}",
-                look_at="on_config, and any other code that changes self.config or the stored chunks",
-            )
+            if got not in allowed:
+                expect_equal(
+                    got,
+                    allowed[0],
+                    f"self.config is wrong: {reason}",
+                    look_at="on_config, and any other code that changes self.config or the stored chunks",
+                )
             saved = self.node.storage.get("config")
-            expect(
-                saved == got,
-                f"self.config is {got}, but a restart would load {saved}",
+            expect_equal(
+                saved,
+                got,
+                "the configuration on the disk differs from self.config",
                 look_at="what you save whenever self.config changes",
             )
             self.config = got

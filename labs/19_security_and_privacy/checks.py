@@ -12,7 +12,7 @@ from given import TODAY, Certificate, Identity, enroll, flip_bit
 from given_a_secure_channels import ClientHello, Handshake, Policy, Request, ServerHello
 from given_probes import Party
 
-from labkit import checks, dice, expect
+from labkit import checks, dice, expect, expect_equal
 from labkit.nodes.program import Program
 from labkit.nodes.telling import brief
 
@@ -123,9 +123,9 @@ def handshake_agrees_on_key(program: Program) -> None:
     for client, server in (("n1", "n2"), ("n2", "n1"), ("billing", "n10")):
         run = Exchange(program, draw, client, server)
         own = Handshake(run.client.identity, server, run.client.seed)
-        expect(
-            run.hello
-            == ClientHello(server, own.certificate, own.x25519_key, own.mlkem_key, run.hello.signature),
+        expect_equal(
+            run.hello,
+            ClientHello(server, own.certificate, own.x25519_key, own.mlkem_key, run.hello.signature),
             "the ClientHello must contain self.peer, self.certificate, self.x25519_key and self.mlkem_key",
             look_at="client_hello",
         )

@@ -23,7 +23,7 @@ from given_b_secure_aggregation import (
     paillier_encrypt,
 )
 
-from labkit import Link, Simulation, System, checks, dice, expect, scenarios
+from labkit import Link, Simulation, System, checks, dice, expect, expect_equal, scenarios
 from labkit.nodes.program import Program
 from labkit.nodes.telling import brief
 
@@ -140,7 +140,7 @@ def expect_sum(rounds: Rounds, survivors: Sequence[str]) -> None:
         f"{about}, and the server got too few shares",
         look_at="reveal_share",
     )
-    expect(result == expected, f"{about}; the server computed {result}, expected {expected}")
+    expect_equal(result, expected, f"{about}; the server computed the wrong sum")
 
 
 @checks("19.5", "an update is hidden by the self-mask and by every pairwise mask", points=2, source=BONAWITZ)
@@ -252,11 +252,7 @@ def tally_counts_votes(program: Program) -> None:
         expect(isinstance(totals, tuple), f"tally returned {brief(totals, 20)}, not a sequence")
         counts = [decrypted(key, total, IN_TALLY) for total in totals]
         expected = [choices.count(c) for c in range(candidates)]
-        expect(
-            counts == expected,
-            f"{voters} ballots decrypt to {brief(tuple(counts))}, expected {expected}",
-            look_at=IN_TALLY,
-        )
+        expect_equal(counts, expected, f"{voters} ballots decrypt to the wrong counts", look_at=IN_TALLY)
 
 
 # -- 19.S The whole protocol -------------------------------------------------------------------------
@@ -307,9 +303,7 @@ def crash_clients(run: Simulation) -> None:
     expect(results, "a majority of the clients stayed up, but the server has no result")
     survivors, total = results[1]
     expected = vector_sum((updates[id] for id in survivors), MODULUS)
-    expect(
-        total == expected, f"the sum over {', '.join(survivors)} is {expected}, but the server has {total}"
-    )
+    expect_equal(total, expected, f"the server has the wrong sum over {', '.join(survivors)}")
 
 
 @checks("19.S", "the sum is exact when clients crash mid-round", points=3, source=BONAWITZ)

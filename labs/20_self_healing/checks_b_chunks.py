@@ -9,7 +9,7 @@ from typing import Any
 
 from given_b_chunks import MANAGER, CloneChunk, DeleteChunk, Heartbeat
 
-from labkit import NodeId, by_hand, checks, expect, questions
+from labkit import NodeId, by_hand, checks, expect, expect_equal, questions
 from labkit.nodes.program import Program
 
 GFS = "Ghemawat et al. 2003, section 4.3"
@@ -80,9 +80,10 @@ class ManagerUnderTest:
             "clones": sorted(self.clones),
         }
         for name, value in wanted.items():
-            expect(
-                got[name] == value,
-                f"plan_repairs modified self.{name}: it has {got[name]}, expected {value}",
+            expect_equal(
+                got[name],
+                value,
+                f"plan_repairs modified self.{name}",
                 look_at="operations that change a set, list or dict in place, such as -= and pop",
             )
 

@@ -15,7 +15,7 @@ from given_b_elections import (
     failover_ms,
 )
 
-from labkit import Link, Simulation, System, by_hand, checks, dice, expect, scenarios
+from labkit import Link, Simulation, System, by_hand, checks, dice, expect, expect_equal, scenarios
 from labkit.nodes.program import Program
 
 TIMING = "Ongaro & Ousterhout 2014, section 5.6"
@@ -37,9 +37,10 @@ class Follower:
         self.node.deliver("n2", AppendEntries(1))
         got = self.node.timers["election"][0] / 1_000
         kept = [round(rtt, 3) for rtt in self.node.observe()["rtts"]]
-        expect(
-            kept == self.rtts,
-            f"election_timeout_ms modified self.rtts: it is {kept}, expected {self.rtts}",
+        expect_equal(
+            kept,
+            self.rtts,
+            "election_timeout_ms modified self.rtts",
             look_at="operations that change a list in place, such as sort and remove",
         )
         plausible = sorted(self.rtts)[1:-1] if len(self.rtts) >= 5 else sorted(self.rtts) or [0]
