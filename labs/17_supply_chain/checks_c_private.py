@@ -45,7 +45,11 @@ def commit_to(program: Program, record: PrivateRecord, attempt: int = 0) -> tupl
 def expect_binding(program: Program, record: PrivateRecord, others: Iterable[PrivateRecord]) -> None:
     commitment, salt, _ = commit_to(program, record)
     got = program.call("verify_private_data", commitment, record, salt)
-    expect(got is True, f"verify_private_data returned {got!r} for {record} and its own salt, expected True")
+    expect(
+        got is True,
+        f"verify_private_data returned {got!r} for {record} and its own salt, expected True",
+        look_at="both hash_private_data and verify_private_data",
+    )
     for other in others:
         got = program.call("verify_private_data", commitment, other, salt)
         expect(got is False, f"the commitment to {record} gives {got!r} for {other}, expected False")

@@ -146,6 +146,7 @@ def weights_by_sample_count(program: Program) -> None:
         is_close(got, wanted),
         f"after one step each on 1, 9 and 4 readings, federated_average returned {shown(got)}, "
         f"but one step on all 14 readings gives {shown(wanted)}",
+        look_at="both client_update and federated_average",
     )
     for counts in ((10, 1_000), (7,), (1,), (5, 5, 5), (300, 1, 20, 20, 84)):
         expect_weighted(program, [ModelUpdate(random_model(rng), count) for count in counts])

@@ -82,7 +82,11 @@ class Parties:
         for (_, names, what), result in zip(cases, results, strict=True):
             expected = None if names is None else {name: dict(CLAIMS)[name] for name in names}
             got = dict(result) if isinstance(result, tuple) else result
-            expect(got == expected, f"verify returned {got}, expected {expected}, for {what}")
+            expect(
+                got == expected,
+                f"verify returned {got}, expected {expected}, for {what}",
+                look_at="verify, and what issue and present put into the presentation",
+            )
 
     def must_reject(self, presentation: Presentation, what: str) -> None:
         self.expect_results((presentation, None, what))
