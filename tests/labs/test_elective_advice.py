@@ -1,0 +1,106 @@
+"""In labs 14 to 23, a failure's advice follows from the assertion that fired, and names no correct code."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Iterator
+from itertools import islice
+
+import pytest
+
+from grading.authoring.answers import Answer, read_answers
+from grading.authoring.edits import apply_edits, without_docstrings
+from grading.content.course import CourseLab
+from labkit.judging.explanation import look_at
+from labkit.judging.verdict import Trial, Verdict, run_trial
+from labkit.loading.bundle import Section
+from labkit.nodes.program import LocalProgram
+from tests.labs.test_wrong_answers import lab_of, unloading_programs
+
+ELECTIVES = [str(number) for number in range(14, 24)]
+WITH_SEVERAL_FUNCTIONS = [str(number) for number in range(14, 22)]
+"""The electives in which some exercise has several functions."""
+OPEN_ENDED = re.compile(r"\band (any other code|every line|what remains)\b")
+"""Matches advice that also covers the functions that it does not name."""
+
+
+def failures(lab: CourseLab, answer: Answer) -> Iterator[Verdict]:
+    """Yield the failures of the exercise's public and hidden checks, in order."""
+    loaded = answer.bundle(lab).load()
+    program = LocalProgram(loaded.namespace)
+    for check in lab.checks_over(loaded.given):
+        if check.exercise in answer.exercises:
+            verdict = run_trial(Trial(check, budget="small", explains=False), program)
+            if verdict.status == "failed":
+                yield verdict
+
+
+def first_failure(id: str, exercise: str, old: str, new: str) -> Verdict:
+    """Return the first failure of the reference solution with one edit."""
+    lab = lab_of(id)
+    source = apply_edits(without_docstrings(lab.exercises[exercise].solved), [(old, new)])
+    return next(failures(lab, Answer("edited", (exercise,), "", (Section(f"exercise {exercise}", source),))))
+
+
+def bodies(source: str) -> dict[str, list[str]]:
+    """Return the normalized statements of each function."""
+    statements = ast.parse(without_docstrings(source)).body
+    functions = [statement for statement in statements if isinstance(statement, ast.FunctionDef)]
+    return {function.name: list(map(ast.unparse, function.body)) for function in functions}
+
+
+def advice_about_correct_functions(lab: CourseLab, answer: Answer) -> Iterator[str]:
+    """Yield the first failure's advice, if every function that it names equals the reference solution's."""
+    reference = bodies(lab.exercises[answer.exercises[-1]].solved)
+    own = bodies(answer.sections[-1].source)
+    correct = {name for name in reference if own[name] == reference[name]}
+    if not correct:
+        return
+    for verdict in islice(failures(lab, answer), 1):
+        advice = look_at(verdict)
+        named = reference.keys() & re.findall(r"\w+", advice)
+        if named and named <= correct and not OPEN_ENDED.search(advice):
+            yield f"{answer.name}: {verdict.check.name} says to look at {advice}"
+
+
+@pytest.mark.parametrize("id", ELECTIVES)
+def test_advice_belongs_to_an_assertion_and_not_to_a_whole_check(id):
+    assert [check.name for check in lab_of(id).checks if check.look_at] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("id", WITH_SEVERAL_FUNCTIONS)
+def test_no_stored_wrong_answer_is_sent_to_a_correct_function(id):
+    lab = lab_of(id)
+    found = []
+    for path in lab.files("wrong"):
+        for answer in read_answers(lab, path):
+            with unloading_programs():
+                found += advice_about_correct_functions(lab, answer)
+    assert found == []
+
+
+@pytest.mark.lab("19")
+def test_a_tally_that_is_not_reduced_is_told_about_the_modulus():
+    verdict = first_failure("19", "19.6", "add_ciphertexts(public_key, total, vote)", "total * vote")
+    assert verdict.what == "the result is at least n², but a ciphertext is a number modulo n²"
+    assert look_at(verdict) == "tally, and add_ciphertexts if tally calls it"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("id", "exercise", "old", "new", "advice"),
+    [
+        ("14", "14.2", "return min(", "return max(", "closest_preceding_node"),
+        ("14", "14.7", "bucket[0]", "bucket[-1]", "update_bucket"),
+        ("14", "14.7", "bucket.append(newcomer)", "pass", "on_ping_timeout"),
+        ("15", "15.6", "LEASE_MS / 5", "LEASE_MS", "on_lease_timer"),
+        ("16", "16.3", "tx.nonce + 1", "tx.nonce", ""),
+        ("17", "17.4", "event.price >= 0", "event.price > 0", "ship"),
+        ("18", "18.1", "rtt_ms(client, leader) + ", "", ""),
+        ("21", "21.5", "3 * 10**nines", "10**nines", "trials_needed"),
+    ],
+)
+def test_advice_says_only_what_the_assertion_knows(id, exercise, old, new, advice):
+    assert look_at(first_failure(id, exercise, old, new)) == advice
