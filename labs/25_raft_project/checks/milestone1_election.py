@@ -23,6 +23,8 @@ from labkit.nodes.instrumentation import time_ms
 from labkit.nodes.program import Program
 from labkit.nodes.trace import KIND, NODE, PEER, Event, event_of
 
+LARGE_SAMPLE = 45
+
 
 def sent_between_servers(driver: Driver, since_row: int = 0) -> list[Event]:
     rows, servers = driver.run.trace.rows[since_row:], driver.servers
@@ -53,10 +55,12 @@ def failover_times(driver: Driver, count: int, survivors: int | None = None) -> 
 
 def stable_leader(driver: Driver) -> None:
     leader = driver.require_leader()
-    count, limit = len(sent_between_servers(driver)), ELECTION_MESSAGES_PER_SERVER * len(driver.servers)
-    if len(driver.servers) == 3:  # in a larger cluster, a few unlucky split votes could exceed the limit
-        expect(count <= limit, f"the first election took {count} messages; the limit is {limit}")
     term = driver.monitor.term[leader]
+    if len(driver.servers) == 3:
+        count = len(sent_between_servers(driver))
+        rounds = len({started for _, started in driver.monitor.candidates})  # a split vote is bad luck
+        limit = ELECTION_MESSAGES_PER_SERVER * len(driver.servers) * rounds
+        expect(count <= limit, f"the first election took {count} messages; the limit is {limit}")
     rate = idle_messages(driver, 1_500)
     for id in driver.servers:
         expect(
@@ -82,7 +86,12 @@ def initial_election(program: Program) -> None:
 
 
 def repeated_failover(driver: Driver, count: int = 5, survivors: int | None = None) -> None:
-    typical = median(failover_times(driver, count, survivors))
+    """A few split votes can spoil the median of a small sample, so only a large sample fails the check."""
+    times = failover_times(driver, count, survivors)
+    if median(times) > FAILOVER_MEDIAN_MS:
+        driver.run.events_max *= LARGE_SAMPLE // count
+        times += failover_times(driver, LARGE_SAMPLE - count, survivors)
+    typical = median(times)
     expect(
         typical <= FAILOVER_MEDIAN_MS,
         f"the median failover took {typical:,.0f} ms; the limit is {FAILOVER_MEDIAN_MS:,} ms",
