@@ -8,6 +8,7 @@ from given import Request
 
 from checks.driver import WRITERS, Driver, run_scenario
 from checks.limits import expect_within_limits, memory_figures, ping_figures
+from checks.unchanged_writes import duplicate_of_unchanged_put
 from labkit import checks
 from labkit.nodes.program import Program
 
@@ -110,6 +111,7 @@ def exactly_once(program: Program) -> None:
     on_one_server(program, late_requests, 150, 30_000, runs=1)
     on_one_server(program, lossy_clients, runs=9)
     on_one_server(program, abandoned_request, runs=3, client="ImpatientClient")
+    on_one_server(program, duplicate_of_unchanged_put, runs=1)
 
 
 @checks(

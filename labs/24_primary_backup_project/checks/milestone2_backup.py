@@ -9,6 +9,7 @@ from given import Reply, Request
 
 from checks.driver import AUDITOR, LATE_MS, RECOVERY_MS, WRITERS, Driver, run_scenario
 from checks.limits import busy_figures, expect_within_limits, idle_figures, memory_figures
+from checks.unchanged_writes import duplicate_of_unchanged_put, unchanged_put_across_failover
 from labkit import checks
 from labkit.nodes.program import Program
 
@@ -295,6 +296,8 @@ def exactly_once_across_failover(program: Program) -> None:
     on_two_servers(program, retry_after_crash, "backup", runs=12)
     for role in "primary", "backup":
         on_two_servers(program, put_retried_after_crash, role, runs=1)
+    on_two_servers(program, duplicate_of_unchanged_put, runs=1)
+    on_two_servers(program, unchanged_put_across_failover, runs=2)
 
 
 @checks(

@@ -12,6 +12,7 @@ from checks.driver import WRITERS, Driver, run_scenario
 from checks.milestone2_backup import audit_before_retries, warm_up
 from checks.milestone3_new_backups import CAUSES, crash_on_acknowledgement, replace_server
 from checks.sweeps import sweep_earlier_incarnations, sweep_old_messages
+from checks.unchanged_writes import UNCHANGING, unchanged_write_at_deposed_primary
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -238,6 +239,8 @@ def no_split_brain(program: Program) -> None:
         with_partitions(program, deposed_primary, isolation, is_quiet, servers=3, runs=3)
     with_partitions(program, deposed_primary, "view service", True, servers=2, runs=3)
     with_partitions(program, late_confirmation, servers=2, runs=6)
+    for f, servers in product(UNCHANGING, (2, 3)):
+        with_partitions(program, unchanged_write_at_deposed_primary, f, servers=servers, runs=1)
 
 
 @checks(

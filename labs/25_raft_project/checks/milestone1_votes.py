@@ -9,6 +9,7 @@ from given import RequestVote, RequestVoteReply
 from checks.driver import Driver, drive
 from checks.election_invariants import FROM_LEADER, TO_LEADER
 from checks.faults import random_faults
+from checks.kept_votes import leader_falls_silent, term_without_leader
 from checks.sweeps import sweep_elections
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
@@ -214,6 +215,7 @@ def votes_and_terms(program: Program) -> None:
     drive(program, 1, term_in_replies_only, runs=2)
     drive(program, 1, request_after_defeat, servers=(5, 7), runs=3)
     drive(program, 1, request_after_victory, runs=3)
+    drive(program, 1, term_without_leader, servers=(5,), runs=3)
 
 
 @checks(
@@ -222,3 +224,4 @@ def votes_and_terms(program: Program) -> None:
 def elections_under_faults(program: Program) -> None:
     drive(program, 1, lambda driver: random_faults(driver, 8, restarts=False), servers=(3, 4, 5), runs=12)
     sweep_elections(program)
+    drive(program, 1, leader_falls_silent, servers=(5,), runs=3)

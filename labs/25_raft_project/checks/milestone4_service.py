@@ -97,6 +97,19 @@ def old_requests(driver: Driver) -> None:
     driver.require_progress()
 
 
+def unchanged_writes(driver: Driver) -> None:
+    """Writes leave a value as it is. They arrive again after a newer write, and then as new commands."""
+    driver.call("put", "x", "same", client="c2")
+    copies = driver.hold("c1", kinds=ClientRequest, copy=True)
+    driver.call("append", "x", "")
+    driver.call("put", "x", "same")
+    driver.call("append", client="c2")
+    copies.release()
+    driver.call("get", client="c2")
+    driver.call("put", "x", "same")
+    driver.call("get")
+
+
 @checks(
     "25.4",
     "a retried command is executed once, and gets its original result",
@@ -112,6 +125,7 @@ def exactly_once(program: Program) -> None:
     drive(program, 4, old_requests, clients="c1 o1", runs=2)
     for failover in False, True:
         drive(program, 4, partial(overtaken_write, failover=failover), clients="c1 o1", runs=2)
+    drive(program, 4, unchanged_writes, clients="c1 c2")
 
 
 def read_at_deposed_leader(driver: Driver) -> None:

@@ -9,6 +9,7 @@ from given import ClientRequest, InstallSnapshot
 from checks.driver import Driver, drive
 from checks.election_invariants import FROM_LEADER
 from checks.faults import random_faults
+from checks.kept_votes import snapshot_after_vote
 from checks.limits import TIMEOUT_MS
 from checks.milestone4_service import OPERATIONS
 from checks.milestone5_snapshots import (
@@ -156,6 +157,16 @@ def vote_after_replacing_a_log(driver: Driver) -> None:
     driver.call("get")
 
 
+def vote_before_catching_up(driver: Driver) -> None:
+    """A server that needs a snapshot votes first. Installing that snapshot must leave its vote as it is."""
+    voter, *others = driver.others()
+    driver.crash(voter)
+    set_threshold(driver, 1)
+    outgrow_log(driver, 1)
+    driver.require_progress(others)
+    snapshot_after_vote(driver, voter)
+
+
 @checks(
     "25.5",
     "data and sessions survive in snapshots, wherever a server crashes",
@@ -176,6 +187,7 @@ def snapshot_recovery(program: Program) -> None:
     scenario = partial(retry_after_snapshot, installed=False, restarted=True, f="put")  # its result is None
     drive(program, 5, scenario, clients="c1 c2")
     drive(program, 5, vote_after_replacing_a_log, clients="c1 o1", runs=2)
+    drive(program, 5, vote_before_catching_up)
 
 
 def faults_with_snapshots(driver: Driver, rounds: int = 8) -> None:

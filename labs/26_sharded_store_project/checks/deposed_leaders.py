@@ -22,7 +22,7 @@ WHEN = "while a deposed leader was reachable"
 Schedule = Callable[[Driver, GroupId, Call, Call], None]
 
 
-def _at(server: NodeId, call: Call) -> Call:
+def addressed_to(server: NodeId, call: Call) -> Call:
     return f"{call[0]}@{server}", call[1], call[2]
 
 
@@ -34,23 +34,23 @@ def late_acknowledgements(driver: Driver, group: GroupId, write: Call, read: Cal
     for call in write, read:
         old = driver.leader(group)
         backups = [id for id in driver.members(group) if id != old]
-        driver.call(*_at(old, write))
+        driver.call(*addressed_to(old, write))
         late = driver.run.hold(
             lambda source, to, _: source in backups and to == old,  # noqa: B023
             f"messages from the backups to {old}",
         )
-        driver.invoke("c1", *_at(old, call))
+        driver.invoke("c1", *addressed_to(old, call))
         driver.wait(HEARTBEATS_MS)
         late.lift()
         driver.depose(group)
-        driver.call(*_at(driver.leader(group), write), client="c2", when=WHEN)
-        driver.invoke("c2", *_at(old, read))
+        driver.call(*addressed_to(driver.leader(group), write), client="c2", when=WHEN)
+        driver.invoke("c2", *addressed_to(old, read))
         driver.wait(ROUND_TRIP_MS)
         driver.run.heal()  # only for this instant, because a cut link would lose the held messages
         late.release()
         driver.wait(0)
         driver.partition(old, group)
-        driver.invoke("c3", *_at(old, read))
+        driver.invoke("c3", *addressed_to(old, read))
         driver.finish(when=WHEN)
         driver.repair()
         driver.wait(HEARTBEATS_MS)
@@ -73,14 +73,14 @@ def sudden_view_change(driver: Driver, group: GroupId, write: Call, read: Call) 
     votes.lift()
     driver.run.heal()
     driver.partition(other, group)
-    driver.call(*_at(old, write), when="although a majority of its group was connected")
+    driver.call(*addressed_to(old, write), when="although a majority of its group was connected")
     driver.run.heal()
     driver.partition(old, group)
     votes.release()
     driver.reach("a group changes its leader", lambda: driver.leader(group) != old)
     driver.wait(ROUND_TRIP_MS)
-    driver.call(*_at(driver.leader(group), write), client="c2", when=WHEN)
-    driver.call(*_at(old, read), client="c3", when=WHEN)
+    driver.call(*addressed_to(driver.leader(group), write), client="c2", when=WHEN)
+    driver.call(*addressed_to(old, read), client="c3", when=WHEN)
 
 
 LEASE_SCHEDULES: tuple[Schedule, ...] = (late_acknowledgements, sudden_view_change)

@@ -16,6 +16,7 @@ from checks.faults import random_faults
 from checks.limits import PROGRESS_MS
 from checks.lost_entries import retry_lost_command
 from checks.retries import EVENTS, SNAPSHOT_DUE_MS, Call, old_requests, retry_after
+from checks.unchanged_writes import invalid_at_deposed_controller
 from labkit import Link, checks, expect
 from labkit.nodes.program import Program
 
@@ -209,3 +210,4 @@ def controller_under_faults(program: Program) -> None:
     scenario = partial(commands_under_faults, rounds=6)
     drive(program, scenario, groups=(), controller=3, clients="c1 c2", runs=4)
     drive(program, lost_move, groups=(), controller=3)
+    drive(program, invalid_at_deposed_controller, groups=(), controller=3, clients="c1 c2")

@@ -14,6 +14,7 @@ from checks.lost_entries import retry_lost_command
 from checks.milestone1_controller import DUPLICATING, SESSIONS
 from checks.retries import EVENTS, SNAPSHOT_DUE_MS, Call, old_requests, retry_after
 from checks.slow_commits import await_step, commit_behind
+from checks.unchanged_writes import PUT, WRITES, duplicate_of_unchanged, unchanged_at_deposed_leader
 from labkit import NodeId, checks, expect
 from labkit.nodes.program import Program
 
@@ -75,6 +76,7 @@ def store_exactly_once(program: Program) -> None:
     drive(program, late_writes, clients="c1 c2")
     for event in EVENTS:
         drive(program, partial(lost_write_replies, event=event), groups=(3,), clients="c1 c2")
+    drive(program, partial(duplicate_of_unchanged, call=PUT), groups=(1,))
 
 
 def deposed_server(driver: Driver) -> None:
@@ -245,3 +247,5 @@ def store_under_faults(program: Program) -> None:
             scenario = partial(slow_first_join, group=group, step=step)
             drive(program, scenario, groups=(3,), controller=3, clients="c1 c2 c3 c4 c5 c6")
     drive(program, lost_append, groups=(3,))
+    for call in WRITES:
+        drive(program, partial(unchanged_at_deposed_leader, call=call), groups=(3,))

@@ -42,6 +42,7 @@ from checks.milestone3_sweep_steps import (
 )
 from checks.slow_commits import Call, sweep_slow_commits, sweep_timeouts
 from checks.sweeps import sweep_new_leaders, sweep_old_migration_messages
+from checks.unchanged_writes import WRITES, unchanged_at_old_owner
 from labkit import checks
 from labkit.nodes.program import Program
 
@@ -130,6 +131,8 @@ def one_owner_at_a_time(program: Program) -> None:
     drive(program, partial(slow_migration, group=CONTROLLER), controller=3, clients=CLIENTS)
     for group, sizes in (OLD, (3, 1)), (NEW, (1, 3)):
         drive(program, partial(slow_migration, group=group, route=(OLD, NEW)), groups=sizes, clients=CLIENTS)
+    for call in WRITES:
+        drive(program, partial(unchanged_at_old_owner, call=call))
 
 
 @checks(

@@ -33,6 +33,7 @@ from checks.milestone5_steps import (
     transact,
 )
 from checks.sweeps import sweep_old_commit_messages
+from checks.unchanged_writes import UNCHANGING_TRANSACTIONS, duplicate_of_unchanged
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -250,3 +251,5 @@ def late_commit_messages(program: Program) -> None:
     drive(program, partial(old_read, restart=False))
     drive(program, refused_transfers)
     sweep_old_commit_messages(program)
+    for call in UNCHANGING_TRANSACTIONS:
+        drive(program, partial(duplicate_of_unchanged, call=call), groups=(1,))

@@ -35,6 +35,7 @@ from checks.milestone5_steps import (
     transact,
 )
 from checks.sweeps import sweep_commit_restarts
+from checks.unchanged_writes import UNCHANGING_TRANSACTIONS, unchanged_at_deposed_leader
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -298,3 +299,5 @@ def commit_failover(program: Program) -> None:
         drive(program, reading, groups=(3, 1), clients="c1 c2 c3")
     for group, sizes in ("g1", (3, 1)), ("g2", (1, 3)):
         drive(program, partial(lost_commit_entries, group=group), groups=sizes)
+    for call in UNCHANGING_TRANSACTIONS:
+        drive(program, partial(unchanged_at_deposed_leader, call=call), groups=(3,))

@@ -42,6 +42,12 @@ from checks.milestone5_steps import (
 )
 from checks.slow_commits import SLOW_MS, delay_later_commits
 from checks.sweeps import sweep_aborts_across_configurations, sweep_moving_locks
+from checks.unchanged_writes import (
+    UNCHANGING_TRANSACTIONS,
+    partly_unchanged_transaction,
+    unchanged_at_old_owner,
+    unchanged_put_on_locked_key,
+)
 from labkit import checks, expect
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -318,3 +324,7 @@ def transactions_under_faults(program: Program) -> None:
         drive(program, partial(slow_transaction, group=group), groups=sizes, clients="c1 c2 c3 c4 c5 c6")
     drive(program, partial(slow_transaction, group="g1", loses_outcome=True), groups=(3, 1))
     drive(program, retry_during_slow_commit, groups=(3, 1))
+    drive(program, partial(unchanged_put_on_locked_key, in_transaction=True), clients="c1 c2 c3")
+    drive(program, partly_unchanged_transaction, groups=(1, 1, 1), clients="c1 c2 c3")
+    for call in UNCHANGING_TRANSACTIONS:
+        drive(program, partial(unchanged_at_old_owner, call=call))
