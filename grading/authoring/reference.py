@@ -59,6 +59,7 @@ HELPERS = {
     "state.mismatch": "mismatch",
     "state.replicas": "Replica compare",
     "state.tables": "Table Cell Comparison",
+    "nodes.background": "Background",
     "nodes.instrumentation": "add_effects copy_clock effect_count elapsed_ms take_effects time_ms"
     " trace_report",
     "nodes.stops": "ignored report",

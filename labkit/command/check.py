@@ -12,11 +12,13 @@ from pathlib import Path
 from labkit.cluster.limits import cores
 from labkit.command.check_targets import Target, targets_of
 from labkit.command.seed_sweep import SeedSweep
+from labkit.debugger.steps import DebuggerError
 from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes import breakpoints
 from labkit.nodes.source_files import located_in
 from labkit.notebook.checking import failures
+from labkit.notebook.checking.debugging import debug_failure
 from labkit.notebook.checking.runner import Executor, in_process, in_workers, replaying
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.display.report import NOT_STARTED, Report, skipped_milestones
@@ -32,7 +34,8 @@ examples:
   labkit check 25 -k snapshot        the checks with "snapshot" in their name or title
   labkit check 25.2 --seeds 100      look for a rare bug with 100 other seeds, on all cores
   labkit check 25.2 --seed 17        repeat a seed that failed
-  labkit check 25.2 --replay         show every step of the latest failure, on your current code
+  labkit check 25.2 --replay         replay the latest failure on your current code
+  labkit check 25.2 --replay --node n1   and print every step of n1; --all-steps prints all
 
 exit status: 0 if all checks pass, 1 if one does not, 2 if nothing could be checked"""
 
@@ -45,6 +48,8 @@ def main(argv: Sequence[str]) -> int:
         parser.error("--jobs works only with --seeds")
     if options.replay is not None and (options.seed or options.keyword):
         parser.error("a counterexample has its own check and seed, so --replay takes neither -k nor --seed")
+    if options.replay is None and (options.all_steps or options.node is not None):
+        parser.error("--all-steps and --node work only with --replay")
     with breakpoints.managed():
         return _execute(options)
 
@@ -165,7 +170,9 @@ def _commands(target: Target, report: Report, seed: str, budget: str) -> Iterato
     verdict = _first_failure(report)
     yield f"Repeat this failure:  {_repeat(target, verdict, seed, budget)}"
     if verdict.counterexample:
-        yield f"Show all its steps:   {_command(target, budget, '--replay', verdict.counterexample.name)}"
+        example = verdict.counterexample
+        options = ["--all-steps"] if example.is_excerpt else []
+        yield f"Show all its steps:   {_command(target, budget, '--replay', example.name, *options)}"
 
 
 def _repeat(target: Target, verdict: Verdict, seed: str, budget: str) -> str:
@@ -182,7 +189,7 @@ def _command(target: Target, budget: str, *options: str) -> str:
 
 
 def _replay(targets: Sequence[Target], options: argparse.Namespace) -> int:
-    """Replay one saved counterexample on the current code, and print every step."""
+    """Replay one saved counterexample on the current code."""
     if len(targets) != 1:
         raise CourseError("--replay needs one exercise or milestone, as in: labkit check 25.2 --replay")
     target, name = targets[0], options.replay
@@ -190,7 +197,20 @@ def _replay(targets: Sequence[Target], options: argparse.Namespace) -> int:
     path = failures.path_of(target.lab, target.exercise, name, file)
     report = target.report(options.budget, replaying(path))
     print(replace(report, whole=True))
+    if options.all_steps or options.node is not None:
+        _print_steps(target, path, options.node)
+    elif report.example and report.example.is_excerpt:
+        print("\nThis is an excerpt. Add --all-steps for every step, or --node NAME for those of one node.")
     return 0 if report.passed else 1
+
+
+def _print_steps(target: Target, path: Path, node: str | None) -> None:
+    program = target.notebook.program_for(target.exercise)
+    print()
+    try:
+        debug_failure(target.lab, program, target.exercise, path).print_steps(node)
+    except DebuggerError as error:
+        raise CourseError(str(error)) from None
 
 
 def _selected(targets: Sequence[Target], keyword: str) -> Sequence[Target]:
@@ -282,6 +302,8 @@ def _parser() -> argparse.ArgumentParser:
         metavar="ID",
         help="replay a counterexample, by its id or .json file (default: the latest failure)",
     )
+    add("--all-steps", action="store_true", help="with --replay: print every step of the run")
+    add("--node", metavar="NAME", help="with --replay: print every step of this node")
     add(
         "-n",
         "-j",

@@ -16,7 +16,7 @@ from labkit.diagnosis.run_step import RunStep
 from labkit.nodes.message import NodeId
 from labkit.state.diff import subscript
 from labkit.state.text import VALUE_MAX, ordered, readable
-from labkit.state.values import MISSING, Instance, Text, entries, is_same, public
+from labkit.state.values import MISSING, Instance, Text, entries, is_unchanged, public
 
 DEPTH_MAX = 5
 ENTRIES_MAX = 200
@@ -100,8 +100,8 @@ class _Tables:
         after = {}
         for entry in _in_object(step.after, (getattr(step.after, "class_name", ""),), ""):
             held = before.get(entry.identity) or Leftover(entry, step, step)
-            is_unchanged = is_same(held.entry.value, entry.value)
-            after[entry.identity] = held if is_unchanged else Leftover(entry, held.added, step)
+            is_same = is_unchanged(held.entry.value, entry.value)
+            after[entry.identity] = held if is_same else Leftover(entry, held.added, step)
         self._held[step.node] = after
         if step.is_restart:  # a crash removed what is missing now
             return

@@ -145,7 +145,7 @@ class _Scenario:
             (error.rule or self.current.check).title,
             what,
             about=error.about,
-            remarks=getattr(error, "remarks", ()),
+            remarks=error.remarks,
         )
         return replace(violation, safety=error.safety, look_at=error.look_at, stated=error.rule)
 

@@ -71,6 +71,7 @@ class CheckViolation(AssertionError):
         super().__init__(what)
         self.about: tuple[Any, ...] = ()
         self.safety = False
+        self.remarks: tuple[str, ...] = ()
         self.what, self.counterexample, self.look_at, self.rule = what, counterexample, look_at, rule
 
 

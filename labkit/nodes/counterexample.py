@@ -75,6 +75,11 @@ class Counterexample:
         return self.setup.get("kind") == NODE_HARNESS
 
     @property
+    def is_excerpt(self) -> bool:
+        """Whether the failure needs more steps than those that are listed."""
+        return len(self.steps) < self.events and self.setup.get("kind", "schedule") != "schedule"
+
+    @property
     def name(self) -> str:
         """The first 8 hex digits of the counterexample's hash. Pass this name to ``replay``."""
         return hashlib.sha256(canonical(self._hashed_part()).encode()).hexdigest()[:8]
@@ -215,7 +220,7 @@ class Counterexample:
         """Return the heading, which gives the step counts of the counterexample and the original run."""
         heading = f"counterexample: {counted(len(self.steps), 'step')}"
         if len(self.steps) < self.events:
-            how = "shrunk from" if self.setup.get("kind", "schedule") == "schedule" else "an excerpt of"
+            how = "an excerpt of" if self.is_excerpt else "shrunk from"
             heading += f" ({how} {self.events:,})"
         shown = f"the {last} most relevant" if self.ranking else f"the last {last}"
         if ticks := self._counting_ticks(last):

@@ -16,7 +16,7 @@ from labkit.state.replicas import is_saved
 from labkit.state.text import MESSAGE_MAX, SHORT_MAX, VALUE_MAX, fits, listed, readable, short_form_of
 from labkit.state.text import brief as brief
 from labkit.state.text import cut as cut
-from labkit.state.values import MISSING, Text, fields_of, is_private, is_same
+from labkit.state.values import MISSING, Text, fields_of, is_private, is_unchanged
 
 Change = tuple[str, str, str]
 """(path, before, after) as text. If `before` is empty, `after` describes added or removed items instead."""
@@ -127,7 +127,7 @@ def saved_fields(
     >>> saved_fields({"term": 2, "log": ()}, {"term": 1, "log": ()}, {})
     ['term = 2', 'and 1 unchanged field']
     """
-    changed = [name for name, value in fields.items() if not is_same(storage.get(name, MISSING), value)]
+    changed = [name for name, value in fields.items() if not is_unchanged(storage.get(name, MISSING), value)]
     if fields and not changed:
         return [f"{listed(map(Text, fields), VALUE_MAX)} (unchanged)"]
     shown = changed[:FIELDS_MAX]

@@ -13,7 +13,8 @@ from functools import wraps
 from pathlib import Path
 from typing import Any
 
-from labkit.notebook.course.links import HOME_LINK, HOME_PAGE, LINKS_ID, MAP_LINK
+from labkit.notebook.course.folder import HOME_PAGE
+from labkit.notebook.course.links import HOME_LINK, LINKS_ID, MAP_LINK
 
 Model = dict[str, Any]
 """A file in Jupyter's contents API."""
@@ -46,7 +47,7 @@ def install(manager: Any) -> None:
 
 def _link_to_home(model: Model, root: str) -> Model:
     cells = _link_cells(model)
-    if cells and (Path(root, model["path"]).parent.parent / HOME_PAGE).is_file():
+    if cells and (Path(root, model["path"]).parent.parent / HOME_PAGE.name).is_file():
         _replace(cells, MAP_LINK, HOME_LINK)
     return model
 

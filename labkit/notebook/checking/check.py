@@ -148,14 +148,14 @@ def _with_debugger(report: Report, lab: Lab, bundle: Bundle, path: Path) -> Debu
 
 @breakpoints.managed()  # the ticker holds back output, but a debugger must be seen at once
 def replay(exercise: str, name: str = "", *, file: str | Path | None = None) -> DebuggableReport:
-    """Replay a counterexample on your current code, and show every step with its printed output.
+    """Replay a counterexample on your current code, and show its steps with their printed output.
 
     By default, the check's latest failure is replayed. To select another, pass its id from the report as
     `name`, or a counterexample from the grader's feedback as `file`. If your code no longer sends a recorded
     message, the newest message of the same type is delivered instead. Impossible steps are skipped.
 
     The result is a report that also gives access to the whole run: ``trace``, ``history``, ``prints``,
-    ``state(node, step)``, ``storage(node, step)``, and everything else that ``debug`` offers.
+    ``print_steps(node)``, ``state(node, step)``, and everything else that ``debug`` offers.
     """
     lab = lab_of(exercise)
     path = failures.path_of(lab, exercise, name, file)

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import re
 
-HOME_PAGE = "HOME.md"
+from labkit.notebook.course.folder import HOME_PAGE
+
 MAP_LINK = "[Home](../README.md)"
 """The home link as it is stored. It leads to the course map, which every copy of the course has."""
-HOME_LINK = f"[Home](../{HOME_PAGE})"
+HOME_LINK = f"[Home](../{HOME_PAGE.name})"
 """The home link as labkit's server shows it, if the student has a home page."""
 SEPARATOR = " · "
 LINKS = re.compile(

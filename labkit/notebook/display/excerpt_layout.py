@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from labkit.nodes.counterexample import Counterexample
-from labkit.nodes.step_listing import DETAILS_MAX, listing
+from labkit.nodes.step_listing import DETAILS_MAX, Numbered, listing
 
 FIRST_LINES = 30
 """The key steps end within this many lines of a report, if two of them can."""
@@ -13,26 +13,29 @@ KEY_SIZES = (5, 2), (4, DETAILS_MAX), (4, 2), (3, DETAILS_MAX), (3, 2), (3, 1), 
 """The numbers of key steps to try, each with the room for its details."""
 
 
-def with_steps(
-    example: Counterexample, top: Sequence[str], middle: Sequence[str], lines_max: int
-) -> list[str]:
-    """Return the `top` of a report, the key steps, its `middle`, and as many other steps as fit."""
+def first_steps(example: Counterexample, top: Sequence[str]) -> tuple[Numbered, list[str]]:
+    """Return the key steps that fit below the `top` of a report, and their lines. Only excerpts have any."""
     for count, details in KEY_SIZES:
-        key_steps = example.key_steps(count)
-        lines = [*top, f"  {example.key_heading}", *listing(key_steps, details, None)]
-        if height(lines) <= FIRST_LINES:
+        steps = example.key_steps(count)
+        lines = [f"  {example.key_heading}", *listing(steps, details, None)] if steps else []
+        if height(top) + len(lines) <= FIRST_LINES:
             break
-    lines += middle
+    return steps, lines
+
+
+def other_steps(example: Counterexample, key_steps: Numbered, room: int) -> list[str]:
+    """List as many of the remaining steps as fit in `room` lines, with the most relevant ones preferred."""
     for last in range(len(example.steps), 0, -1):
         others = [numbered for numbered in example.numbered(last) if numbered not in key_steps]
-        rest = [f"  {_heading(example, len(key_steps), len(others))}", *listing(others, 1, None)]
-        if height(lines + rest) <= lines_max:
-            return lines + rest
-    return [*lines, f"  {_heading(example, len(key_steps), 0)}"]
+        for details in DETAILS_MAX, 1:
+            lines = [_heading(example, len(key_steps), len(others)), *listing(others, details, None)]
+            if len(lines) <= room:
+                return lines
+    return [_heading(example, len(key_steps), 0)]
 
 
 def _heading(example: Counterexample, above: int, below: int) -> str:
-    return f"{example.heading()}, showing {above} above and {below} below"
+    return f"  {example.heading()}, showing {above} above and {below} below"
 
 
 def height(texts: Sequence[str]) -> int:

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from labkit.judging.explanation import broken_rule
 from labkit.nodes.counterexample import DETAILS_MAX, FAULTS, FINAL_STATE, MINIMIZED, Counterexample
 from labkit.nodes.counterexample_summary import SHOWN
+from labkit.notebook.display.excerpt_layout import first_steps, height, other_steps
 from labkit.notebook.display.outline import MARKS, WHAT_MAX, Outline, evidence_of
 from labkit.state.text import cut_message
 
@@ -20,11 +21,19 @@ WHOLE_DETAILS_MAX = 100
 
 def as_text(report: Outline) -> str:
     """Return the report, with as many of the counterexample's steps as fit."""
-    above, below, example = list(_above_steps(report)), list(_below_steps(report)), report.example
+    example = report.example
+    top = list(_explanation(report))
+    middle = list(_above_steps(report))
+    below = list(_below_steps(report))
     if example is None:
-        return "\n".join([*above, *below])
+        return "\n".join([*top, *middle, *below])
+    key_steps, key_lines = first_steps(example, top)
+    above = [*top, *key_lines, *middle]
     if report.whole:
         return "\n".join([*above, example.steps_text(None, WHOLE_DETAILS_MAX), *below])
+    if key_steps:
+        room = LINES_MAX - height(above) - height(below)
+        return "\n".join([*above, *other_steps(example, key_steps, room), *below])
     for last, details in _sizes(example):
         text = "\n".join([*above, example.steps_text(last, details), *below])
         if text.count("\n") < LINES_MAX:
@@ -40,11 +49,17 @@ def _sizes(example: Counterexample) -> Iterator[tuple[int, int]]:
     yield from ((last, 1) for last in range(SHOWN - 1, 2, -1))
 
 
-def _above_steps(report: Outline) -> Iterator[str]:
+def _explanation(report: Outline) -> Iterator[str]:
     yield from (f"! {warning}" for warning in report.first_warnings)
     yield f"{report.mark} {report.result}"
-    for label, text in (*report.explanation, *report.commands):
+    for label, text in report.explanation:
         yield _wrapped(_head(label), text if report.whole else cut_message(text, WHAT_MAX))
+    for label, text in report.example.evidence if report.example else ():
+        yield _listed(label, text)
+
+
+def _above_steps(report: Outline) -> Iterator[str]:
+    yield from (_wrapped(_head(label), text) for label, text in report.commands)
     if example := report.example:
         yield from _summary(example, is_before_steps=True)
         yield from _replicas(example, brief=not report.whole and len(example.ranking) > SHOWN)
@@ -73,9 +88,13 @@ def _summary(example: Counterexample, *, is_before_steps: bool) -> Iterator[str]
     for label, text in example.summary:
         if (label in (MINIMIZED, FAULTS)) != is_before_steps:
             continue
-        head = _head(label)
-        is_list = label in (FAULTS, FINAL_STATE)  # list items are never wrapped
-        yield head + text.replace("\n", "\n" + " " * len(head)) if is_list else _wrapped(head, text)
+        yield _listed(label, text) if label in (FAULTS, FINAL_STATE) else _wrapped(_head(label), text)
+
+
+def _listed(label: str, text: str) -> str:
+    """Format a list, whose items are never wrapped."""
+    head = _head(label)
+    return head + text.replace("\n", "\n" + " " * len(head))
 
 
 def _replicas(example: Counterexample, *, brief: bool) -> Iterator[str]:
