@@ -8,7 +8,7 @@ import inspect
 import re
 from collections.abc import Iterator
 from functools import cache, partial
-from itertools import groupby, pairwise
+from itertools import groupby
 from types import ModuleType
 from typing import Any, Protocol
 
@@ -194,13 +194,21 @@ def _is_definition(thing: Any) -> bool:
 
 @cache
 def _constant_docstrings(module: ModuleType) -> dict[str, str]:
-    """Map each of a module's constants to the string that follows its assignment, if there is one."""
+    """Map each of a module's constants to the string below its assignment, or below a block of them."""
     found: dict[str, str] = {}
-    for statement, following in pairwise(ast.parse(inspect.getsource(module)).body):
-        match statement, following:
-            case ast.Assign() | ast.AnnAssign(), ast.Expr(ast.Constant(str(text))):
-                names = (node for node in ast.walk(statement) if isinstance(node, ast.Name))
-                found |= {name.id: text for name in names if isinstance(name.ctx, ast.Store)}
+    names: list[str] = []
+    last_line = 0
+    for statement in ast.parse(inspect.getsource(module)).body:
+        if statement.lineno > last_line + 1:
+            names = []
+        last_line = statement.end_lineno or statement.lineno
+        match statement:
+            case ast.Assign() | ast.AnnAssign():
+                nodes = (node for node in ast.walk(statement) if isinstance(node, ast.Name))
+                names += [node.id for node in nodes if isinstance(node.ctx, ast.Store)]
+            case ast.Expr(ast.Constant(str(text))):
+                found |= dict.fromkeys(names, text)
+                names = []
     return found
 
 

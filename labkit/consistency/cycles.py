@@ -35,6 +35,14 @@ class Dependency(NamedTuple):
         return WORDS[self.kind].format(**self._asdict())
 
 
+class UnreadAppend(Dependency):
+    """A ``ww`` edge to an append that no read contains. Its place in the order is only inferred."""
+
+    def __str__(self) -> str:
+        missing = f"T{self.after}'s {self.value!r} is missing from a read of {self.key}"
+        return f"{missing} that has T{self.before}'s append, so it came later or was lost"
+
+
 Way = tuple[Dependency, ...]  # a path or cycle, as its edges in order
 
 

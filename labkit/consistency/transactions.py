@@ -18,7 +18,7 @@ from dataclasses import replace
 from itertools import count, pairwise
 from typing import Any, NamedTuple
 
-from labkit.consistency.cycles import Dependency
+from labkit.consistency.cycles import Dependency, UnreadAppend
 from labkit.consistency.linearizability.judgement import shortened
 from labkit.consistency.reads_from import Anomaly, CannotJudge
 from labkit.consistency.transaction_steps import steps_of
@@ -229,7 +229,7 @@ class Transactions:
             for one, two in pairwise(whole):
                 yield Dependency(self._number(key, one), self._number(key, two), "ww", key, two)
             for after, value in unread[key].items() if whole else ():
-                yield Dependency(self._number(key, whole[-1]), after, "ww", key, value)
+                yield UnreadAppend(self._number(key, whole[-1]), after, "ww", key, value)
         for by, key, seen, *_ in self._reads:
             reader, whole = by.id + 1, self._longest[key].seen
             if seen:

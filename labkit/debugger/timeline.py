@@ -137,7 +137,7 @@ class Timeline:
             return {}
         steps = linked_steps(self.trace)
         annotate(steps, self.trace)
-        return {step.number: list(timing_notes(step)) for step in steps if step.applied}
+        return {step.number: list(timing_notes(step, len(step.applied))) for step in steps if step.applied}
 
     def of_node(self, node: NodeId) -> list[int]:
         """Return the indexes of the steps that happened at `node`."""

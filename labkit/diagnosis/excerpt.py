@@ -74,7 +74,16 @@ class Excerpt:
         self.ranked = list(self.cycle)
         self._choose(suspicion)
         self.key_steps = self.cycle or self._key_steps(suspicion)
-        self._include(self.key_steps)
+        self.steps: list[RunStep] = []
+        self.add_key_steps(())
+
+    def add_key_steps(self, steps: Sequence[RunStep]) -> None:
+        """Put `steps` after the first key step. If need be, key steps replace the least relevant others."""
+        self.key_steps = list(dict.fromkeys([*self.key_steps[:1], *steps, *self.key_steps]))
+        self.ranked += [step for step in self.key_steps if step not in self.ranked]
+        others = [step for step in self.ranked if step not in self.key_steps]
+        while len(self.ranked) > EXCERPT_MAX:
+            self.ranked.remove(others.pop())
         self.steps = sorted(self.ranked, key=lambda step: step.number)
 
     def step_at(self, row: int) -> RunStep:
@@ -122,14 +131,13 @@ class Excerpt:
                 break
             if not (step.only_counts or any(step.is_replica_of(other) for other in chosen)):
                 chosen.append(step)
-        return chosen or [self.focus]
+        return [self._first_replica(step) for step in chosen or [self.focus]]
 
-    def _include(self, steps: Sequence[RunStep]) -> None:
-        """Add `steps` to ``ranked``, if need be in place of the least relevant others."""
-        self.ranked += [step for step in steps if step not in self.ranked]
-        others = [step for step in self.ranked if step not in steps]
-        while len(self.ranked) > EXCERPT_MAX:
-            self.ranked.remove(others.pop())
+    def _first_replica(self, step: RunStep) -> RunStep:
+        """Prefer the leader's application of an entry, which has the reply, to a backup's later one."""
+        if step is self.focus or step.cause is None:
+            return step
+        return next(filter(step.is_replica_of, step.cause.deliveries), step)
 
     def _has_stalled(self) -> bool:
         """Whether the failure is about an operation without a result, or the servers stopped changing."""

@@ -10,17 +10,15 @@ from labkit.diagnosis.excerpt import Excerpt
 from labkit.diagnosis.run_step import Applied, RunStep
 from labkit.nodes.background import own_effects
 from labkit.nodes.counterexample import FormattedStep
-from labkit.nodes.effect_lines import BRIEF, Describer, EffectLine, effect_lines, shortened
+from labkit.nodes.effect_lines import BRIEF, Describer, EffectLine, effect_lines, shortened, skipped_note
 from labkit.nodes.formatting import Change, StateChanges, attribute_of, first_state, state_changes
 from labkit.nodes.plain import counted
 from labkit.nodes.printing import printed_by
-from labkit.nodes.trace import events_of
 from labkit.state import diff
 from labkit.state.text import brief, listed
 from labkit.state.values import Text
 
 EFFECTS_SHOWN = 4
-SKIPPED_SHOWN = 2
 LOSSES_SHOWN = 2
 ENTRY_NOTES_SHOWN = 2
 
@@ -50,7 +48,9 @@ def described(
 
 
 def _is_wanted(step: RunStep, excerpt: Excerpt, line: EffectLine) -> bool:
-    """Prefer a reply, a message that the excerpt delivers, and a timer that may explain a stall."""
+    """Prefer an entry that changes the state, a reply, a delivered message, or a stall's timer."""
+    if line.kind == "apply":
+        return any(line.text == BRIEF.application([applied.entry]) for applied in step.main_entries)
     if line.kind == "set_timer":
         postpones_timeout = step.input.kind == "deliver" and not step.timeouts
         return not excerpt.is_unsafe and (step.is_restart or postpones_timeout)
@@ -73,7 +73,9 @@ def _changes(step: RunStep, excerpt: Excerpt) -> StateChanges | None:
         path, _, _ = change
         return attribute_of(path) not in holders, path in excerpt.counters
 
-    state = state_changes(step.state_before, step.state, subjects.values, is_private_to_client)
+    state = state_changes(
+        step.state_before, step.state, subjects.values, is_private_to_client, received=step.call.message
+    )
     gone = [(brief(value), "", f"is gone from {step.node}") for value in excerpt.dropped_by(step)]
     return state._replace(listed=(*gone, *sorted(state.listed, key=relevance)))
 
@@ -83,20 +85,20 @@ def _notes(step: RunStep, excerpt: Excerpt) -> Iterator[str]:
         yield f"CYCLE {excerpt.cycle.index(step) + 1} of {len(excerpt.cycle)}"
     yield from timing_notes(step)
     yield from _losses(step)
-    if skipped := _skipped(step):
-        yield f"NOT DONE: {'; '.join(line.text for line in skipped)}"
+    if skipped := skipped_note(step.intended, step.cut):
+        yield skipped
     elif step.is_restart and all(effect.kind != "set_timer" for effect in step.effects):
         yield "sets no timer of its own" if step.hidden_effects else "sets no timer"
 
 
-def timing_notes(step: RunStep) -> Iterator[str]:
+def timing_notes(step: RunStep, limit: int = ENTRY_NOTES_SHOWN) -> Iterator[str]:
     """Say whether a step's message, or one that led to its entries, was a duplicate or late."""
     if not step.applied:
         yield from filter(None, [_timing(step)])
-    notes = [_entry_note(applied, is_alone=len(step.applied) == 1) for applied in step.applied]
-    notes = list(dict.fromkeys(filter(None, notes)))
-    yield from notes[:ENTRY_NOTES_SHOWN]
-    if others := len(notes[ENTRY_NOTES_SHOWN:]):
+    notes = [_entry_note(applied, is_alone=len(step.applied) == 1) for applied in step.main_entries]
+    notes = list(filter(None, notes))
+    yield from notes[:limit]
+    if others := len(notes[limit:]):
         yield f"({counted(others, 'such note')} not shown)"
 
 
@@ -129,12 +131,3 @@ def _losses(step: RunStep) -> Iterator[str]:
         yield f"LOST: its {name} to {listed(map(Text, sorted(set(receivers[name]))), 40)}"
     if others := sum(len(receivers[name]) for name in classes[LOSSES_SHOWN:]):
         yield f"LOST: {counted(others, 'other message')}"
-
-
-def _skipped(step: RunStep) -> list[EffectLine]:
-    """Return the effects that a crash inside the handler prevented."""
-    if step.cut is None:
-        return []
-    intended = [effect for effect in step.intended if effect[0] != "print"]
-    skipped = events_of(intended[step.cut :], step.node)
-    return shortened(effect_lines(skipped, Describer(attributes=step.after)), SKIPPED_SHOWN)

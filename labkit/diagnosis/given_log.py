@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from itertools import repeat
 from typing import Any
 
 from labkit.diagnosis.run_step import Applied, RunStep
 from labkit.nodes.background import Background
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
+from labkit.state.diff import changed_keys
 from labkit.state.values import Instance
 
 DEPTH_MAX = 3
@@ -52,15 +54,26 @@ class _Entries:
         submitted = [effect.data for effect in step.effects if effect.kind == "submit"]
         for index, entry in enumerate(submitted, last_index - len(submitted) + 1):
             self._submitters[group, index, entry] = step
-        for effect in step.effects:
-            if effect.kind == "apply":
-                self._link_application(step, group, effect)
+        applications = [effect for effect in step.effects if effect.kind == "apply"]
+        for application, keeps_state in zip(applications, self._keep_state(step), strict=False):
+            self._link_application(step, group, application, keeps_state)
 
-    def _link_application(self, step: RunStep, group: str, application: Event) -> None:
+    def _keep_state(self, step: RunStep) -> Iterator[bool]:
+        """Yield, for each entry that a step applies, whether it is known to change no state."""
+        before = step.before
+        for state in step.entry_states:
+            after = _without_log(state.attributes, self._background, DEPTH_MAX)
+            yield not changed_keys(before, after)
+            before = after
+        yield from repeat(bool(step.before) and step.keeps_state)
+
+    def _link_application(self, step: RunStep, group: str, application: Event, keeps_state: bool) -> None:
         (entry,) = application.data
-        index, first = self._first_applied.setdefault((group, entry), (application.id, step))
+        if not keeps_state:  # the retry of a rejected entry is no repetition
+            self._first_applied.setdefault((group, entry), (application.id, step))
+        index, first = self._first_applied.get((group, entry), (application.id, step))
         submitter = self._submitters.get((group, application.id, entry))
-        step.applied.append(Applied(entry, submitter, first if index != application.id else None))
+        step.applied.append(Applied(entry, submitter, first if index < application.id else None, keeps_state))
         if submitter is None:
             return
         step.cause = submitter

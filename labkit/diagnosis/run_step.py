@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import zip_longest
 from typing import Any, NamedTuple
@@ -13,7 +13,7 @@ from labkit.nodes.message import NodeId, is_message
 from labkit.nodes.node import Effect
 from labkit.nodes.trace import Event
 from labkit.state.declaration import Snapshot
-from labkit.state.diff import changed_keys
+from labkit.state.diff import changed_keys, differences
 from labkit.state.values import fields_of
 
 State = Mapping[str, Any]
@@ -25,6 +25,8 @@ class Applied(NamedTuple):
     entry: Any
     submitted: RunStep | None
     earlier: RunStep | None
+    keeps_state: bool = False
+    """Whether the entry is known to have left the state as it was."""
 
 
 @dataclass(eq=False, slots=True)
@@ -62,6 +64,7 @@ class RunStep:
     input: Event = field(init=False)
     """The `event` or, if the step applies entries, an "apply" event."""
     applied: list[Applied] = field(default_factory=list)
+    entry_states: Sequence[Snapshot] = ()
     hidden_effects: int = 0
     is_background: bool = False
 
@@ -71,14 +74,21 @@ class RunStep:
     @property
     def trigger(self) -> str:
         """The kind of the step's input, without its values."""
+        if self.input.kind == "apply":
+            return f"(apply {shape_of(self.main_entries[-1].entry)})"
         return kind_of(self.input)
+
+    @property
+    def main_entries(self) -> list[Applied]:
+        """The applied entries that may have changed the state or, if none did, all of them."""
+        return [applied for applied in self.applied if not applied.keeps_state] or self.applied
 
     @property
     def arrivals(self) -> list[RunStep]:
         """The steps in which the input reached its group: this one, or those that submitted its entries."""
         if not self.applied:
             return [self]
-        return [applied.submitted for applied in self.applied if applied.submitted]
+        return [applied.submitted for applied in self.main_entries if applied.submitted]
 
     @property
     def only_submits(self) -> bool:
@@ -131,6 +141,12 @@ class RunStep:
     def keeps_state(self) -> bool:
         """Whether the step leaves the node's attributes as they were."""
         return not changed_keys(self.before, self.after)
+
+    @property
+    def changes_only_numbers(self) -> bool:
+        """Whether every change of the state replaces a number by another."""
+        changes = differences(self.state_before, self.state)
+        return all({type(change.old), type(change.new)} <= {int, float} for change in changes)
 
     @property
     def is_restart(self) -> bool:
@@ -208,12 +224,10 @@ def _tag(value: Any) -> str:
 
 
 def kind_of(event: Event) -> str:
-    """Return the kind of a message or an entry, a timer's name without arguments, or the event's kind."""
+    """Return the kind of a message, a timer's name without arguments, or the event's kind."""
     match event.kind:
         case "deliver" | "send":
             return type(event.data).__name__
-        case "apply":
-            return f"(apply {shape_of(event.data[-1])})"
         case "timer":
             return f"(timer {_tag(event.data)})"
     return f"({event.kind})"

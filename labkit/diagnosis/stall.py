@@ -6,12 +6,11 @@ These are observations, not causes. A correct program also keeps some entries, a
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
-from labkit.diagnosis.conditions import Condition
 from labkit.diagnosis.excerpt import Excerpt
-from labkit.diagnosis.ignored import Ignored, changes_nothing, ignored_in
+from labkit.diagnosis.ignored import Evaluated, Ignored, ignored_in
 from labkit.diagnosis.leftovers import Leftover, leftovers_in
 from labkit.diagnosis.run_step import RunStep
 from labkit.diagnosis.subjects import strings_in
@@ -42,23 +41,30 @@ class Stall:
 
         self._run = run
         self._clients = {operation.client for operation in stuck}
-        self._keys = _keys_of(stuck) | set(map(str, excerpt.subjects.values))
+        self._keys = _keys_of(stuck)
         self._routine = _ignored_before(steps, began_us)
         # A given log's backups hold the same entries as their leader, and rightly ignore most inputs.
-        self._watched = set(filter(run.is_up, servers)) - _backups(steps, middle_us)
+        self._backups = _backups(steps, middle_us)
+        self._watched = set(filter(run.is_up, servers)) - self._backups
+        self._delivered = _messages_to(self._watched, steps, middle_us)
         self._leftovers = self._lasting(leftovers_in(steps, run.now_us), middle_us)
-        holders = {leftover.node for leftover in self._leftovers if leftover.is_unusual}
-        self._involved = holders | self._watched.intersection(excerpt.subjects.nodes)
+        self._holders = {leftover.node for leftover in self._leftovers if leftover.is_unusual}
+        self._involved = self._holders | self._watched.intersection(excerpt.subjects.nodes)
         self.ignored = self._best_ignored(ignored_in(steps, middle_us))
 
-    def rows(self, conditions: Mapping[int, Sequence[Condition]]) -> Iterator[tuple[str, str]]:
+    @property
+    def origins(self) -> list[RunStep]:
+        """The step that added the oldest of the entries that are shown as left over, if there are any."""
+        added = [leftover.added for leftover in self._best_leftovers(())]
+        return sorted(added, key=lambda step: step.number)[:1]
+
+    def rows(self, conditions: Evaluated) -> Iterator[tuple[str, str]]:
         """Yield the report's (label, text) rows. `conditions` has those of the ignored steps, if known."""
         ignored_lines: list[str] = []
         tested: set[str] = set()
         for ignored in self.ignored:
-            evaluated = conditions.get(ignored.last.number, ())
-            ignored_lines += ignored.lines(evaluated)
-            for condition in ignored.last_conditions(evaluated):
+            ignored_lines += ignored.lines(conditions, is_backup=ignored.last.node in self._backups)
+            for condition in ignored.last_conditions(conditions):
                 tested.update(re.findall(r"\w+", condition.text))
         if leftovers := self._best_leftovers(tested):
             yield LEFT_OVER, "\n".join(map(str, leftovers))
@@ -82,16 +88,24 @@ class Stall:
     def _may_matter(self, ignored: Ignored) -> bool:
         step = ignored.last
         if step.node not in self._watched:
-            return False
-        is_new = step.input.kind != "timer" and step.trigger not in self._routine
+            return self._never_reaches_leader(step)
+        if step.input.kind == "timer":
+            return step.node in self._holders or (step.node in self._involved and bool(self._clients))
+        if ignored.is_answered:  # a refusal, unless nobody is waiting
+            return self._is_about_stuck(ignored) or step.node in self._holders
+        is_new = step.trigger not in self._routine
         return is_new or step.node in self._involved or self._is_about_stuck(ignored)
+
+    def _never_reaches_leader(self, step: RunStep) -> bool:
+        is_message_to_backup = step.input.kind == "deliver" and step.node in self._backups
+        return is_message_to_backup and step.input.data not in self._delivered
 
     def _interest(self, ignored: Ignored) -> int:
         step = ignored.last
         weights = [
             (3, self._is_about_stuck(ignored)),
             (2, step.trigger not in self._routine),
-            (3, step.node in self._involved),
+            (3, step.node in self._involved or step.node in self._backups),
             (1, ignored.result == NO_EFFECT),
         ]
         return sum(weight for weight, applies in weights if applies)
@@ -113,7 +127,10 @@ class Stall:
 
         best: dict[str, Leftover] = {}
         for leftover in sorted(self._leftovers, key=interest, reverse=True):
-            is_telling = leftover.is_unusual or has_stuck_key(leftover)
+            is_only_clue = (
+                not self._holders and has_stuck_key(leftover) and leftover.added is leftover.changed
+            )
+            is_telling = leftover.is_unusual or is_only_clue
             is_shown = any(leftover.entry.overlaps(shown.entry) for shown in best.values())
             if is_telling and not is_shown:
                 best.setdefault(leftover.entry.attribute, leftover)
@@ -134,7 +151,14 @@ def _mentions(value: Any, words: set[str]) -> bool:
 
 
 def _ignored_before(steps: Sequence[RunStep], time_us: int) -> set[str]:
-    return {step.trigger for step in steps if step.time_us < time_us and changes_nothing(step)}
+    """Return the kinds of input that were already ignored again and again, such as polls."""
+    early = [step for step in steps if step.time_us < time_us]
+    return {ignored.last.trigger for ignored in ignored_in(early, 0)}
+
+
+def _messages_to(nodes: Collection[str], steps: Sequence[RunStep], since_us: int) -> set[Any]:
+    recent = (step for step in steps if step.node in nodes and step.time_us >= since_us)
+    return {step.input.data for step in recent if step.input.kind == "deliver"}
 
 
 def _backups(steps: Sequence[RunStep], since_us: int) -> set[str]:

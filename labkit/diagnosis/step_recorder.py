@@ -5,15 +5,16 @@ Runs are deterministic, so states are recorded only when a failed run is repeate
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from statistics import median
 from typing import Any
 
 from labkit.diagnosis.given_log import hide_given_log
 from labkit.diagnosis.run_step import RunStep as RunStep
-from labkit.nodes.background import background_of
+from labkit.nodes.background import ATTRIBUTE, background_of
 from labkit.nodes.handle import Handle
 from labkit.nodes.history import Operation
+from labkit.nodes.instrumentation import report_observer
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.nodes.node_state import snapshot_of
@@ -21,7 +22,6 @@ from labkit.nodes.program import Program
 from labkit.nodes.steps import steps_in
 from labkit.nodes.trace import EFFECTS, Event, Trace
 from labkit.state.declaration import Snapshot
-from labkit.state.diff import differences
 
 LATE_FACTOR = 5
 """A message is late if it took this many times as long as the median message."""
@@ -33,6 +33,8 @@ class Watched:
     def __init__(self, program: Program, *, with_states: bool) -> None:
         self._program, self.classes, self.with_states = program, program.classes, with_states
         self.calls: list[tuple[list[Effect], Snapshot]] = []
+        self.entry_states: dict[int, list[Snapshot]] = {}
+        """For nodes in this process, the state after each entry of a given log, by index in ``calls``."""
         self.final: dict[NodeId, Snapshot] = {}
 
     def handle(
@@ -53,16 +55,16 @@ class _Recorder:
 
     def start(self, storage: Mapping[str, Any], incarnation: int, now_us: int | None) -> list[Effect]:
         self._has_started = True
-        return self._record(self._handle.start(storage, incarnation, now_us))
+        return self._record(self._handle.start, storage, incarnation, now_us)
 
     def deliver(self, source: NodeId, message: Any, now_us: int | None) -> list[Effect]:
-        return self._record(self._handle.deliver(source, message, now_us))
+        return self._record(self._handle.deliver, source, message, now_us)
 
     def fire(self, timer: Any, now_us: int | None) -> list[Effect]:
-        return self._record(self._handle.fire(timer, now_us))
+        return self._record(self._handle.fire, timer, now_us)
 
     def invoke(self, operation: Operation, now_us: int | None) -> list[Effect]:
-        return self._record(self._handle.invoke(operation, now_us))
+        return self._record(self._handle.invoke, operation, now_us)
 
     def close(self) -> None:
         if self._has_started and not self._watched.with_states:
@@ -72,7 +74,18 @@ class _Recorder:
     def __getattr__(self, name: str) -> Any:
         return getattr(self._handle, name)  # methods that only inspect the node are not recorded
 
-    def _record(self, effects: list[Effect]) -> list[Effect]:
+    def _record_entry(self, report: object) -> None:
+        watched = self._watched
+        if watched.with_states and hasattr(report, ATTRIBUTE):
+            state = snapshot_of(self._handle, watched.final.get(self._id))
+            watched.entry_states.setdefault(len(watched.calls), []).append(state)
+
+    def _record(self, handler: Callable[..., list[Effect]], *arguments: Any) -> list[Effect]:
+        token = report_observer.set(self._record_entry)
+        try:
+            effects = handler(*arguments)
+        finally:
+            report_observer.reset(token)
         state, final = Snapshot(), self._watched.final
         if self._watched.with_states:
             state = final[self._id] = snapshot_of(self._handle, final.get(self._id))
@@ -86,6 +99,7 @@ def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
     for step, (intended, state) in zip(steps, watched.calls, strict=False):
         step.intended = intended
         step.state = state
+        step.entry_states = watched.entry_states.get(step.number - 1, ())
         step.has_state = watched.with_states
     annotate(steps, trace)
     for step in steps:
@@ -101,7 +115,7 @@ def linked_steps(trace: Trace, count: int | None = None) -> list[RunStep]:
     links = _Links()
     steps = []
     for number, call in enumerate(calls, 1):
-        effects = [event for event in call.effects if event.kind in EFFECTS]
+        effects = [event for event in call.effects if event.kind in EFFECTS and event.kind != "print"]
         step = RunStep(number, call.row, call.event, [], unknown, effects=effects, cut=call.cut)
         links.add(step)
         steps.append(step)
@@ -161,10 +175,7 @@ def _only_counts(step: RunStep) -> bool:
     if step.event.kind != "timer" or step.cut is not None or len(step.effects) != 1:
         return False
     repeats = step.effects[0].kind == "set_timer" and step.effects[0].data[0] == step.event.data
-    return repeats and all(
-        {type(change.old), type(change.new)} <= {int, float}
-        for change in differences(step.state_before, step.state)
-    )
+    return repeats and step.changes_only_numbers
 
 
 def _add_leaders(steps: list[RunStep], trace: Trace) -> None:

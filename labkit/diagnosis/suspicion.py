@@ -200,7 +200,7 @@ def _form(step: RunStep) -> Form:
 
 def _is_repeated(step: RunStep) -> bool:
     is_duplicate = any(arrival.is_duplicate for arrival in step.arrivals)
-    return is_duplicate or any(applied.earlier for applied in step.applied)
+    return is_duplicate or any(applied.earlier for applied in step.main_entries)
 
 
 def _redundancy(form: Form, chosen: Sequence[Form]) -> float:

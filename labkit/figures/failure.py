@@ -11,13 +11,14 @@ from html import escape
 
 from labkit.figures.replicas import tables_html
 from labkit.figures.spacetime import counterexample_picture
-from labkit.nodes.counterexample import FINAL_STATE, MINIMIZED, Counterexample
+from labkit.nodes.counterexample import FINAL_STATE, MINIMIZED, Counterexample, FormattedStep
 from labkit.nodes.plain import counted
 from labkit.nodes.step_listing import Numbered, heads
 from labkit.state.tables import Comparison, Origin
 
-HEADINGS = "Step", "Input", "What the node did", "How its state changed"
-CHANGES_SHOWN = 8
+HEADINGS = "Step", "Input", "What the node did"
+STATE_MAX = 240
+"""The number of characters for a step's state changes. Further changes are counted."""
 KEY_STEPS_SHOWN = 3
 INPUTS_SHOWN = 3
 """A test of one node shows this many of its last inputs. The earlier ones are folded."""
@@ -105,14 +106,22 @@ def _step_rows(steps: Numbered) -> list[str]:
     rows = []
     for (number, step), head in zip(steps, heads(steps), strict=True):
         effects = [*step.effect_texts, *(f"printed: {line}" for line in step.printed)]
-        cells = _cell(head.split("\n")) + _cell(effects) + _cell(step.change_texts(CHANGES_SHOWN))
+        given = _lines(head.split("\n"))
+        cells = f"<td>{given}</td><td>{_lines(effects)}{_changes(step)}</td>"
         rows.append(f'<tr><th scope="row">{number}</th>{cells}</tr>')
     return rows
 
 
-def _cell(lines: list[str]) -> str:
-    items = "\n".join(f"<div>{escape(line)}</div>" for line in lines)
-    return f"<td>{items}</td>"
+def _lines(lines: list[str]) -> str:
+    return "".join(f"<div>{escape(line)}</div>\n" for line in lines)
+
+
+def _changes(step: FormattedStep) -> str:
+    count = len(step.changes)
+    while count > 1 and len(step.state_text(count)) > STATE_MAX:
+        count -= 1
+    text = step.state_text(count)
+    return f'<div class="lk-step-state">{escape(text)}</div>' if text else ""
 
 
 def _table(rows: list[str]) -> str:

@@ -187,6 +187,16 @@ def around(lines: Sequence[str], x: float, y: float, first_side: int) -> Iterato
             yield [beside(line, x, top + 12 * row, side) for row, line in enumerate(lines)]
 
 
+def clear_of(steps: Sequence[float], labels: Iterable[Label]) -> list[Label]:
+    """Leave out the labels that span the x coordinate of another step, and would seem to belong to it."""
+
+    def spans_a_step(label: Label) -> bool:
+        left, right = sorted((label.at.x1, label.at.x2))
+        return any(left < x < right for x in steps)
+
+    return [label for label in labels if not spans_a_step(label)]
+
+
 def _touch(a: Segment, b: Segment) -> bool:
     reach = a.radius + b.radius
     if _apart(a.x1, a.x2, b.x1, b.x2, reach) or _apart(a.y1, a.y2, b.y1, b.y2, reach + 1):

@@ -15,6 +15,7 @@ from labkit.figures.labels import (
     along_arrow,
     around,
     beside,
+    clear_of,
     message_labels,
     notes_of,
     place_note,
@@ -182,7 +183,10 @@ class Picture:
         for index, side, versions in step_labels(self.scene):
             moment = self.scene.moments[index]
             x, y = self._x(moment.at), self._y(moment.node)
-            layout.add_best(block for lines in versions for block in around(lines, x, y, side))
+            on_lane = (other for other in self.scene.moments if other.node == moment.node)
+            others = [self._x(other.at) for other in on_lane if other is not moment]
+            blocks = (block for lines in versions for block in around(lines, x, y, side))
+            layout.add_best(clear_of(others, block) for block in blocks)
         self._place_messages(layout)
         return layout.labels
 

@@ -16,7 +16,7 @@ from labkit.judging.cases import HarnessStep, Taken
 from labkit.judging.verdict import CheckViolation, trial
 from labkit.nodes.counterexample import FormattedStep, Step
 from labkit.nodes.effect_lines import Describer, effect_lines
-from labkit.nodes.formatting import StateChanges, first_state, state_changes
+from labkit.nodes.formatting import StateChanges, as_words, changes, first_state, state_changes
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
@@ -37,13 +37,15 @@ class _Transcript:
         self.records_state = records_state
         self.calls: dict[int, Call] = {}
 
-    def describe(self, record: HarnessStep, before: Snapshot) -> FormattedStep:
+    def describe(self, record: HarnessStep, previous: HarnessStep | None) -> FormattedStep:
         """Describe a step for a counterexample. This is only called if the check fails."""
+        before = previous.state if previous else Snapshot()
         after = record.state
         describer = Describer(record.storage, after.attributes, self.calls)
         effects = effect_lines(events_of(record.effects, self.id), describer)
         return replace(
             FormattedStep.of(record.step, effects, self._changes(record, before)),
+            note=_edits_of_check(previous, record),
             printed=printed_by(record.effects),
             leaders_before=(self.id,) if before.display.leads else (),
             leaders_after=(self.id,) if after.display.leads else (),
@@ -54,7 +56,15 @@ class _Transcript:
             return None
         if record.step.kind == "start" and record.incarnation == 1:
             return first_state(record.state)
-        return state_changes(before, record.state)
+        return state_changes(before, record.state, received=record.step.message)
+
+
+def _edits_of_check(previous: HarnessStep | None, record: HarnessStep) -> str:
+    """Describe what the check itself did to the node's storage between two steps."""
+    if previous is None:
+        return ""
+    edits = changes(Snapshot(previous.storage_after), Snapshot(record.storage))
+    return f"before this step, the check changed its disk: {'; '.join(map(as_words, edits))}" if edits else ""
 
 
 class NodeHarness:
@@ -83,6 +93,7 @@ class NodeHarness:
         self.now_us = 0
         self._incarnation, self._calls = 0, 0
         self._seen = Snapshot()
+        self._latest: HarnessStep | None = None
         self._transcript = _Transcript(id, self.storage, self._records_state)
         is_restart, reserved = self._is_restart(), trial().reserved
         self._boot(Step("start", id, None, None if is_restart else tuple(sorted(storage.items()))))
@@ -178,7 +189,8 @@ class NodeHarness:
         record = HarnessStep(
             step, *self._place, self._incarnation, self.now_us, disk, self._seen, self.effects
         )
-        describe = partial(transcript.describe, record, before)
+        describe = partial(transcript.describe, record, self._latest)
+        self._latest = record
         is_first = step.kind == "start" and step.data is not None
         trial().taken.append(Taken(transcript, is_first, describe, record))
         for effect in self.effects:

@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
+from itertools import chain
 from pathlib import PurePath
 from types import FrameType
 from typing import Any, NamedTuple, NoReturn
@@ -20,6 +21,7 @@ from labkit.diagnosis.conditions import Traced
 from labkit.diagnosis.excerpt import Excerpt
 from labkit.diagnosis.excerpt_steps import formatted_step
 from labkit.diagnosis.fault_list import fault_lines
+from labkit.diagnosis.ignored import Evaluated
 from labkit.diagnosis.stall import Stall
 from labkit.diagnosis.step_recorder import Watched, steps_of
 from labkit.diagnosis.storm import storm_in
@@ -294,6 +296,7 @@ def _described(
     """
     run = outcome.run
     excerpt = Excerpt(run, steps_of(run.trace, watched), Subjects(run, violation), cycle)
+    evidence = _evidence(scenario, outcome, excerpt)
     setup = {key: value for key, value in found.setup.items() if key != "script"}
     setup["broke"] = excerpt.steps[-1:] == [excerpt.violating]
     setup["summary"] = {
@@ -325,23 +328,30 @@ def _described(
     replicas = final_comparison(run, scenario.experiment.judge, violation, watched.final, moments, last)
     if replicas and cycle:
         replicas = replicas._replace(title="Replicas after the first round of the cycle")
-    return replace(found, replicas=replicas, evidence=_evidence(scenario, outcome, excerpt))
+    return replace(found, replicas=replicas, evidence=evidence)
 
 
 def _evidence(scenario: _Scenario, outcome: Outcome, excerpt: Excerpt) -> tuple[tuple[str, str], ...]:
-    """Describe a stall. If the nodes run in this process, repeat the run to see their conditions."""
+    """Describe a stall, and add the origin of what was left over to the excerpt's key steps."""
     if not excerpt.has_stalled:
         return ()
     program = scenario.experiment.program
-    if not isinstance(program, LocalProgram):
-        return tuple(Stall(outcome.run, excerpt).rows({}))
-    given = [id for id, role in outcome.run.system.members if is_given_class(program.role(role))]
+    given = []
+    if isinstance(program, LocalProgram):
+        given = [id for id, role in outcome.run.system.members if is_given_class(program.role(role))]
     stall = Stall(outcome.run, excerpt, given)
-    traced = Traced(program, [ignored.last.number for ignored in stall.ignored])
-    is_repeated = (
-        bool(stall.ignored) and scenario.attempt(outcome.omitted, traced).run.events == outcome.run.events
-    )
-    return tuple(stall.rows(traced.conditions if is_repeated else {}))
+    excerpt.add_key_steps(stall.origins)
+    return tuple(stall.rows(_conditions(scenario, outcome, stall)))
+
+
+def _conditions(scenario: _Scenario, outcome: Outcome, stall: Stall) -> Evaluated:
+    """If the nodes run in this process, repeat the run to see the conditions in the ignored steps."""
+    program = scenario.experiment.program
+    if not (stall.ignored and isinstance(program, LocalProgram)):
+        return {}
+    traced = Traced(program, chain.from_iterable(ignored.numbers for ignored in stall.ignored))
+    again = scenario.attempt(outcome.omitted, traced)
+    return traced.conditions if again.run.events == outcome.run.events else {}
 
 
 def _reduction(original: dict[str, int], run: ScriptedSimulation) -> str:

@@ -118,7 +118,7 @@ class Counterexample:
             rest = {name: raw[name] for name in ("check", "rule", "what", "events", "seed", "setup")}
             replicas = Comparison.from_encoded(raw["replicas"]) if "replicas" in raw else None
             evidence = tuple((str(label), str(text)) for label, text in raw.get("evidence", ()))
-        except (KeyError, TypeError, ValueError) as error:
+        except (KeyError, OverflowError, TypeError, ValueError) as error:
             raise ValueError(f"this is not a counterexample for this lab: {error}") from error
         return cls(steps=steps, replicas=replicas, is_unsafe="unsafe" in raw, evidence=evidence, **rest)
 
@@ -191,7 +191,7 @@ class Counterexample:
     @property
     def key_heading(self) -> str:
         """The heading of the key steps."""
-        heading = f"key steps, of {self.events:,}"
+        heading = f"key steps of a run of {self.events:,}"
         if hidden := sum(step.results.background for step in self.steps if step.results):
             return f"{heading} (the excerpt omits the given log's state, and {hidden:,} of its effects)"
         return heading

@@ -13,18 +13,20 @@ from itertools import groupby
 from typing import Any
 
 from labkit.nodes import wording
-from labkit.nodes.events import Kind
+from labkit.nodes.events import Effect, Kind
 from labkit.nodes.formatting import saved_fields
 from labkit.nodes.legacy_text import exception_type
 from labkit.nodes.message import NodeId, is_message
-from labkit.nodes.trace import ENDS, Event
+from labkit.nodes.trace import ENDS, Event, events_of
 from labkit.nodes.wording import Wording
 from labkit.state.text import MESSAGE_MAX, VALUE_MAX, brief, readable
+from labkit.state.values import is_unchanged
 
 BRIEF = Wording(
     message=lambda value: brief(value) if is_message(value) else readable(value, MESSAGE_MAX),
     value=lambda value: readable(value, VALUE_MAX),
 )
+SKIPPED_SHOWN = 2
 EFFECTS_MAX = 8
 """A counterexample stores at most this many lines of one step, besides the counts of the others."""
 _IMPORTANCE: dict[Kind | None, int] = {
@@ -154,29 +156,39 @@ def shortened(lines: Sequence[EffectLine], limit: int) -> list[EffectLine]:
         if are_kept:
             shown += group
         else:
-            shown.append(_gap(list(group)))
+            shown.append(_gap(list(group), follows_message=any(line.peers for line in shown)))
     return shown
 
 
-def _gap(lines: Sequence[EffectLine]) -> EffectLine:
+def skipped_note(intended: Iterable[Effect], cut: int | None) -> str:
+    """Describe the effects that a crash after `cut` of the `intended` ones prevented, if there are any."""
+    if cut is None:
+        return ""
+    skipped = [effect for effect in intended if effect[0] != "print"][cut:]
+    lines = shortened(effect_lines(events_of(skipped, ""), Describer()), SKIPPED_SHOWN)
+    return wording.not_done(line.text for line in lines) if lines else ""
+
+
+def _gap(lines: Sequence[EffectLine], *, follows_message: bool) -> EffectLine:
     kinds = {line.kind for line in lines}
     kind = kinds.pop() if len(kinds) == 1 else None
     count = sum(line.count for line in lines)
-    return EffectLine(kind, wording.left_out(kind, count), count, rank=None)
+    return EffectLine(kind, wording.left_out(kind, count, follows_message=follows_message), count, rank=None)
 
 
 def _grouped(effects: Iterable[Event]) -> list[list[Event]]:
     groups: list[list[Event]] = []
     for effect in effects:
-        if groups and _sends_the_same(groups[-1][0], effect):
+        if groups and _continues_broadcast(groups[-1], effect):
             groups[-1].append(effect)
         else:
             groups.append([effect])
     return groups
 
 
-def _sends_the_same(first: Event, second: Event) -> bool:
-    return first.kind == second.kind == "send" and bool(first.data == second.data)
+def _continues_broadcast(group: Sequence[Event], effect: Event) -> bool:
+    is_same_message = group[0].kind == effect.kind == "send" and is_unchanged(group[0].data, effect.data)
+    return is_same_message and all(send.peer != effect.peer for send in group)
 
 
 def _sending(sends: Sequence[Event], message: str) -> EffectLine:

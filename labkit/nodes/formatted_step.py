@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import Any
 
 from labkit.nodes import wording
@@ -59,6 +60,11 @@ class Step:
     def sentence(self) -> str:
         """The description of a delivery, a timeout or an invocation in a whole sentence."""
         return INPUT.sentence((None, self.kind, self.node, self.source, self.data, 0))
+
+    @property
+    def message(self) -> Any:
+        """The delivered message, or None."""
+        return self.data if self.kind == "deliver" else None
 
     @property
     def is_first_start(self) -> bool:
@@ -225,6 +231,13 @@ class FormattedStep:
             texts.append(wording.changes_left_out(hidden))
         return texts
 
+    def state_text(self, limit: int) -> str:
+        """Return the ``change_texts`` as one labelled text, or "" if there are none."""
+        is_batch = any(line.kind == "apply" for line in self.effects)
+        label = "state after all the entries" if is_batch else "state"
+        texts = self.change_texts(limit)
+        return f"{label}: {'; '.join(texts)}" if texts else ""
+
     @property
     def details(self) -> list[str]:
         """All lines about the step's results: its state changes, and then its effects."""
@@ -255,6 +268,10 @@ class FormattedStep:
     def from_encoded(cls, raw: Any, classes: Mapping[str, type]) -> FormattedStep:
         """Rebuild a step from the output of ``encoded``."""
         kind, node, source, data, effects, changes, sent, note, *position = raw
+        texts = [kind, node, note, "" if source is None else source, *chain.from_iterable(changes)]
+        numbers = position if effects is None else [effects, *position]
+        if set(map(type, texts)) != {str} or not set(map(type, numbers)) <= {int, float}:
+            raise ValueError("a step has a field of the wrong type")
         return cls(
             Step(kind, node, source, decode(data, classes), effects),
             changes=tuple((name, before, after) for name, before, after in changes),

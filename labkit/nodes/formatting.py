@@ -57,7 +57,13 @@ def changes(before: Snapshot, after: Snapshot, about: Iterable[Any] = ()) -> tup
     >>> changes(Snapshot({"term": 1, "locks": {}}), Snapshot({"term": 2, "locks": {"x": 7}}))
     (('term', '1', '2'), ("locks['x']", 'None', '7'))
     """
-    return state_changes(before, after, about).listed
+    shown = [change for change in diff.differences(before, after) if not _is_private(change, before, after)]
+    found: list[Change] = []
+    for name, (texts, others) in _by_attribute(shown, before, after, about):
+        found += texts
+        if others:
+            found.append((name, "", f"has {counted(others, 'more change')}"))
+    return tuple(found)
 
 
 def state_changes(
@@ -65,22 +71,43 @@ def state_changes(
     after: Snapshot,
     about: Iterable[Any] = (),
     is_hidden: Callable[[diff.Change], bool] = lambda _: False,
+    *,
+    received: Any = None,
 ) -> StateChanges:
-    """Like ``changes``, but also count the changes that are private, or that the caller hides."""
+    """Like ``changes``, with one count of all those that are private, hidden by the caller, or too many.
+
+    If the step stores the message that it `received`, that message is not spelled out again.
+    """
     every = diff.differences(before, after)
     shown = [change for change in every if not (is_hidden(change) or _is_private(change, before, after))]
+    shown = [_referring_to(received, change) for change in shown]
     hidden = len(every) - len(shown)
     found: list[Change] = []
+    for _, (texts, others) in _by_attribute(shown, before, after, about):
+        found += texts
+        hidden += others
+    return StateChanges(tuple(found), hidden)
+
+
+def _referring_to(received: Any, change: diff.Change) -> diff.Change:
+    if is_message(received) and is_unchanged(change.new, received) and not fits(received, SHORT_MAX):
+        return change._replace(new=Text(f"the received {type(received).__name__}"))
+    return change
+
+
+def _by_attribute(
+    shown: Iterable[diff.Change], before: Snapshot, after: Snapshot, about: Iterable[Any]
+) -> Iterator[tuple[str, StateChanges]]:
     for name, group in groupby(shown, key=lambda change: change.path[0]):
         texts = list(chain.from_iterable(map(_texts, group)))
         new = after.attributes.get(name)
         if len(texts) > PATHS_MAX and fits(new, VALUE_MAX):
-            texts = [(name, _text(before.attributes.get(name)), _text(new))]
+            whole = name, _text(before.attributes.get(name)), _text(new)
+            yield name, StateChanges((whole,), 0)
         elif len(texts) > PATHS_MAX + 1:
-            rest = name, "", f"has {counted(len(texts) - PATHS_MAX, 'more change')}"
-            texts = [*_by_relevance(texts, about)[:PATHS_MAX], rest]
-        found += texts
-    return StateChanges(tuple(found), hidden)
+            yield name, StateChanges(tuple(_by_relevance(texts, about)[:PATHS_MAX]), len(texts) - PATHS_MAX)
+        else:
+            yield name, StateChanges(tuple(texts), 0)
 
 
 def first_state(state: Snapshot) -> StateChanges:
@@ -103,6 +130,9 @@ def _is_private(change: diff.Change, before: Snapshot, after: Snapshot) -> bool:
 
 
 def _texts(change: diff.Change) -> Iterator[Change]:
+    if lost := _lost_ending(change.old, change.new):
+        yield change.name, "", f"loses its ending {readable(lost, VALUE_MAX)}"
+        return
     if not change.is_items:
         yield change.name, _text(change.old), REMOVED if change.new is MISSING else _text(change.new)
         return
@@ -110,6 +140,12 @@ def _texts(change: diff.Change) -> Iterator[Change]:
         if items:
             limit = MESSAGE_MAX if is_message(items[-1]) else VALUE_MAX
             yield change.name, "", f"{sign} {listed(items, limit)}"
+
+
+def _lost_ending(old: Any, new: Any) -> str:
+    """Return what a long string has lost at its end. Its new value alone would not show that."""
+    is_long_string = type(old) is type(new) is str and len(new) > SHORT_MAX // 2
+    return old.removeprefix(new) if is_long_string and old.startswith(new) else ""
 
 
 def _text(value: Any) -> str:
@@ -129,7 +165,8 @@ def saved_fields(
     """
     changed = [name for name, value in fields.items() if not is_unchanged(storage.get(name, MISSING), value)]
     if fields and not changed:
-        return [f"{listed(map(Text, fields), VALUE_MAX)} (unchanged)"]
+        note = "unchanged" if len(fields) == 1 else "all unchanged"
+        return [f"{listed(map(Text, fields), VALUE_MAX)} ({note})"]
     shown = changed[:FIELDS_MAX]
     texts = [
         _saved_field(name, storage.get(name, MISSING), fields[name], attributes.get(name, MISSING))
@@ -160,6 +197,8 @@ def as_words(change: Change) -> str:
     name, before, after = change
     if not before:
         return f"{name} {after}"
+    if after == REMOVED:
+        return f"{name} is removed" if len(before) > SHORT_MAX else f"{name} {before}→{after}"
     is_short = before != "None" and len(before) + len(after) <= SHORT_MAX
     return f"{name} {before}→{after}" if is_short else f"{name} = {after}"
 

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from contextvars import ContextVar
 from pathlib import Path
 from typing import Any
 
 from labkit.nodes.history import Operation
 from labkit.nodes.node import Effect
 from labkit.nodes.trace import Event
+
+report_observer: ContextVar[Callable[[object], None] | None] = ContextVar("report_observer", default=None)
+"""Is called with each report. While a failed run is repeated, it records the state after each log entry."""
 
 
 def effect_count(node: Any) -> int:
@@ -44,6 +48,8 @@ def trace_report(node: Any, kind: str, index: int, report: object, *, position: 
     incarnation = int(node.random.seed_text.rpartition("/")[2])  # the seed is "RUN/NODE/INCARNATION"
     fact = ("fact", (kind, node.id, incarnation, index), report)
     node._effects.insert(effect_count(node) if position is None else position, fact)
+    if observe := report_observer.get():
+        observe(report)
 
 
 def time_ms(event: Event) -> float:

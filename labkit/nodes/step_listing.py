@@ -21,6 +21,9 @@ HEAD_MAX = 120
 INPUT_COLUMNS = 40
 DETAILS_MAX = 3
 """The usual number of lines for a step's state changes. With fewer, its effects are shortened too."""
+EXCERPT_EFFECTS = {1: 1, 2: 3}
+SCHEDULE_EFFECTS = {1: 4, 2: 5}
+"""The number of effects that a step lists, by its number of lines for state changes."""
 MARGIN = " " * 9
 
 
@@ -71,7 +74,9 @@ def listing(steps: Numbered, details: int, focus: FormattedStep | None) -> list[
 
 def _effects(formatted: FormattedStep, later: Numbered, details: int) -> list[str]:
     """Return a line for each effect that fits. A gap shares the line of the effect beside it."""
-    limit = EFFECTS_MAX if details >= DETAILS_MAX else 2 * details - 1
+    is_excerpt = formatted.number is not None  # otherwise the steps are few, and any effect may matter
+    limits = EXCERPT_EFFECTS if is_excerpt else SCHEDULE_EFFECTS
+    limit = limits.get(details, EFFECTS_MAX)
     rows: list[list[str]] = [[]]
     has_effect = False
     for line in shortened(formatted.effects, limit):
@@ -97,7 +102,7 @@ def _state(formatted: FormattedStep, lines_max: int) -> list[str]:
     if not formatted.change_texts():
         return []
     for limit in range(max(1, len(formatted.changes)), 0, -1):
-        text = f"state: {'; '.join(formatted.change_texts(limit))}"
+        text = formatted.state_text(limit)
         if len(_wrapped(MARGIN + text)) <= lines_max:
             break
     return [text]

@@ -45,7 +45,9 @@ from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.wording import log_line
 
 HANDLERS: tuple[HandlerKind, ...] = get_args(HandlerKind)
+"""The kinds of event that run a handler."""
 ENDS: tuple[EndKind, ...] = get_args(EndKind)
+"""The kinds of event that end a client's operation."""
 EFFECTS: tuple[EffectKind, ...] = get_args(EffectKind)
 FAULTS: tuple[FaultKind, ...] = get_args(FaultKind)
 KINDS: tuple[Kind, ...] = get_args(Kind)

@@ -87,7 +87,7 @@ class Wording:
             case "submit":
                 return f"submits {self.message(data)} to the log"
             case "apply":
-                return self._application(data)
+                return self.application(data)
             case "crash":
                 return crashes_after(id) if data == "within" else "crashes"
         return _TEMPLATES.get(kind, "{}").format(data)
@@ -124,7 +124,8 @@ class Wording:
                 return f"{crashes_after(id)}; the handler's other effects never happen"
         return self.effect(event)
 
-    def _application(self, entries: Sequence[Any]) -> str:
+    def application(self, entries: Sequence[Any]) -> str:
+        """Describe the application of log entries, without the node's name."""
         if len(entries) == 1:
             return f"applies {self.message(entries[0])}"
         return f"applies {len(entries)} log entries"
@@ -179,12 +180,17 @@ def crashes_after(effects: int) -> str:
     return f"crashes after {counted(effects, 'effect')}"
 
 
-def left_out(kind: Kind | None, count: int) -> str:
+def left_out(kind: Kind | None, count: int, *, follows_message: bool = False) -> str:
     """Count consecutive effects that a view has no room for. `kind` is None if their kinds differ."""
-    if kind == "send":
+    if kind == "send" and follows_message:
         return f"sends {counted(count, 'other message')}"
-    nouns: dict[Kind | None, str] = {"save": "save", "set_timer": "timer", "fact": "fact"}
+    nouns: dict[Kind | None, str] = {"send": "message", "save": "save", "set_timer": "timer", "fact": "fact"}
     return f"({counted(count, nouns.get(kind, 'effect'))} not shown)"
+
+
+def not_done(effects: Iterable[str]) -> str:
+    """List the formatted effects that a crash inside the handler prevented."""
+    return f"NOT DONE: {'; '.join(effects)}"
 
 
 def changes_left_out(count: int) -> str:

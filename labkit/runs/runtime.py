@@ -109,6 +109,8 @@ class Runtime:
         """Details by trace index: disk damage for a crash; cut links and clock skews for other faults."""
         self.violation: Violation | None = None
         self.events = 0
+        self.interrupted: list[Effect] = []
+        """All effects of the latest handler in which a node crashed, including those that never happened."""
         self._rows = self.trace.rows
         self._derive, self._events_max = tuple(derive), events_max
         self._derive_by_kind = by_kind(self._derive)
@@ -217,6 +219,7 @@ class Runtime:
         first = len(self._rows) - 1
         crash_after = member.crash_after
         if crash_after is not None:
+            self.interrupted = effects
             member.crash_after, effects = None, before_crash(effects, crash_after)
         id = member.id
         for effect in effects:

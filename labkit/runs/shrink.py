@@ -18,7 +18,7 @@ from itertools import chain
 from typing import Any
 
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
-from labkit.nodes.effect_lines import Describer, effect_lines
+from labkit.nodes.effect_lines import Describer, effect_lines, skipped_note
 from labkit.nodes.facts import Violation
 from labkit.nodes.formatting import state_changes
 from labkit.nodes.garbage_collection import without_collection
@@ -303,13 +303,14 @@ def _formatted_step(
     events = chain.from_iterable(call.effects for call in calls)
     effects = [event for event in events if event.kind != "drop"]
     if step.node in world.system.client_ids:
-        state = state_changes(before, after, is_hidden=_is_bookkeeping)
+        state = state_changes(before, after, is_hidden=_is_bookkeeping, received=step.message)
     else:
-        state = state_changes(before, after)
+        state = state_changes(before, after, received=step.message)
     lines = effect_lines(effects, Describer(storage, after.attributes))
     message_id = calls[0].event.id if step.kind == "deliver" else 0
     printed = bounded(effect.data for effect in effects if effect.kind == "print")
-    return replace(FormattedStep.of(step, lines, state, message_id), printed=printed)
+    note = skipped_note(world.interrupted, calls[0].cut)
+    return replace(FormattedStep.of(step, lines, state, message_id), note=note, printed=printed)
 
 
 def _is_bookkeeping(change: Change) -> bool:

@@ -9,7 +9,7 @@ from labkit.nodes.step_listing import DETAILS_MAX, Numbered, listing
 
 FIRST_LINES = 30
 """The key steps end within this many lines of a report, if two of them can."""
-KEY_SIZES = (5, 2), (4, DETAILS_MAX), (4, 2), (3, DETAILS_MAX), (3, 2), (3, 1), (2, 2), (2, 1)
+KEY_SIZES = (5, 2), (4, DETAILS_MAX), (4, 2), (4, 1), (3, DETAILS_MAX), (3, 2), (3, 1), (2, 2), (2, 1)
 """The numbers of key steps to try, each with the room for its details."""
 
 

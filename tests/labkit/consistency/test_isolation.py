@@ -218,3 +218,11 @@ def test_a_cycle_is_drawn_in_bold_and_explained_edge_by_edge():
     assert "T1 did not see T2's 1 in y" in figure.text()
     assert "T1 did not see T2&#x27;s 1 in y" in figure.svg()
     assert "Nothing to draw" in str(Graph([]))
+
+
+def test_an_append_that_no_read_contains_is_not_said_to_have_happened_later():
+    steps = ["append", "x", 1], ["append", "x", 2], ["r", "x", [2]]
+    known = {"order": "sequential", "transactions": [{"type": "ok", "value": [step]} for step in steps]}
+    edges = Transactions(list(history_of(known))).dependencies()
+    (text,) = (str(edge) for edge in edges if edge.kind == "ww")
+    assert text == "T1's 1 is missing from a read of x that has T2's append, so it came later or was lost"

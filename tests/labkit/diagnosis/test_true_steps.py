@@ -145,7 +145,7 @@ def test_the_debugger_a_trace_and_an_oral_sheet_show_what_the_handler_did():
 def test_a_crash_in_a_handler_separates_its_effects_from_those_of_the_restart():
     example = from_schedule(program_for(["send", "save"]), [Step("timer", "n1", None, "go", cut=1)])
     texts = ["sends n2 Note('x0')", "crashes and restarts", "sets timer 'go' for 1 ms"]
-    assert example.steps[0].effect_texts == texts
+    assert example.steps[0].effect_texts == [*texts, "NOT DONE: saves x1 = 1"]
 
 
 def test_a_save_that_undoes_an_earlier_one_is_not_called_unchanged():
@@ -197,3 +197,36 @@ def test_a_step_without_recorded_state_is_not_called_idle():
     program = program_for(["count"])
     program.records_state = False
     assert from_harness(program).steps[-1].effect_texts == ["no effects (its state was not recorded)"]
+
+
+def test_every_change_is_listed_or_counted_once():
+    class Scripted(Node):
+        def on_start(self):
+            self.first, self.second = {}, {}
+            self.set_timer("go", 1)
+
+        def on_timer(self, _):
+            for table in self.first, self.second:
+                table.update(dict.fromkeys(range(50), "a value that takes up some room"))
+
+    for text in views_of(from_harness(LocalProgram.of(Scripted))).values():
+        hidden = re.search(r"\((\d+) changes not shown", " ".join(text.split()))
+        listed = text.count("] =") or 6  # a diagram has the listed changes in a field of their own
+        assert listed + int(hidden[1]) == 100
+
+
+def test_a_step_says_that_it_stores_its_message_and_that_the_check_changed_the_disk():
+    class Scripted(Node):
+        def on_message(self, source, note):
+            self.last = note
+
+    def test(program):
+        node = node_harness(program, "Scripted", peers=["n2"])
+        node.storage["term"] = 3
+        node.restart()
+        node.deliver("n2", Note("a message that is too long to repeat"))
+        expect(False, "it failed")
+
+    restart, delivery = failure(LocalProgram.of(Scripted, Note), test).steps
+    assert restart.note == "before this step, the check changed its disk: term = 3"
+    assert delivery.details == ["last = the received Note"]
