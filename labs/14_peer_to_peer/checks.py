@@ -16,7 +16,7 @@ from typing import Any
 from given import FINGER_COUNT, RING_SIZE, SUCCESSOR_LIST_LENGTH, FindSuccessor, between, identifier_of
 from given import clockwise_distance as distance
 
-from labkit import NodeId, by_hand, checks, dice, expect
+from labkit import NodeId, Requirement, by_hand, checks, dice, expect
 from labkit.judging.by_hand import ByHand
 from labkit.judging.verdict import Broken, trial
 from labkit.nodes.program import Program, Unwritten
@@ -41,7 +41,7 @@ def raise_errors(node: NodeId, effects: Iterable[tuple[Any, ...]]) -> None:
         if effect[0] == "unwritten":
             raise Unwritten(effect[1])
         if effect[0] == "error":
-            raise Broken(f"{node} raised {effect[1]}")
+            raise Broken(f"{node} raised {effect[1]}", rule=Requirement("a handler raises no exception"))
 
 
 @contextmanager
@@ -158,13 +158,26 @@ def run_lookups(
             trace.result = node.ended[lookup_id][1]
         elif not sent:
             raise Broken(
-                f"{trace} is stuck: the handler called neither self.query nor self.finish", look_at=handler
+                f"{trace} is stuck: the handler called neither self.query nor self.finish",
+                look_at=handler,
+                rule=Requirement(
+                    "after each reply or timeout, a lookup queries a node or finishes", source=KEY_LOCATION
+                ),
             )
         for peer, request in sent:
             if peer in trace.timed_out:
-                raise Broken(f"{trace} queries {peer} again, although {peer} has already timed out")
+                raise Broken(
+                    f"{trace} queries {peer} again, although {peer} has already timed out",
+                    rule=Requirement(
+                        "a lookup does not query a node again after it has timed out", source=KEY_LOCATION
+                    ),
+                )
             if trace.queried.count(peer) > 3 + 2 * len(trace.timed_out):
-                raise Broken(f"{trace} is in a loop: it keeps querying {peer}", look_at=trace.advice)
+                raise Broken(
+                    f"{trace} is in a loop: it keeps querying {peer}",
+                    look_at=trace.advice,
+                    rule=Requirement("every lookup terminates", source=KEY_LOCATION),
+                )
             trace.queried.append(peer)
             requests.append((peer, request))
 
@@ -202,6 +215,9 @@ def expect_result(ring: Ring, trace: Trace, crashed: Collection[NodeId] = ()) ->
         raise Broken(
             f"{trace} returned {trace.result},{state} but the responsible node is {wanted}",
             look_at=trace.advice,
+            rule=Requirement(
+                "a lookup returns the live node that is responsible for the key", source=KEY_LOCATION
+            ),
         )
 
 
@@ -224,11 +240,23 @@ def starts_of(program: Program) -> Starts:
 
     def starts(identifier: int) -> tuple[int, ...]:
         found, call = program.call("finger_starts", identifier), f"finger_starts({identifier})"
-        expect(isinstance(found, tuple), f"{call} returned {found}; return a list of integers")
-        expect(len(found) <= FINGER_COUNT, f"{call} has {len(found)} entries; the limit is {FINGER_COUNT}")
+        expect(
+            isinstance(found, tuple),
+            f"{call} returned {found}; return a list of integers",
+            rule=valid_finger_starts,
+        )
+        expect(
+            len(found) <= FINGER_COUNT,
+            f"{call} has {len(found)} entries; the limit is {FINGER_COUNT}",
+            rule=valid_finger_starts,
+        )
         for start in found:
             valid = type(start) is int and 0 <= start < RING_SIZE
-            expect(valid, f"{call} contains {start!r}; identifiers are integers from 0 to {RING_SIZE - 1}")
+            expect(
+                valid,
+                f"{call} contains {start!r}; identifiers are integers from 0 to {RING_SIZE - 1}",
+                rule=valid_finger_starts,
+            )
         return tuple(found)
 
     return starts
@@ -318,6 +346,9 @@ def finds_responsible_node(program: Program) -> None:
                     len(trace.queried) <= len(route),
                     f"{trace} needs only these hops: {listed(route)}",
                     look_at=trace.advice,
+                    rule=Requirement(
+                        "a lookup takes no more hops than the routing tables require", source=KEY_LOCATION
+                    ),
                 )
 
 

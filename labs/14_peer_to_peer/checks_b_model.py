@@ -18,7 +18,7 @@ from given import between, identifier_of
 from given_b_stabilization import ideal_pointers
 from given_steps import from_plain
 
-from labkit import NodeId
+from labkit import NodeId, Requirement
 from labkit.judging.verdict import Broken
 
 STATES_MAX = 10_000
@@ -163,7 +163,9 @@ class ModelChecker:
                         queue.append(following)
             except Broken as error:
                 steps = [*(label for label, _ in self._frames(parents, state)[1:]), attempt]
-                raise Broken(f"{error.what}\n{numbered_steps(self.members(start), steps)}") from None
+                raise Broken(
+                    f"{error.what}\n{numbered_steps(self.members(start), steps)}", rule=error.rule
+                ) from None
         return Result(self.nodes, visited, is_complete=not queue)
 
     def members(self, state: State) -> Members:
@@ -195,7 +197,10 @@ class ModelChecker:
             return self._stabilize(state, action.node)
         joined = self._exchange(state, action.node, (("r", self.r), ("bootstrap", (action.bootstrap,))))
         if action.node not in self.members(joined):
-            raise Broken(f"{action.node} is not a member after the reply to its join; set self.is_member")
+            raise Broken(
+                f"{action.node} is not a member after the reply to its join; set self.is_member",
+                rule=Requirement("a node is a member once its join has been answered"),
+            )
         return joined
 
     def _stabilize(self, state: State, node: NodeId) -> State:
@@ -237,7 +242,10 @@ class ModelChecker:
                     timeouts[node, effect[1]] = None
                 elif effect[0] == "cancel_timer":
                     timeouts.pop((node, effect[1]), None)
-        raise Broken(f"one stabilization of {first} has not ended after {EVENTS_PER_STEP_MAX} events")
+        raise Broken(
+            f"one stabilization of {first} has not ended after {EVENTS_PER_STEP_MAX} events",
+            rule=Requirement("every stabilization terminates"),
+        )
 
     def _handle(
         self, node: NodeId, local: int | None, storage: tuple[Any, ...], event: tuple[Any, ...]

@@ -12,13 +12,16 @@ from checks_b_model import Pointers
 from given import between
 from given_b_stabilization import Notify, Reply, Request, ideal_pointers
 
-from labkit import NodeId, expect
+from labkit import NodeId, Requirement, expect
 from labkit.nodes.program import Program
 
 NODES = ("n0", "n7", "n30", "n200", "n1000", "n9000", "n65000")
 """In ring order, which is not alphabetical order."""
 SUCCESSOR_PURPOSES = ("check_candidate", "stabilize")
 """The replies to both kinds of request reach `on_stabilize_reply`."""
+
+NO_NEEDLESS_REQUEST = Requirement("a node sends no needless request")
+CLAIMANT = Requirement("the claimant is another node that has claimed the predecessor's place")
 
 
 class Member:
@@ -48,17 +51,20 @@ class Member:
         expect(
             successors in map(tuple, lists),
             f"after {event}, {self.id} has the successors {successors}; expected {tuple(lists[0])}",
+            rule=Requirement("each event leaves the successor list that the protocol specifies"),
         )
         wanted = " or ".join(dict.fromkeys(map(str, predecessors)))
         expect(
             predecessor in predecessors,
             f"after {event}, {self.id} has the predecessor {predecessor}; expected {wanted}",
+            rule=Requirement("each event leaves the predecessor that the protocol specifies"),
         )
 
     def expect_request(self, event: str, peer: NodeId, purpose: str) -> None:
         expect(
             (peer, purpose) in self.node.timers,
             f"after {event}, {self.id} waits for the next round: it has sent {peer} no {purpose!r} request",
+            rule=Requirement("when the successor fails, the node queries the next one at once"),
         )
 
     def purpose_for(self, candidate: NodeId) -> str | None:
@@ -85,6 +91,7 @@ class Member:
         expect(
             candidate not in self.pointers().successors[:1],
             f"after {event}, {self.id} has adopted {candidate}, but {candidate} may have failed",
+            rule=Requirement("a candidate becomes the successor only after it has replied"),
         )
         ordered = takewhile(lambda pair: between(pair[0], pair[1], self.id), pairwise(wanted))
         within_one_turn = [source, *(node for _, node in ordered)]
@@ -93,16 +100,19 @@ class Member:
             predecessor == self.id or (source, Notify()) in sent_by(self.node, Notify),
             f"{source} reported the predecessor {predecessor}, which may be out of date, "
             f"but does not learn that {self.id} claims that place",
+            rule=Requirement("a node notifies a successor that does not report it as its predecessor"),
         )
         expect(
             candidate is None or self.purpose_for(candidate),
             f"{source} reported {candidate}, which is closer to {self.id}; even if {candidate} is alive, "
             f"it cannot become the successor in this round, because {self.id} awaits no such reply from it",
+            rule=Requirement("a node queries a candidate that is closer than its successor"),
         )
         for peer, request in sent_by(self.node, Request):
             expect(
                 peer == candidate or request.purpose not in SUCCESSOR_PURPOSES,
                 f"after {event}, {self.id} sends {peer} a needless request: {peer} is not a candidate",
+                rule=NO_NEEDLESS_REQUEST,
             )
 
     def notify(self, source: NodeId) -> None:
@@ -116,18 +126,25 @@ class Member:
                 (old, "check_predecessor") in self.node.timers,
                 f"after {event}, {self.id} would keep {old} even if it had failed: "
                 f"no check of the predecessor can time out",
+                rule=Requirement("a Notify from a more distant node starts a check of the predecessor"),
             )
             expect(
                 got in (None, source, claimant),
                 f"after {event}, self.claimant is {got}, which has not claimed the place of {old}",
+                rule=CLAIMANT,
             )
             return
         self.expect_pointers(event, [source], [successors])
         if source == old:
-            expect(not sent_by(self.node, Request), f"after {event}, {self.id} sent a needless request")
+            expect(
+                not sent_by(self.node, Request),
+                f"after {event}, {self.id} sent a needless request",
+                rule=NO_NEEDLESS_REQUEST,
+            )
             expect(
                 got in (None, claimant),
                 f"after {event}, self.claimant is {got}, which cannot replace {old} if {old} fails",
+                rule=CLAIMANT,
             )
 
     def timeout(self, peer: NodeId, purpose: str) -> None:

@@ -19,7 +19,7 @@ from checks_b_node import (
 )
 from given_b_stabilization import STABILIZE_MS, Reply, Request, ideal_pointers
 
-from labkit import NodeId, Simulation, System, checks, expect, questions, scenarios
+from labkit import NodeId, Requirement, Simulation, System, checks, expect, questions, scenarios
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -36,7 +36,12 @@ def expect_join(program: Program, node: NodeId, members: Sequence[NodeId], r: in
     while joins := [peer for peer, request in sent_by(joining, Request) if request.purpose == "join"]:
         joining.deliver(joins[0], Reply("join", **ideal_pointers(joins[0], members, r)))
     replies = joining.deliver(members[0], Request("stabilize"))
-    expect(replies, f"{node} has joined, but does not answer requests", look_at="self.is_member")
+    expect(
+        replies,
+        f"{node} has joined, but does not answer requests",
+        look_at="self.is_member",
+        rule=Requirement("a node answers requests once it has joined", source=ZAVE),
+    )
     predecessor = ideal_pointers(node, members, r)["predecessor"]
     successors = ideal_pointers(predecessor, members, r)["successors"]
     got, joined = replies[-1], f"{node} joined after {predecessor}"
@@ -47,7 +52,11 @@ def expect_join(program: Program, node: NodeId, members: Sequence[NodeId], r: in
             f"{joined} with the successors ({listed(got.successors)}). With {failed}, "
             f"its first live successor is {own}, but that of {predecessor} is {theirs}",
         )
-    expect(got.predecessor in (predecessor, None), f"{joined}, but has the predecessor {got.predecessor}")
+    expect(
+        got.predecessor in (predecessor, None),
+        f"{joined}, but has the predecessor {got.predecessor}",
+        rule=Requirement("a new member's predecessor is the node that it joined after, or None", source=ZAVE),
+    )
 
 
 @checks("14.3", "a new member survives the same failures as its predecessor", points=2, source=ZAVE)
@@ -211,7 +220,11 @@ def expect_repair(run: Simulation, event: str) -> None:
     run.run(run.now_ms + 12 * STABILIZE_MS)
     views = {node: run.observe(node) for node in run.system.node_ids if run.is_up(node)}
     difference = difference_from_ideal({node: pointers_in(views[node]) for node in views}, views["n10"]["r"])
-    expect(not difference, f"12 rounds of stabilization after {event}, {difference}")
+    expect(
+        not difference,
+        f"12 rounds of stabilization after {event}, {difference}",
+        rule=Requirement("stabilization makes the ring ideal", source=ZAVE),
+    )
 
 
 def crash_and_rejoin(run: Simulation) -> None:

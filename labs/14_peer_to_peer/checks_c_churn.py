@@ -17,7 +17,7 @@ from checks import raise_errors
 from given import ID_BITS, RING_SIZE, identifier_of
 from given_c_kademlia import K, by_distance
 
-from labkit import NodeId, Operation
+from labkit import NodeId, Operation, Requirement
 from labkit.judging.by_hand import ByHand
 from labkit.judging.verdict import Broken
 from labkit.nodes.handle import Handle
@@ -149,7 +149,10 @@ class Churn:
         raise_errors(node, effects)
         self.events += 1
         if self.events > EVENTS_MAX:
-            raise Broken(f"the network is still busy after {EVENTS_MAX:,} events: probably a message storm")
+            raise Broken(
+                f"the network is still busy after {EVENTS_MAX:,} events: probably a message storm",
+                rule=Requirement("the nodes do not cause a message storm"),
+            )
         for effect in effects:
             match effect:
                 case ("send", peer, message):

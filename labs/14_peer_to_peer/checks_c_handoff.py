@@ -9,7 +9,7 @@ from checks import listed, new_case, sent_by
 from checks_c_churn import SMALL, contacts_of
 from given_c_kademlia import FindNode, FindNodeReply, Pong, Store, by_distance, xor_distance
 
-from labkit import NodeId, expect
+from labkit import NodeId, Requirement, expect
 from labkit.judging.verdict import Broken
 from labkit.nodes.program import Program
 
@@ -55,6 +55,7 @@ class Replica:
             not missing,
             f"n5 did not publish the keys {listed(missing)}, which got no Store in this period",
             look_at="republish",
+            rule=Requirement("in every period, each value is either received or republished"),
         )
         self.received.clear()
         while requests:
@@ -74,6 +75,7 @@ class Replica:
                 valid,
                 f"n5 sent {store} to {peer}; send only its own pairs, and only to {newcomer}",
                 look_at="on_new_contact",
+                rule=Requirement("a handoff sends only stored pairs, and only to the new contact"),
             )
         for key, value in self.values.items():
             closest = by_distance(known, key)[: self.k]
@@ -84,11 +86,13 @@ class Replica:
                     useful,
                     f"{about}, but it sent the value to {newcomer}, which is farther away",
                     look_at="on_new_contact",
+                    rule=Requirement("a new contact gets no value whose key is too far from it"),
                 )
             elif newcomer in closest and by_distance(set(known) - {newcomer}, key)[0] == "n5":
                 raise Broken(
                     f"{about}, but it did not send the value to the new contact {newcomer}",
                     look_at="on_new_contact",
+                    rule=Requirement("a new contact gets the values that it is responsible for"),
                 )
         self._expect_values()
 
@@ -99,6 +103,7 @@ class Replica:
             not changed,
             f"n5 has deleted or changed its replicas of the keys {listed(changed)}",
             look_at="every line that changes self.values",
+            rule=Requirement("a node keeps its replicas unchanged until a Store replaces them"),
         )
 
 

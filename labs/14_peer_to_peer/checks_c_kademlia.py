@@ -13,7 +13,7 @@ from checks_c_handoff import RandomReplication, Replica, expect_handoff, expect_
 from given import RING_SIZE
 from given_c_kademlia import ALPHA, FindNode, FindNodeReply, K, Ping, Pong, by_distance, xor_distance
 
-from labkit import NodeId, checks, dice, expect, expect_equal, questions
+from labkit import NodeId, Requirement, checks, dice, expect, expect_equal, questions
 from labkit.judging.by_hand import ByHand
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
@@ -23,6 +23,10 @@ PROTOCOL = "Maymounkov and Mazières 2002, section 2.3"
 REPUBLISHING = "Maymounkov and Mazières 2002, section 2.5"
 STEPS_SHOWN = 6
 """A counterexample keeps only the last steps of a lookup, because each one adds a node to its diagram."""
+
+FINISHES = Requirement(
+    "a lookup finishes exactly when the k closest candidates have replied", source=PROTOCOL
+)
 
 
 # -- 14.7 k-buckets ------------------------------------------------------------------------------------
@@ -47,6 +51,9 @@ class RoutingTable:
                 not sent_by(self.node, Ping),
                 f"after {event}, n5 sent a ping, but it had room for {contact}",
                 look_at="update_bucket",
+                rule=Requirement(
+                    "a node pings only when a new contact finds its bucket full", source=NODE_STATE
+                ),
             )
             return
         self._expect("update_bucket", event, before, index, old)
@@ -58,6 +65,9 @@ class RoutingTable:
             f"after {event}, whose bucket is full, n5 pinged {listed(pinged)}; "
             f"call only self.ping({old[0]!r}, {contact!r})",
             look_at="update_bucket",
+            rule=Requirement(
+                "a newcomer to a full bucket causes one ping, to the oldest contact", source=NODE_STATE
+            ),
         )
 
     def ping_timeout(self, contact: NodeId) -> None:
@@ -84,7 +94,15 @@ class RoutingTable:
         for index, (old, got) in enumerate(zip(before, self.node.observe()["buckets"], strict=True)):
             new = wanted if index == changed else old
             was = f"with k = {self.k}, bucket {index} was [{listed(old)}]"
-            expect_equal(got, new, f"{was}. After {event}, it is wrong", look_at=handler)
+            expect_equal(
+                got,
+                new,
+                f"{was}. After {event}, it is wrong",
+                look_at=handler,
+                rule=Requirement(
+                    "each event leaves the right contacts in each bucket, oldest first", source=NODE_STATE
+                ),
+            )
 
 
 @checks("14.7", "a bucket is ordered from the least to the most recently seen contact", points=2)
@@ -192,25 +210,57 @@ class ObservedLookup:
         unqueried, was_idle = [node for node in missing if node not in self.rounds], not self.in_flight
         sent = sent_by(self.node, FindNode)
         for peer, request in sent:
-            expect(peer not in self.rounds, f"{self.about} queries {peer} twice")
-            expect(peer != self.node.id, f"{self.about} queries its own node, which counts as having replied")
+            expect(
+                peer not in self.rounds,
+                f"{self.about} queries {peer} twice",
+                rule=Requirement("a lookup queries each node at most once", source=PROTOCOL),
+            )
+            expect(
+                peer != self.node.id,
+                f"{self.about} queries its own node, which counts as having replied",
+                rule=Requirement("a lookup does not query its own node", source=PROTOCOL),
+            )
             self.in_flight[peer], self.rounds[peer] = request, round_number + 1
             expect(
                 peer in shortlist,
                 f"{self.about} queries {peer} needlessly: the closest known nodes that have not failed are "
                 f"{listed(shortlist)}",
+                rule=Requirement(
+                    "a lookup queries only the k closest candidates that have not failed", source=PROTOCOL
+                ),
             )
         count = len(self.in_flight)
-        expect(count <= self.limit, f"{self.about} has {count} requests in flight; the limit is {self.limit}")
+        expect(
+            count <= self.limit,
+            f"{self.about} has {count} requests in flight; the limit is {self.limit}",
+            rule=Requirement("a lookup stays within its limit of requests in flight", source=PROTOCOL),
+        )
         if self.is_finished:
             got = self.node.ended[self.operation.id][1]
-            expect(not missing, f"{self.about} finished without a reply from {listed(missing)}")
-            expect_equal(got, shortlist, f"{self.about} did not return the closest nodes in order")
+            expect(
+                not missing, f"{self.about} finished without a reply from {listed(missing)}", rule=FINISHES
+            )
+            expect_equal(
+                got,
+                shortlist,
+                f"{self.about} did not return the closest nodes in order",
+                rule=Requirement(
+                    "a lookup returns the k closest live candidates, closest first", source=PROTOCOL
+                ),
+            )
         elif was_idle:
             least = min(self.alpha, len(unqueried))
-            expect(missing, f"{self.about} has a reply from each of the closest nodes, but does not finish")
             expect(
-                count >= least, f"{self.about} had no request in flight and sent {count}; expected {least}"
+                missing,
+                f"{self.about} has a reply from each of the closest nodes, but does not finish",
+                rule=FINISHES,
+            )
+            expect(
+                count >= least,
+                f"{self.about} had no request in flight and sent {count}; expected {least}",
+                rule=Requirement(
+                    "a lookup queries alpha candidates in parallel, or all that remain", source=PROTOCOL
+                ),
             )
 
 

@@ -10,7 +10,7 @@ from random import Random
 from given import API, Deployment, Machine, Pod, Snapshot, Write
 from given_a_stand_ins import last_machine
 
-from labkit import System, by_hand, checks, dice, expect
+from labkit import Requirement, System, by_hand, checks, dice, expect
 from labkit.judging.verdict import Broken, trial
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.program import LocalProgram, Program
@@ -25,6 +25,8 @@ MACHINES = (Machine("m1", "east"), Machine("m2", "west"))
 
 Rule = Callable[[Snapshot, Write | None], str]
 """Returns what is wrong with a controller's reaction to a snapshot, or an empty string."""
+
+ONE_WRITE = Requirement("reconcile returns one Write or None, and sends nothing")
 
 
 def describe(snapshot: Snapshot) -> str:
@@ -50,7 +52,9 @@ def expect_progress(program: Program, system: System, goal: Goal, bounds: Bounds
         steps = tuple(retell(experiment, schedule)[0])
         setup = {"kind": "by hand", "name": current.check.name}
         raise Broken(
-            what, Counterexample("", current.check.title, what, steps, len(steps), current.seed, setup)
+            what,
+            Counterexample("", current.check.title, what, steps, len(steps), current.seed, setup),
+            rule=Requirement("the desired state stays reachable"),
         )
     current.evidence.append("the desired state is reachable from every explored state")
 
@@ -80,26 +84,41 @@ class ControllerTest:
     def react(self, snapshot: Snapshot) -> Write | None:
         """Deliver a snapshot, and return the controller's write if it is a permitted one."""
         sent = self.node.deliver(API, snapshot)
-        expect(len(sent) <= 1, f"reconcile led to {len(sent)} messages; return one write, and send nothing")
+        expect(
+            len(sent) <= 1,
+            f"reconcile led to {len(sent)} messages; return one write, and send nothing",
+            rule=ONE_WRITE,
+        )
         write = sent[0] if sent else None
         if write is not None:
-            expect(isinstance(write, Write), f"reconcile returned {write}, expected a Write or None")
+            expect(
+                isinstance(write, Write),
+                f"reconcile returned {write}, expected a Write or None",
+                rule=ONE_WRITE,
+            )
             expect(
                 (write.resource_version, write.term) == (snapshot.resource_version, 0),
                 f"{write} must carry the snapshot's resource version and the controller's term",
+                rule=Requirement("a write carries the snapshot's resource version and the current term"),
             )
             expect(
                 write.pod.phase != "pending" or record_of(snapshot, write.pod) is None,
                 f"a pod was created as {write.pod.name}, but the snapshot already has a pod of that name",
                 look_at="how you name a new pod",
+                rule=Requirement("a new pod has an unused name"),
             )
             expect(
                 action_of(snapshot, write.pod),
                 f"the write of {write.pod} is not a valid create, bind or delete; "
                 f"the record with that name was {record_of(snapshot, write.pod)}",
+                rule=Requirement("a write is a valid create, bind or delete"),
             )
         problem = self.rule(snapshot, write)
-        expect(not problem, f"{problem} (replicas: {snapshot.desired.replicas}; {describe(snapshot)})")
+        expect(
+            not problem,
+            f"{problem} (replicas: {snapshot.desired.replicas}; {describe(snapshot)})",
+            rule=Requirement("reconcile takes an allowed step towards the desired state when one is due"),
+        )
         return write
 
     def converge(self, snapshot: Snapshot) -> Snapshot:
@@ -123,6 +142,7 @@ class ControllerTest:
                     again == first[snapshot],
                     f"one snapshot led to {first[snapshot]}, and later to {again}",
                     look_at="what reconcile uses besides the snapshot: attributes, time or random numbers",
+                    rule=Requirement("the write depends only on the snapshot", source=CONTROLLERS),
                 )
 
     def expect_unused_names(self, snapshot: Snapshot) -> None:
@@ -264,6 +284,7 @@ class SchedulerTest:
             choice in fits if fits else choice is None,
             f"{chose}, but the free (cpu, memory) is {free}",
             look_at="" if choice is None else "how you decide whether the pod fits on a machine",
+            rule=respects_capacity,
         )
         if choice is not None:
             best = min(fits, key=lambda name: replicas[zones[name]])
@@ -272,6 +293,7 @@ class SchedulerTest:
                 f"{chose}. The replica count of {pod.service} is {replicas[zones[choice]]} in its zone, but "
                 f"{replicas[zones[best]]} in the zone of {best}, which has room ({describe(snapshot)})",
                 look_at=f"how you count and compare replicas by zone, and whether you consider {best}",
+                rule=spreads_over_zones,
             )
         return choice
 

@@ -11,7 +11,7 @@ from checks import state
 from given import API, Pod, PodStatus
 from given_a_kubelet import BACKOFF_RESET_MS, FAILURE_THRESHOLD, MAX_BACKOFF_MS, Probe
 
-from labkit import by_hand, checks, expect, questions
+from labkit import Requirement, by_hand, checks, expect, questions
 from labkit.nodes.program import Program
 
 LIFECYCLE = 'Kubernetes documentation, "Pod Lifecycle"'
@@ -50,6 +50,9 @@ class KubeletTest:
             sorted(pod.uid for pod in actual) == sorted(self.running),
             f"after {after}, m1 runs {names_of(actual)}, expected {names_of([*self.running.values()])}",
             look_at=look_at,
+            rule=Requirement(
+                "a kubelet runs exactly its pods in the newest snapshot, except during a backoff"
+            ),
         )
 
     def snapshot(self, version: int, *pods: Pod) -> None:
@@ -69,11 +72,13 @@ class KubeletTest:
                 len({pod.name for pod in during}) == len(during),
                 f"m1 briefly ran {names_of(during)} at the same time",
                 look_at="on_snapshot",
+                rule=Requirement("two pods with the same name never run at the same time"),
             )
             expect(
                 before & self.running.keys() <= {pod.uid for pod in during},
                 "m1 stopped and restarted a pod that should have kept running",
                 look_at="on_snapshot",
+                rule=Requirement("a snapshot does not restart a pod that stays assigned"),
             )
 
     def saves(self) -> list[dict[str, Any]]:
@@ -92,13 +97,19 @@ class KubeletTest:
             reported[-1:] == [phase],
             f"after {after}, m1 reported {reported}, expected {phase!r}",
             look_at="on_probe",
+            rule=Requirement("after each probe, the kubelet reports the pod's phase"),
         )
         if phase == "crashed":
             self.expect_backoff(pod)
 
     def expect_backoff(self, pod: Pod) -> None:
         timer = self.node.timers.get(("backoff", pod.uid))
-        expect(timer, f"m1 stopped {pod.name}, but did not call back_off", look_at="on_probe")
+        expect(
+            timer,
+            f"m1 stopped {pod.name}, but did not call back_off",
+            look_at="on_probe",
+            rule=backs_off_exponentially,
+        )
         delay = self.node.timers["backoff", pod.uid][0] / 1000
         uptime = (self.node.now_us - self.started_us[pod.uid]) / 1000
         previous = self.delays.get(pod.uid)
@@ -111,6 +122,10 @@ class KubeletTest:
             f"{names_of([pod])} ran for {uptime:g} ms, and {earlier}; the new delay is {delay:g} ms, "
             f"expected at least {low:.0f} and at most {high:.0f}",
             look_at="the delay in on_probe, and every line that changes the state from which you compute it",
+            rule=Requirement(
+                "the backoff starts short, grows exponentially to a cap, and resets after a long uptime",
+                source=LIFECYCLE,
+            ),
         )
         self.delays[pod.uid] = delay
         self.waiting.add(pod.uid)

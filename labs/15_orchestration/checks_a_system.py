@@ -10,7 +10,7 @@ from typing import Any
 from checks import describe, expect_progress
 from given import API, CACHE, Deployment, Snapshot, count_ready
 
-from labkit import Link, Simulation, System, all_orders, checks, expect, scenarios
+from labkit import Link, Requirement, Simulation, System, all_orders, checks, expect, scenarios
 from labkit.nodes.program import Program
 from labkit.runs.nemesis import calm
 from labkit.runs.search import Bounds
@@ -50,6 +50,7 @@ def expect_convergence(run: Simulation, desired: Deployment, within_ms: float) -
         is_converged(api, desired),
         f"{within_ms:g} ms after the last crash or partition, there should be {desired.replicas} ready "
         f"{desired.image} pods and no others ({describe(final)})",
+        rule=Requirement("the cluster converges to the desired state once the faults end"),
     )
 
 
@@ -58,13 +59,21 @@ def expect_containers(run: Simulation) -> None:
     for machine in KUBELETS:
         assigned = sorted(pod.uid for pod in run.observe(API)["pods"] if pod.machine == machine)
         actual = sorted(container.pod.uid for container in run.observe(machine)["containers"])
-        expect(actual == assigned, f"{machine} runs the pods with UIDs {actual}, expected {assigned}")
+        expect(
+            actual == assigned,
+            f"{machine} runs the pods with UIDs {actual}, expected {assigned}",
+            rule=Requirement("each machine runs exactly the pods that are assigned to it"),
+        )
     saves = [event.data.get("containers", ()) for event in run.trace.of_kind("save")]
     starts = Counter(
         one.pod.name + f" (uid {one.pod.uid})" for one in {one for saved in saves for one in saved}
     )
     for pod, count in sorted(starts.items()):
-        expect(count == 1, f"{pod} never failed a probe, but was started {count} times")
+        expect(
+            count == 1,
+            f"{pod} never failed a probe, but was started {count} times",
+            rule=Requirement("a healthy pod is started only once"),
+        )
 
 
 def count_stale_reads(run: Simulation) -> int:

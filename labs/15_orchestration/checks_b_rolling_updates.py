@@ -11,7 +11,18 @@ from checks_a_system import UNRELIABLE, expect_convergence, is_converged
 from given import API, CACHE, Deployment, Get, Pod, PodStatus, Snapshot, Write, count_ready
 from given_b_rolling_updates import LEASE_MS, MAX_DRIFT, AcquireLease, LeaseGranted, UntimedLeaseApiServer
 
-from labkit import Simulation, System, all_orders, by_hand, checks, dice, expect, questions, scenarios
+from labkit import (
+    Requirement,
+    Simulation,
+    System,
+    all_orders,
+    by_hand,
+    checks,
+    dice,
+    expect,
+    questions,
+    scenarios,
+)
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 from labkit.runs.nemesis import calm
@@ -21,6 +32,15 @@ DEPLOYMENTS = 'Kubernetes documentation, "Deployments"'
 LEASES = "Gray & Cheriton 1989"
 CONTROLLER_IDS = ("ctl1", "ctl2")
 SIMILAR_IMAGES = ("store:v2", "workshop:v2", "shop:v2.1", "shop:v12", "shop")
+
+REQUESTS_LEASE = Requirement(
+    "the lease timer sends one timestamped request at regular intervals", source=LEASES
+)
+ROLLOUT_INVARIANTS = {
+    "there is one status of the rollout limits": Requirement(
+        "a rollout stays within min_available and max_pods"
+    ),
+}
 
 # -- 15.4 ------------------------------------------------------------------------------------------
 
@@ -167,6 +187,10 @@ class ApiServerTest:
             f"leader {before.leader}; it {'accepted' if accepted else 'rejected'} a write from {source} with "
             f"resource version {write.resource_version} and term {write.term}",
             look_at="the resource version, the term and the sender",
+            rule=Requirement(
+                "a write is accepted exactly when its sender, term and version are current",
+                source="fencing in lab 04",
+            ),
         )
 
     def write(self, random: Random) -> None:
@@ -220,6 +244,7 @@ class LeaseTest:
         self.granted: LeaseGranted | None = None
         self.term = 1
 
+    @REQUESTS_LEASE
     def _request(self) -> LeaseGranted:
         """Fire the lease timer, and return the grant that the API server could send."""
         sent = [one for one in self.node.fire("lease") if isinstance(one, AcquireLease)]
@@ -258,6 +283,9 @@ class LeaseTest:
                 not writes,
                 "the controller acts as leader, but has not been granted the lease",
                 look_at="is_leader, and every line that changes the state that it reads",
+                rule=Requirement(
+                    "a controller leads only after it has been granted the lease", source=LEASES
+                ),
             )
             return
         age = self.node.now_us / 1000 - self.granted.sent_ms
@@ -268,18 +296,21 @@ class LeaseTest:
                 f"the controller still acts as leader {when}; if its clock is slow and the API server's is "
                 "fast, the lease has already expired",
                 look_at="is_leader, and every line that sets the end of the lease",
+                rule=steps_down_in_time,
             )
             term = self.granted.term
             expect(
                 writes[0].term == term,
                 f"its write has term {writes[0].term}, expected {term}",
                 look_at="every line that sets self.term",
+                rule=Requirement("a write carries the term of the latest grant", source=LEASES),
             )
         else:
             expect(
                 age >= 0.7 * LEASE_MS,
                 f"the controller does not act as leader {when}",
                 look_at="is_leader, and every line that sets the end of the lease",
+                rule=Requirement("a controller leads for at least 70% of a granted lease", source=LEASES),
             )
 
     def request(self, random: Random) -> None:
@@ -368,7 +399,11 @@ def play_failover(run: Simulation) -> None:
     random.choice((run.crash, run.pause))(leader)
     deadline_ms = run.now_ms + 3 * LEASE_MS
     while run.violation is None and run.observe(API)["leader"] in (leader, None):
-        expect(run.now_ms < deadline_ms, f"{leader} stopped {3 * LEASE_MS} ms ago, and nobody has taken over")
+        expect(
+            run.now_ms < deadline_ms,
+            f"{leader} stopped {3 * LEASE_MS} ms ago, and nobody has taken over",
+            rule=Requirement("another controller takes over when the leader stops"),
+        )
         run.run(run.now_ms + 100)
     calm(run)
     expect_convergence(run, desired, 8_000)
@@ -379,6 +414,7 @@ def play_failover(run: Simulation) -> None:
     "two controllers keep a rollout within its limits under every interleaving",
     points=4,
     source=DEPLOYMENTS,
+    invariants=ROLLOUT_INVARIANTS,
 )
 def rollout_is_safe_and_live(program: Program) -> None:
     bounds = Bounds(

@@ -7,7 +7,7 @@ from random import Random
 
 from given_c_overload import BASE_EJECTION_MS, CONSECUTIVE_FAILURES, MAX_EJECTION_PERCENT, Response
 
-from labkit import by_hand, checks, dice, expect
+from labkit import Requirement, by_hand, checks, dice, expect
 from labkit.nodes.program import Program
 
 ENVOY = 'Envoy documentation, "Outlier detection"'
@@ -44,13 +44,22 @@ class BalancerTest:
             for replica in self.replicas
             if replica not in self.on_trial and self.ejected_until_us.get(replica, 0) <= self.node.now_us
         ]
-        expect(chosen in eligible, f"a request went to {chosen}, which is {self.status(chosen)}")
+        expect(
+            chosen in eligible,
+            f"a request went to {chosen}, which is {self.status(chosen)}",
+            rule=Requirement(
+                "an ejected replica gets only one trial request, after its ejection time", source=ENVOY
+            ),
+        )
         for replica in eligible:
             self.skipped[replica] = 0 if replica == chosen else self.skipped[replica] + 1
             expect(
                 self.skipped[replica] < ROUNDS_WITHOUT_REQUEST * len(self.replicas),
                 f"{replica} got none of the last {self.skipped[replica]} requests, although it is "
                 f"{self.status(replica)}; {len(self.ejected_until_us)} of {len(self.replicas)} are ejected",
+                rule=Requirement(
+                    "a replica gets requests if it is in service or due for a trial", source=ENVOY
+                ),
             )
         if chosen in self.ejected_until_us:
             self.on_trial.add(chosen)

@@ -19,12 +19,14 @@ from given_c_overload import (
     request_outcomes,
 )
 
-from labkit import Link, Simulation, System, by_hand, checks, dice, expect, scenarios
+from labkit import Link, Requirement, Simulation, System, by_hand, checks, dice, expect, scenarios
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
 HPA = 'Kubernetes documentation, "Horizontal Pod Autoscaling"'
 METASTABLE = "Bronson et al. 2021"
+
+SOME_RETRIES = Requirement("a failed request is retried if the budget allows it", source=METASTABLE)
 
 # -- 15.7 ------------------------------------------------------------------------------------------
 
@@ -59,6 +61,7 @@ class AutoscalerTest:
             f"{self.replicas} replicas ({len(missing)} without metrics) have a total load of {total}, with a "
             f"target of {self.target} each and limits of {self.low} and {self.high}. The recommendation is "
             f"{needed}, and the highest one in the window is {expected}, but you returned {actual}",
+            rule=Requirement("the replica count is the highest recommendation in the window", source=HPA),
         )
         self.replicas = expected
 
@@ -154,7 +157,7 @@ class BudgetTest:
             retries <= limit + 1e-6,
             f"the last {RETRY_WINDOW_MS} ms had {requests} first attempts and {retries} retries, "
             f"expected at most {limit:g} retries",
-            look_at="how much budget there is at first, how it grows, and what a retry costs",
+            rule=limits_retries,
         )
 
     def traffic(self, count: int, gap_ms: float, failures: int) -> None:
@@ -173,14 +176,18 @@ class BudgetTest:
         self.traffic(40, RETRY_WINDOW_MS / 39, 0)
         for number in range(1, count + 1):
             self.traffic(19, gap_ms, 0)
-            expect(self.request(gap_ms, 1), f"only every 20th request fails, but retry {number} was refused")
+            expect(
+                self.request(gap_ms, 1),
+                f"only every 20th request fails, but retry {number} was refused",
+                rule=allows_rare_retries,
+            )
 
 
 @checks("15.8", "retries stay within the budget", points=3, source=METASTABLE)
 def limits_retries(program: Program) -> None:
     test = BudgetTest(program)
     test.traffic(60, 10, 2)
-    expect(test.retries, "the first 60 requests timed out, and none was retried")
+    expect(test.retries, "the first 60 requests timed out, and none was retried", rule=SOME_RETRIES)
     test.traffic(300, 100, 0)
     test.traffic(20, 100, 2)
     test.request(3 * RETRY_WINDOW_MS, 0)
@@ -231,7 +238,11 @@ def expect_recovery(program: Program, pause_at_ms: float) -> None:
         end_ms = pause_at_ms + 500
         run.at(pause_at_ms, run.pause, "server").at(end_ms, run.resume, "server")
         expect_success_rate(run, end_ms + 8_000, end_ms + 9_000, 0.95, "8 s after the pause")
-        expect(any(event.data.attempt > 1 for event in run.trace.of_kind("send")), "no request was retried")
+        expect(
+            any(event.data.attempt > 1 for event in run.trace.of_kind("send")),
+            "no request was retried",
+            rule=SOME_RETRIES,
+        )
 
     scenarios(program, ONE_SERVER, play, runs=1, link=LAN, needs=("pause",))
 

@@ -19,13 +19,27 @@ from given_d_job import (
 )
 from given_d_mapreduce import job_nodes
 
-from labkit import Link, Simulation, System, by_hand, checks, dice, expect, expect_equal, scenarios
+from labkit import (
+    Link,
+    Requirement,
+    Simulation,
+    System,
+    by_hand,
+    checks,
+    dice,
+    expect,
+    expect_equal,
+    scenarios,
+)
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 from labkit.runs.nemesis import calm
 
 FAULT_TOLERANCE = "Dean & Ghemawat 2004, section 3.3"
 BACKUP_TASKS = "Dean & Ghemawat 2004, section 3.6"
+JOB_INVARIANTS = {
+    "there is one committed attempt": Requirement("at most one attempt of a reduce task is committed"),
+}
 
 
 class CoordinatorTest:
@@ -63,6 +77,7 @@ class CoordinatorTest:
                 attempts,
                 f"{worker} got no task, but {task} is neither running nor complete",
                 look_at="assign_task, and any state of your own that it reads",
+                rule=Requirement("an idle worker gets a task if one is ready to run"),
             )
             first = attempts[0]
             if self.allows_backups and len(attempts) == 1 and first.kind in self.longest_ms:
@@ -70,6 +85,7 @@ class CoordinatorTest:
                     self.age_ms(first) <= 3 * self.longest_ms[first.kind],
                     f"{worker} got no backup task, but {task} has run for {self.age_ms(first):g} ms, and the "
                     f"slowest committed {first.kind} attempt took {self.longest_ms[first.kind]:g} ms",
+                    rule=backs_up_stragglers,
                 )
 
     def expect_assignment(self, worker: str, sent: list[Any]) -> None:
@@ -78,25 +94,36 @@ class CoordinatorTest:
             expect(
                 attempt == self.running[worker],
                 f"{worker} was running {self.running[worker]}, but got {attempt}",
+                rule=Requirement("a worker keeps its attempt until it reports it or fails"),
             )
             return
         if attempt is None:
             self.expect_idle(worker)
             return
         task, runnable = attempt.task, self.runnable()
-        expect(attempt not in self.attempts, f"{attempt} has ended, but is still in self.running")
+        expect(
+            attempt not in self.attempts,
+            f"{attempt} has ended, but is still in self.running",
+            rule=Requirement("an attempt that has ended is removed from self.running"),
+        )
         expect(
             task not in self.completed,
             f"{worker} got {task}, which is already complete",
             look_at=self.choosers,
+            rule=Requirement("a completed task is not assigned again"),
         )
         expect(
             task in runnable,
             f"{worker} got {task}, but the output of {', '.join(runnable)} is missing",
             look_at=self.choosers,
+            rule=Requirement("reduce tasks wait for all map output"),
         )
         others = [one.worker for one in self.attempts_of(task)]
-        expect(len(others) <= self.allows_backups, f"{worker} got {task}, which already runs on {others}")
+        expect(
+            len(others) <= self.allows_backups,
+            f"{worker} got {task}, which already runs on {others}",
+            rule=Requirement("a running task is assigned again only as its single backup"),
+        )
         self.running[worker] = attempt
         self.attempts.append(attempt)
 
@@ -112,6 +139,10 @@ class CoordinatorTest:
                     expected.get(key),
                     f"after {after}, self.{name}.get({key!r}) is wrong",
                     look_at=look_at,
+                    rule=Requirement(
+                        "the coordinator tracks the running attempts and available outputs",
+                        source=FAULT_TOLERANCE,
+                    ),
                 )
 
     def heartbeat(self, *workers: str) -> None:
@@ -145,7 +176,13 @@ class CoordinatorTest:
         after = f"the report of attempt {attempt.number} of {attempt.task}, which was {status}"
         renamed = [one.attempt for one in sent if isinstance(one, Rename)]
         expected = [attempt] if wins and attempt.kind == "reduce" else []
-        expect(renamed == expected, f"after {after}, commit was called for {renamed}, expected {expected}")
+        expect(
+            renamed == expected,
+            f"after {after}, commit was called for {renamed}, expected {expected}",
+            rule=Requirement(
+                "commit is called exactly for the winning attempt of a reduce task", source=FAULT_TOLERANCE
+            ),
+        )
         if wins:
             self.completed[attempt.task] = attempt
             self.longest_ms[attempt.kind] = max(self.longest_ms.get(attempt.kind, 0), self.age_ms(attempt))
@@ -338,9 +375,12 @@ def run_job(run: Simulation, until_ms: float) -> dict[str, Any]:
     expect(
         view["finished_ms"] is not None,
         f"the job has not finished after {until_ms:g} ms; {len(view['completed'])} of 16 tasks are complete",
+        rule=Requirement("the job finishes"),
     )
     expect(
-        job_output(run.observe(FILE_STORE)) == sequential_count(), "the output differs from a sequential run"
+        job_output(run.observe(FILE_STORE)) == sequential_count(),
+        "the output differs from a sequential run",
+        rule=Requirement("the job's output matches a sequential run"),
     )
     return view
 
@@ -388,6 +428,7 @@ def expect_cheap_speedup(program: Program, workers: int, slow: str) -> None:
     "backups halve the duration of a job with a straggler, and add few attempts",
     points=3,
     source=BACKUP_TASKS,
+    invariants=JOB_INVARIANTS,
 )
 def backups_pay_off(program: Program) -> None:
     for workers, slow in ((4, "w2"), (5, "w5"), (8, "w1"), (7, ""), (8, "")):
@@ -410,7 +451,11 @@ def play_faulty_job(run: Simulation) -> None:
     calm(run, only=[node for node in run.system.node_ids if node != crashed])
     attempts = run_job(run, run.now_ms + 8_000)["attempts"]
     for name, blocks in run.observe(FILE_STORE)["files"]:
-        expect(name.startswith("tmp/") or len(blocks) == BLOCKS_PER_FILE, f"{name} is incomplete")
+        expect(
+            name.startswith("tmp/") or len(blocks) == BLOCKS_PER_FILE,
+            f"{name} is incomplete",
+            rule=Requirement("an output file is complete once it has its final name", source=FAULT_TOLERANCE),
+        )
     reported = {event.data.attempt for event in run.trace.of_kind("send") if isinstance(event.data, TaskDone)}
     lost = [
         one for one, _, outcome in attempts if outcome == "lost" and one.kind == "map" and one in reported
@@ -428,6 +473,7 @@ LOSSY = Link(delay_ms=(1, 10), loss=0.05, duplication=0.1, tail=0.03, tail_ms=60
     "the job matches a sequential run despite crashes, pauses, loss and duplication",
     points=5,
     source=FAULT_TOLERANCE,
+    invariants=JOB_INVARIANTS,
 )
 def matches_sequential_run(program: Program) -> None:
     scenarios(

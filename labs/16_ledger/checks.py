@@ -12,13 +12,15 @@ from typing import Any
 
 from given import BLOCK_REWARD, GENESIS, Proof, Transaction, make_block, pay, sha, sign
 
-from labkit import checks, dice, expect, expect_equal
+from labkit import Requirement, checks, dice, expect, expect_equal
 from labkit.nodes.program import Program
 
 RFC_9162 = "RFC 9162, section 2.1"
 SPV = "Nakamoto 2008, section 8"
 TRANSACTIONS = "Nakamoto 2008, sections 2 and 5"
 OTHER_SIDE = {"left": "right", "right": "left"}
+
+PROOF_FORMAT = Requirement("merkle_proof returns the root and a sequence of (side, hash) pairs")
 
 # -- 16.1 Merkle trees ---------------------------------------------------------------------------------
 
@@ -28,6 +30,7 @@ def numbered(count: int) -> tuple[str, ...]:
     return tuple(f"tx{number}" for number in range(count))
 
 
+@PROOF_FORMAT
 def prove(program: Program, leaves: Sequence[str], index: int) -> tuple[str, Proof]:
     """Call `merkle_proof`, and check the form of its result."""
     result = program.call("merkle_proof", tuple(leaves), index)
@@ -55,11 +58,13 @@ def expect_valid_proofs(program: Program, leaves: Sequence[str], indexes: Sequen
             root == first_root,
             f"{case}, the root differs from the root for index {indexes[0]}",
             look_at="merkle_proof",
+            rule=Requirement("the root does not depend on which leaf is proved"),
         )
         expect(
             len(proof) <= limit,
             f"{case}, the proof has {len(proof)} elements; the limit is {limit}",
             look_at="merkle_proof: the depth of the tree, and what each level adds to the proof",
+            rule=proofs_are_short,
         )
         path = [call("hash_leaf", leaves[index])]
         for side, sibling in proof:
@@ -70,6 +75,7 @@ def expect_valid_proofs(program: Program, leaves: Sequence[str], indexes: Sequen
             path[-1] == root,
             f"{case}, the proof (sides: {sides}) does not lead from the leaf to the root",
             look_at="merkle_proof",
+            rule=proofs_lead_to_the_root,
         )
 
 
@@ -270,17 +276,31 @@ class Blocks:
                 f"with balances {before[0]} and nonces {before[1]}, the block [{listed}] mined by {miner!r}"
             )
             if invalid:
-                expect(outcome == "rejected", f"{case} was accepted, although {invalid}")
+                expect(
+                    outcome == "rejected",
+                    f"{case} was accepted, although {invalid}",
+                    rule=rejects_invalid_blocks,
+                )
             else:
-                expect(outcome == "accepted", f"{case} was rejected, although it is valid")
+                expect(
+                    outcome == "accepted",
+                    f"{case} was rejected, although it is valid",
+                    rule=Requirement("a valid block is accepted", source=TRANSACTIONS),
+                )
             expect_equal(
                 nonzero(original),
                 before,
                 f"{case} was {outcome}, and changed the (balances, nonces) of the original ledger",
-                look_at="whether you copy both dicts before you change them",
+                look_at="every line that changes a dict of the original ledger",
+                rule=Requirement("applying a block leaves the original ledger unchanged"),
             )
             for name, got, right in zip(("balances", "nonces"), nonzero(result), wanted, strict=True):
-                expect_equal(got, right, f"{case} gives the wrong {name}")
+                expect_equal(
+                    got,
+                    right,
+                    f"{case} gives the wrong {name}",
+                    rule=blocks_are_atomic if invalid else applies_valid_blocks,
+                )
 
 
 @checks(

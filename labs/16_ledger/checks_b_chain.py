@@ -12,12 +12,15 @@ from given import GENESIS, MAX_TARGET, Block, Transaction, make_block, pay
 from given_b_chain import mine
 from given_b_miner import GetBlocks
 
-from labkit import System, Walk, by_hand, checks, dice, expect, walks
+from labkit import Requirement, System, Walk, by_hand, checks, dice, expect, walks
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Program
 from labkit.runs.runtime import Runtime
 
 NETWORK = "Nakamoto 2008, section 5"
+CHAIN_INVARIANTS = {
+    "no transaction is lost or duplicated": Requirement("no transaction is lost or duplicated"),
+}
 
 
 class Forks:
@@ -113,11 +116,16 @@ class Follower:
         self.node.deliver(source, forks.blocks[label])
         self.received.append(label)
         self.tip = forks.labels[self.node.observe()["tip"]]
-        expect(not (wrong := forks.wrong_tip(self.tip, self.received)), wrong)
+        expect(
+            not (wrong := forks.wrong_tip(self.tip, self.received)),
+            wrong,
+            rule=Requirement("the tip is the end of the valid chain with the most work", source=NETWORK),
+        )
         expect(
             self.tip == old_tip or forks.work(self.tip) > forks.work(old_tip),
             f"the tip changed from {old_tip} to {self.tip}, although their chains have equal work",
             look_at="the condition under which you change the tip",
+            rule=keeps_the_first_tip,
         )
         asked = [peer for peer, sent in self.node.sent[known:] if isinstance(sent, GetBlocks)]
         if is_orphan and forks.invalid.isdisjoint(forks.paths[label]):
@@ -125,9 +133,14 @@ class Follower:
                 source in asked,
                 f"{label} is an orphan, but n1 sent no GetBlocks to its sender, {source}",
                 look_at="the condition under which you call self.request_blocks, and its argument",
+                rule=requests_missing_blocks,
             )
         elif forks.invalid.isdisjoint(forks.paths[label]):
-            expect(not asked, f"n1 requested blocks after receiving {label}, which is not an orphan")
+            expect(
+                not asked,
+                f"n1 requested blocks after receiving {label}, which is not an orphan",
+                rule=requests_missing_blocks,
+            )
 
 
 @checks("16.4", "the tip is the end of the chain with the most work", points=3, source=NETWORK)
@@ -269,7 +282,13 @@ class MempoolFollower(Follower):
         used = {(tx.sender, tx.nonce) for tx in chain}
         self.pending = {tx for tx in self.pending if (tx.sender, tx.nonce) not in used}
         wrong = wrong_mempool(self.node.observe()["mempool"], chain, self.pending)
-        expect(not wrong, f"with the main chain {', '.join(self.forks.paths[self.tip])}, {wrong}")
+        expect(
+            not wrong,
+            f"with the main chain {', '.join(self.forks.paths[self.tip])}, {wrong}",
+            rule=Requirement(
+                "the mempool holds exactly the transactions that are still pending", source=NETWORK
+            ),
+        )
 
 
 def payments(sender: str, number: int) -> list[Transaction]:
@@ -342,7 +361,13 @@ def survives_random_reorgs(program: Program) -> None:
         reorg_randomly(program, dice(number), 4 + number // 2)
 
 
-@checks("16.5", "three nodes reach the best chain under any schedule", points=2, source=NETWORK)
+@checks(
+    "16.5",
+    "three nodes reach the best chain under any schedule",
+    points=2,
+    source=NETWORK,
+    invariants=CHAIN_INVARIANTS,
+)
 def converges_in_any_order(program: Program) -> None:
     alice, bob = payments("alice", 2), payments("bob", 1)
     forks = Forks().add("a1", "genesis", alice[:1]).add("a2", "a1", [alice[1], *bob])

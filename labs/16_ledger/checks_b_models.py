@@ -12,7 +12,7 @@ from given import GENESIS, MAX_TARGET, BlockHeader
 from given_b_chain import BLOCK_INTERVAL_MS, RETARGET_PERIOD
 from given_b_models import simulate_attack, simulate_retargeting
 
-from labkit import checks, dice, expect
+from labkit import Requirement, checks, dice, expect
 from labkit.nodes.program import Program
 
 PROOF_OF_WORK = "Nakamoto 2008, section 4"
@@ -49,11 +49,16 @@ def checked_target(program: Program, headers: Sequence[BlockHeader], case: str =
     """Call `next_target`, and check the requirements that hold for every chain."""
     case = case or f"for a random chain of {len(headers)} headers"
     target = program.call("next_target", tuple(headers))
-    expect(type(target) is int, f"{case}, next_target returned {target!r:.30}, which is not an int")
+    expect(
+        type(target) is int,
+        f"{case}, next_target returned {target!r:.30}, which is not an int",
+        rule=Requirement("next_target returns an int"),
+    )
     factor = target / headers[-1].target
     expect(
         0.2499 < factor < 4.001,
         f"{case}, the target is multiplied by {factor:.3g}, but the factor must be between 1/4 and 4",
+        rule=limits_the_adjustment,
     )
     return target
 
@@ -71,6 +76,9 @@ def expect_factor(
     expect(
         abs(factor / wanted - 1) <= tolerance,
         f"{case}, the target is multiplied by {factor:.3g}, but the factor must be about {wanted:.3g}",
+        rule=Requirement(
+            "the target follows the typical recent block interval, up to a factor of 4", source=PROOF_OF_WORK
+        ),
     )
 
 

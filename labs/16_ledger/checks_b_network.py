@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from given import BLOCK_REWARD, GENESIS, GENESIS_BALANCES, Block, Transaction, pay
 from given_b_chain import BLOCK_INTERVAL_MS
 
-from labkit import Link, Simulation, System, checks, dice, expect, scenarios
+from labkit import Link, Requirement, Simulation, System, checks, dice, expect, scenarios
 from labkit.nodes.program import Program
 
 CONSENSUS = "Nakamoto 2008, section 5"
@@ -51,8 +51,16 @@ def expect_agreement(run: Simulation, when: str) -> None:
         if not disagreement(run):
             break
         run.run(run.now_ms + BLOCK_INTERVAL_MS)
-    expect(not (wrong := disagreement(run)), f"{when}, {wrong}")
-    expect(run.observe("n1")["height"] > 0, f"{when}, n1 is still at the genesis block")
+    expect(
+        not (wrong := disagreement(run)),
+        f"{when}, {wrong}",
+        rule=Requirement("miners agree on the chain when there are no faults", source=CONSENSUS),
+    )
+    expect(
+        run.observe("n1")["height"] > 0,
+        f"{when}, n1 is still at the genesis block",
+        rule=Requirement("the main chain grows", source=CONSENSUS),
+    )
 
 
 def expect_right_totals(run: Simulation) -> None:
@@ -61,7 +69,11 @@ def expect_right_totals(run: Simulation) -> None:
         view = run.observe(miner)
         total = sum(dict(view["balances"]).values())
         wanted = sum(GENESIS_BALANCES.values()) + BLOCK_REWARD * view["height"]
-        expect(total == wanted, f"the balances on {miner} add up to {total}, but {wanted} shells exist")
+        expect(
+            total == wanted,
+            f"the balances on {miner} add up to {total}, but {wanted} shells exist",
+            rule=Requirement("only block rewards change the total of the balances", source=CONSENSUS),
+        )
 
 
 def submit(run: Simulation, miner: str, transaction: Transaction) -> int:
@@ -74,7 +86,11 @@ def submit(run: Simulation, miner: str, transaction: Transaction) -> int:
         for operation in run.history.operations[number:]:
             if operation.outcome == "ok":
                 return int(operation.result)
-    expect(False, f"{miner} did not answer the wallet within a minute")
+    expect(
+        False,
+        f"{miner} did not answer the wallet within a minute",
+        rule=Requirement("a miner answers a wallet"),
+    )
     return 0
 
 
@@ -86,6 +102,7 @@ def expect_one_winner(run: Simulation, miners: Sequence[str], payments: Sequence
         min(first, second) < 6,
         f"after the partition has healed, {first_miner} reports {first} confirmations for "
         f"[{payments[0].payload}], and {second_miner} reports {second} for [{payments[1].payload}]",
+        rule=Requirement("at most one of two conflicting payments stays confirmed", source=CONSENSUS),
     )
 
 
@@ -119,11 +136,13 @@ def double_spend_across_a_partition(run: Simulation) -> None:
         bystander in chain or bystander in run.observe(small[0])["mempool"],
         f"{small[0]} accepted [{bystander.payload}] during the partition, and has now lost it",
         look_at="reorg, and whether every change of the tip goes through self.set_tip",
+        rule=Requirement("a reorg loses no valid transaction", source=CONSENSUS),
     )
     expect_one_winner(run, (small[0], large[0]), conflicting)
     expect(
         not was_confirmed or submit(run, small[0], early) > 0,
         f"[{early.payload}] had 6 confirmations before the partition, but {small[0]} now reports none",
+        rule=Requirement("a payment that was confirmed before a partition stays confirmed", source=CONSENSUS),
     )
 
 

@@ -19,11 +19,13 @@ from given_c_casper import (
     signed_vote,
 )
 
-from labkit import by_hand, checks, dice, expect
+from labkit import Requirement, by_hand, checks, dice, expect
 from labkit.nodes.plain import differences
 from labkit.nodes.program import Program
 
 CASPER = "Buterin & Griffith 2017, section 2"
+
+EVIDENCE_FORMAT = Requirement("find_slashable returns a dict from validator to a pair of the given votes")
 
 
 def vote_of(validator: str, source: str, target: str) -> Vote:
@@ -66,7 +68,13 @@ class Signing:
         if self.node.deliver("v2", SignRequest(vote.source, vote.target)):
             for old in self.signed:
                 kind = offence(old, vote)
-                expect(not kind, f"v1 signed {link_text(old)} and then {link_text(vote)}, which is {kind}")
+                expect(
+                    not kind,
+                    f"v1 signed {link_text(old)} and then {link_text(vote)}, which is {kind}",
+                    rule=Requirement(
+                        "a validator never signs a double vote or a surround vote", source=CASPER
+                    ),
+                )
             self.signed.append(vote)
         else:
             expect(
@@ -75,6 +83,7 @@ class Signing:
                 ),
                 f"v1 refused {link_text(vote)}, although it has signed no vote with a higher source, "
                 "and none with a target as high",
+                rule=signs_new_votes,
             )
 
 
@@ -184,6 +193,10 @@ class Counting:
             expect(
                 got == right,
                 f"self.{name} {differences(got, right)}. Of a total stake of {total}, the links have {tally}",
+                rule=Requirement(
+                    "exactly the checkpoints that meet the definitions are justified and finalized",
+                    source=CASPER,
+                ),
             )
 
 
@@ -279,33 +292,46 @@ def slashed_by(program: Program, votes: Sequence[Vote]) -> set[str]:
     """Call `find_slashable`, check its evidence and that it is complete, and return whom it accuses."""
     result = program.call("find_slashable", tuple(votes))
     is_dict = isinstance(result, tuple) and all(isinstance(e, tuple) and len(e) == 2 for e in result)
-    expect(is_dict, f"find_slashable returned {result!r:.60}, but it must return a dict")
+    expect(
+        is_dict, f"find_slashable returned {result!r:.60}, but it must return a dict", rule=EVIDENCE_FORMAT
+    )
     for validator, pair in result:
         is_pair = isinstance(pair, tuple) and len(pair) == 2 and all(vote in votes for vote in pair)
-        expect(is_pair, f"the evidence against {validator} must be a pair of the given votes")
+        expect(
+            is_pair,
+            f"the evidence against {validator} must be a pair of the given votes",
+            rule=EVIDENCE_FORMAT,
+        )
         case = f"{validator} is accused of {link_text(pair[0])} and {link_text(pair[1])}"
         for vote in pair:
             expect(
                 vote.validator == validator,
                 f"{case}, but one of them is a vote of {vote.validator}",
                 look_at="how you match votes to validators",
+                rule=Requirement("the evidence against a validator consists of its own votes", source=CASPER),
             )
             expect(
                 is_authentic(vote),
                 f"{case}, but one of the signatures is forged",
                 look_at="is_authentic, for both votes of a pair",
+                rule=ignores_forged_votes,
             )
         expect(
             offence(*pair),
             f"{case}, but these votes violate no slashing condition",
             look_at="which pairs of votes you treat as evidence",
+            rule=Requirement("the evidence is a double vote or a surround vote", source=CASPER),
         )
     accused = {validator for validator, _ in result}
     unaccused = [vote for vote in votes if vote.validator not in accused and is_authentic(vote)]
     for one, other in combinations(unaccused, 2):
         if one.validator == other.validator and (kind := offence(one, other)):
             both = f"{link_text(one)} and {link_text(other)}"
-            expect(False, f"{one.validator} is not accused, although it signed {both}, which is {kind}")
+            expect(
+                False,
+                f"{one.validator} is not accused, although it signed {both}, which is {kind}",
+                rule=finds_every_offender,
+            )
     return accused
 
 

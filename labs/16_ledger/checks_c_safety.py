@@ -9,7 +9,7 @@ from typing import Any
 from checks_c_casper import CASPER, link_text, offence, slashed_by
 from given_c_casper import EPOCH_MS, STAKES, Checkpoint, Vote, is_descendant
 
-from labkit import Link, Simulation, System, Walk, checks, dice, expect, scenarios, walks
+from labkit import Link, Requirement, Simulation, System, Walk, checks, dice, expect, scenarios, walks
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Program
 from labkit.runs.runtime import Runtime
@@ -17,6 +17,13 @@ from labkit.runs.runtime import Runtime
 THEOREM_1 = "Buterin & Griffith 2017, theorem 1"
 EVERYONE = tuple(STAKES)
 LINK = Link(delay_ms=(20, 200), duplication=0.05)
+CASPER_INVARIANTS = {
+    "an honest validator is never slashable": Requirement("an honest validator is never slashable"),
+    "there is one justified checkpoint at height": Requirement(
+        "at most one checkpoint is justified at each height"
+    ),
+    "there is one finalized checkpoint at height": Requirement("no conflicting checkpoints are finalized"),
+}
 
 
 def validators(byzantine: Sequence[str], honest: str = "Validator", work: Sequence[Any] = ()) -> System:
@@ -92,13 +99,14 @@ def attack_with_a_minority(program: Program, byzantine: Sequence[str], runs: int
     "with less than a third of the stake Byzantine, no conflicting checkpoints are finalized",
     points=3,
     source=THEOREM_1,
+    invariants=CASPER_INVARIANTS,
 )
 def safe_below_a_third(program: Program) -> None:
     for byzantine in (("v2",), ("v4", "v5")):
         attack_with_a_minority(program, byzantine, runs=12)
 
 
-@checks("16.F", "safety does not depend on timing", points=2, source=THEOREM_1)
+@checks("16.F", "safety does not depend on timing", points=2, source=THEOREM_1, invariants=CASPER_INVARIANTS)
 def safe_in_any_order(program: Program) -> None:
     work = [("propose", EVERYONE, path) for path in ("a", "b", "aa", "bbb")]
     limits = Walk(steps_max=120, restarts=3, cuts=1, duplicates=True)
@@ -119,10 +127,13 @@ def attack_with_a_third(
             "two thirds of the stake voted for two consecutive links on each branch, "
             "but the honest validators did not finalize both branches",
             look_at="exercises 16.8 and 16.9",
+            rule=Requirement("two consecutive supermajority links finalize a checkpoint"),
         )
         accused = slashed_by(program, published_votes(run))
         expect(
-            accused <= set(byzantine), f"honest validators are slashable: {sorted(accused - {*byzantine})}"
+            accused <= set(byzantine),
+            f"honest validators are slashable: {sorted(accused - {*byzantine})}",
+            rule=Requirement("an honest validator is never slashable"),
         )
         stake, total = sum(STAKES[name] for name in accused), sum(STAKES.values())
         expect(3 * stake >= total, f"finality was violated, but only {stake} of {total} stake is slashable")
@@ -135,13 +146,20 @@ def attack_with_a_third(
     "if conflicting checkpoints are finalized, a third of the stake is slashable",
     points=4,
     source=THEOREM_1,
+    invariants=CASPER_INVARIANTS,
 )
 def accountable_from_a_third(program: Program) -> None:
     attack_with_a_third(program, ("v1",), ("v2", "v4"), ("v3", "v5"), runs=8)
     attack_with_a_third(program, ("v2", "v4"), ("v1",), ("v3", "v5"), runs=8)
 
 
-@checks("16.F", "finality resumes after a partition and a crash", points=2, source=CASPER)
+@checks(
+    "16.F",
+    "finality resumes after a partition and a crash",
+    points=2,
+    source=CASPER,
+    invariants=CASPER_INVARIANTS,
+)
 def finality_resumes(program: Program) -> None:
     def play(run: Simulation) -> None:
         names = dice(run.seed).sample(EVERYONE, 5)

@@ -22,7 +22,7 @@ from given import (
 )
 from given_a_peer import SetEntry
 
-from labkit import by_hand, checks, dice, expect, expect_equal, questions
+from labkit import Requirement, by_hand, checks, dice, expect, expect_equal, questions
 from labkit.nodes.program import Program
 
 EXECUTION = "Androulaki et al. 2018, section 3.2"
@@ -31,6 +31,10 @@ READ_WRITE_SETS = 'Fabric documentation, "Read-Write set semantics"'
 
 Step = tuple[Any, ...]
 GENESIS: tuple[Entry, ...] = (("a", 1, (0, 0)), ("b", 0, (0, 3)), ("d", 4, (0, 1)), ("f", 6, (0, 2)))
+
+SATISFIED = Requirement(
+    "a policy is evaluated over the organizations that validly signed this result", source=VALIDATION
+)
 
 
 def endorsement_by(organization: str, digest: str) -> Endorsement:
@@ -94,6 +98,7 @@ class Endorser:
             f"endorsing {list(steps)} changed the world state: it now has "
             f"{listed(set(state) - set(self.entries))} in place of {listed(set(self.entries) - set(state))}",
             look_at="calls to self.state.put: only validation may change the world state",
+            rule=endorsement_changes_nothing,
         )
         return response
 
@@ -102,6 +107,7 @@ class Endorser:
         expect(
             isinstance(response, ProposalResponse) and response.tx_id == self.proposal.tx_id,
             f"the response is {response}, expected a ProposalResponse for {self.proposal.tx_id}",
+            rule=Requirement("a valid proposal gets a ProposalResponse with its transaction id"),
         )
         return response
 
@@ -109,7 +115,15 @@ class Endorser:
         rwset = self.endorse(*steps).rwset
         versions = {key: version for key, _, version in self.entries}
         reads = {(step[1], versions.get(step[1])) for step in steps if step[0] in ("get", "copy")}
-        expect_equal(rwset.reads, reads, f"for the script {list(steps)}, the read set is wrong")
+        expect_equal(
+            rwset.reads,
+            reads,
+            f"for the script {list(steps)}, the read set is wrong",
+            rule=Requirement(
+                "the read set has exactly the keys that were read, with their versions",
+                source=READ_WRITE_SETS,
+            ),
+        )
         got = {(query.start, query.end, tuple(sorted(query.results))) for query in rwset.range_queries}
         ranges = {
             (step[1], step[2], tuple(pair for pair in versions.items() if step[1] <= pair[0] < step[2]))
@@ -117,13 +131,21 @@ class Endorser:
             if step[0] in ("range", "sum")
         }
         expect_equal(
-            got, ranges, f"for the script {list(steps)}, the range queries (start, end, results) are wrong"
+            got,
+            ranges,
+            f"for the script {list(steps)}, the range queries (start, end, results) are wrong",
+            rule=records_range_queries,
         )
 
     def expect_writes(self, *steps: Step) -> None:
         writes = self.endorse(*steps).rwset.writes
         wanted = run_script({key: value for key, value, _ in self.entries}, steps).items()
-        expect_equal(writes, set(wanted), f"for the script {list(steps)}, the write set is wrong")
+        expect_equal(
+            writes,
+            set(wanted),
+            f"for the script {list(steps)}, the write set is wrong",
+            rule=records_last_writes,
+        )
 
 
 @checks("17.1", "endorsement leaves the world state unchanged", points=2, source=EXECUTION)
@@ -136,6 +158,7 @@ def endorsement_changes_nothing(program: Program) -> None:
         isinstance(response, ProposalRejected),
         f"the chaincode rejects this proposal, but the peer sent {type(response).__name__}",
         look_at="whether you run the chaincode, and what happens to its ChaincodeError",
+        rule=Requirement("a peer rejects a proposal that the chaincode rejects", source=EXECUTION),
     )
 
 
@@ -185,6 +208,7 @@ def signs_the_result(program: Program) -> None:
             == endorsement_by(organization, result_digest(peer.proposal, response.rwset)),
             f"the endorsement is not {organization}'s signature over the proposal and the returned rwset",
             look_at="what you pass to self.sign",
+            rule=Requirement("an endorsement signs the proposal and its read-write set", source=EXECUTION),
         )
     expect(len(results) == 1, "farm1 and lab1 have the same state, but returned different read-write sets")
 
@@ -255,7 +279,11 @@ def expect_evaluation(
     program: Program, policy: Policy, endorsements: Iterable[Endorsement], wanted: bool, about: str
 ) -> None:
     got = program.call("evaluate_policy", policy, tuple(endorsements), DIGEST)
-    expect(got == wanted, f"evaluate_policy returned {got!r} for {policy} with {about}, expected {wanted}")
+    expect(
+        got == wanted,
+        f"evaluate_policy returned {got!r} for {policy} with {about}, expected {wanted}",
+        rule=SATISFIED,
+    )
 
 
 def expect_truth_table(program: Program, policy: Policy, candidates: list[frozenset[str]]) -> None:
@@ -322,6 +350,7 @@ def ignores_other_endorsements(program: Program) -> None:
             got == wanted,
             f"evaluate_policy returned {got!r} for {policy} and a new digest, which "
             f"{'both organizations have' if wanted else 'neither organization has'} signed",
+            rule=SATISFIED,
         )
 
 
@@ -343,6 +372,7 @@ def policy_tolerates_one_organization(program: Program) -> None:
         is_policy(policy),
         f"{policy!r} is not a policy over the organizations {ORGANIZATIONS}",
         look_at="certification_policy",
+        rule=Requirement("certification_policy returns a policy over the known organizations"),
     )
     satisfying = satisfying_sets(policy, subsets())
     for organization in ORGANIZATIONS:

@@ -40,11 +40,28 @@ from given import (
 )
 from given_a_peer import deployment, values_of
 
-from labkit import Link, Simulation, System, by_hand, checks, dice, expect, expect_equal, questions, scenarios
+from labkit import (
+    Link,
+    Requirement,
+    Simulation,
+    System,
+    by_hand,
+    checks,
+    dice,
+    expect,
+    expect_equal,
+    questions,
+    scenarios,
+)
 from labkit.nodes.program import Program
 from labkit.runs.nemesis import calm
 
 SIGNERS = ("farm", "lab")
+
+APPENDS_BLOCK = Requirement("a peer appends every block once, unchanged")
+PEER_INVARIANTS = {
+    "there is one state hash after block": Requirement("all peers have the same state after each block"),
+}
 
 
 class PeerUnderTest:
@@ -77,12 +94,14 @@ class PeerUnderTest:
             self.view["height"] == self.height,
             f"after block {self.height}, the peer's chain has {self.view['height']} blocks",
             look_at="self.append_block, which must be called once for every block",
+            rule=APPENDS_BLOCK,
         )
         expect(
             self.view["head_hash"] == self.head_hash[:12],
             f"the peer's copy of block {self.height} has a different hash from the block that was ordered, "
             "so the next block's previous_hash will not match",
             look_at="the block that you append: invalid transactions stay in it",
+            rule=APPENDS_BLOCK,
         )
         return self.view["codes"][-1]
 
@@ -114,6 +133,7 @@ class Validator(PeerUnderTest):
                 before[name],
                 f"a restart changed the peer's {name}",
                 look_at="state that outlives a restart, as self.storage does; a restart replays the blocks",
+                rule=Requirement("a restart preserves the validation codes and the world state"),
             )
 
     def expect_block(self, about: str, *cases: tuple[Transaction, str]) -> None:
@@ -129,6 +149,10 @@ class Validator(PeerUnderTest):
         expect(
             all(code in allowed for code, allowed in zip(codes, wanted, strict=True)),
             f"{about}: the codes are {list(codes)}, expected {[' or '.join(allowed) for allowed in wanted]}",
+            rule=Requirement(
+                "a transaction gets the code of one of its defects, or VALID if it has none",
+                source=VALIDATION,
+            ),
         )
         got, serial = set(self.view["state"]), {(key, *entry) for key, entry in self.entries.items()}
         expect(
@@ -136,6 +160,10 @@ class Validator(PeerUnderTest):
             f"{about}: the world state has the (key, value, version) entries {listed(got - serial)}, but "
             f"executing the valid transactions in order gives {listed(serial - got)}",
             look_at="which writes you apply, and with which version",
+            rule=Requirement(
+                "exactly the valid writes are applied, with the version (block number, index)",
+                source=VALIDATION,
+            ),
         )
 
 
@@ -354,7 +382,11 @@ def inject_faults(run: Simulation) -> None:
 def settle(run: Simulation, operations: int) -> None:
     deadline_ms = run.now_ms + 10_000
     while run.violation is None and not has_settled(run, operations):
-        expect(run.now_ms < deadline_ms, "10 s after the last fault, some clients or peers have not finished")
+        expect(
+            run.now_ms < deadline_ms,
+            "10 s after the last fault, some clients or peers have not finished",
+            rule=Requirement("clients and peers finish once the faults end"),
+        )
         run.run(run.now_ms + 100)
 
 
@@ -387,6 +419,7 @@ FAULTY_LINK = Link(delay_ms=(1, 12), loss=0.03, duplication=0.05)
     points=5,
     source="Androulaki et al. 2018, section 3",
     not_shown="Byzantine orderers, and collusion between organizations",
+    invariants=PEER_INVARIANTS,
 )
 def survives_faults(program: Program) -> None:
     scenarios(program, network(), play_hot_key, runs=4, link=FAULTY_LINK, needs=("crash", "restart"))
@@ -403,7 +436,9 @@ def without(organization: str) -> Callable[[Simulation], None]:
     return play
 
 
-@checks("17.V", "transactions commit while any one organization is down", points=2)
+@checks(
+    "17.V", "transactions commit while any one organization is down", points=2, invariants=PEER_INVARIANTS
+)
 def survives_an_outage(program: Program) -> None:
     for down, creator in zip(ORGANIZATIONS, (*ORGANIZATIONS[1:], ORGANIZATIONS[0]), strict=True):
         workload = {f"{creator}_app": [("register", "A"), ("transfer", "A", down)]}

@@ -14,11 +14,13 @@ from given import VALID, ProposalResponse, Transaction, signed_proposal
 from given_a_peer import values_of
 from given_b_custody import Lot, Obligation, Receive, Ship, Transform
 
-from labkit import checks, expect, expect_equal, questions
+from labkit import Requirement, checks, expect, expect_equal, questions
 from labkit.nodes.program import Program
 
 TRACKING_EVENTS = "FDA Food Traceability Rule, critical tracking events"
 TRADERS = ("farm", "packer", "retailer")
+
+RECALL_BLOCKS = Requirement("a lot is not sold or shipped after its recall")
 
 
 def call_of(action: Any) -> tuple[Any, ...]:
@@ -55,6 +57,7 @@ class Stock(PeerUnderTest):
             f"{creator} proposed {action}, which is allowed, but the chaincode rejected it: "
             f"{getattr(response, 'reason', '')}",
             look_at=function_for(action) if self.is_custody_only else "",
+            rule=Requirement("the chaincode accepts an allowed proposal"),
         )
         (again,) = self.node.deliver("app", signed_proposal(self.proposal))
         expect(
@@ -62,6 +65,7 @@ class Stock(PeerUnderTest):
             f"two simulations of {action} on the same state gave different results. Endorsers would sign "
             "different read-write sets, so no client could ever satisfy the policy",
             look_at="any use of the clock, random numbers or a counter outside the world state",
+            rule=Requirement("the chaincode is deterministic"),
         )
         return self.transaction(response)
 
@@ -71,6 +75,7 @@ class Stock(PeerUnderTest):
             not isinstance(response, ProposalResponse),
             f"{creator}'s {action} was endorsed, but {why}",
             look_at=function_for(action),
+            rule=Requirement("the chaincode rejects a proposal that is not allowed"),
         )
 
     def do(self, creator: str, action: Any) -> None:
@@ -105,7 +110,11 @@ class Stock(PeerUnderTest):
                 lots[lot_id] = Lot(creator, kg)
                 self.harvested_kg += kg
             case "sell", lot_id, kg:
-                expect(lot_id not in self.affected(), f"{lot_id} was sold after its recall had committed")
+                expect(
+                    lot_id not in self.affected(),
+                    f"{lot_id} was sold after its recall had committed",
+                    rule=RECALL_BLOCKS,
+                )
                 lots[lot_id] = replace(lots[lot_id], kg=lots[lot_id].kg - kg)
                 self.sold_kg += kg
             case "recall", lot_id:
@@ -115,7 +124,11 @@ class Stock(PeerUnderTest):
                 lots |= {lot_id: Lot(creator, kg, inputs) for lot_id, kg in outputs}
                 self.waste_kg += waste_kg
             case _, Ship(lot_id, buyer, price):
-                expect(lot_id not in self.affected(), f"{lot_id} was shipped after its recall had committed")
+                expect(
+                    lot_id not in self.affected(),
+                    f"{lot_id} was shipped after its recall had committed",
+                    rule=RECALL_BLOCKS,
+                )
                 lots[lot_id] = replace(lots[lot_id], buyer=buyer, price=price)
             case _, Receive(lot_id):
                 self.debts[Obligation(creator, lots[lot_id].owner, lots[lot_id].price)] += 1
@@ -131,13 +144,18 @@ class Stock(PeerUnderTest):
         for lot_id in sorted(lots.keys() | self.lots.keys()):
             got, wanted = lots.get(lot_id), self.lots.get(lot_id)
             expect_equal(
-                normalized(got), normalized(wanted), f"{when}, the lot {lot_id} is wrong", look_at=look_at
+                normalized(got),
+                normalized(wanted),
+                f"{when}, the lot {lot_id} is wrong",
+                look_at=look_at,
+                rule=Requirement("each lot's record reflects the committed events", source=TRACKING_EVENTS),
             )
         waste = list(under("waste/").values())
         expect(
             all(isinstance(kg, int) for kg in waste) and sum(waste) == self.waste_kg,
             f'{when}, the values under "waste/" are {waste}, expected a total of {self.waste_kg} kg',
             look_at='the keys and values that you write under "waste/"',
+            rule=Requirement("the waste records add up to the waste of all transformations"),
         )
         debts = Counter(under("owes/").values())
         expect(
@@ -145,12 +163,14 @@ class Stock(PeerUnderTest):
             f'{when}, the values under "owes/" are {listed(debts.elements())}, '
             f"expected {listed(self.debts.elements())}",
             look_at='the keys and values that you write under "owes/"',
+            rule=one_obligation_per_receipt,
         )
         total_kg = sum(lot.kg for lot in lots.values()) + self.waste_kg + self.sold_kg
         expect(
             total_kg == self.harvested_kg,
             f"{when}, stock, waste and sales add up to {total_kg} kg of a harvest of {self.harvested_kg} kg",
             look_at="whether you read every lot that you write, so that validation can detect conflicts",
+            rule=Requirement("stock, waste and sales add up to the harvest"),
         )
 
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 from random import Random
 from typing import Any
 
-from checks_a_validation import FAULTY_LINK, settle
+from checks_a_validation import FAULTY_LINK, PEER_INVARIANTS, settle
 from checks_b_custody import RandomTrade, Stock
 from given import VALID, Deliver, ProposalResponse
 from given_a_orderer import leader_of
 from given_a_peer import deployment
 from given_b_custody import Receive, Ship, Transform
 
-from labkit import Simulation, System, checks, dice, expect, questions, scenarios
+from labkit import Requirement, Simulation, System, checks, dice, expect, questions, scenarios
 from labkit.nodes.program import Program
 
 PHANTOMS = 'Fabric documentation, "Read-Write set semantics"'
@@ -29,11 +29,16 @@ def expect_precise(stock: Stock) -> None:
     missed, extra = sorted(affected.intersection(available) - blocked), sorted(blocked - affected)
     when = f"after the recall of {sorted(stock.recalled)}" if stock.recalled else "before any recall"
     parents = {lot_id: lot.parents for lot_id, lot in stock.lots.items() if lot.parents}
-    expect(not missed, f"{when}, {missed} can still be sold. The lots' parents are {parents}")
+    expect(
+        not missed,
+        f"{when}, {missed} can still be sold. The lots' parents are {parents}",
+        rule=recall_is_precise,
+    )
     expect(
         not extra,
         f"{when}, the unaffected lots {extra} are blocked, which discards "
         f"{sum(stock.lots[lot_id].kg for lot_id in extra)} kg of good fruit. The lots' parents are {parents}",
+        rule=recall_is_precise,
     )
 
 
@@ -230,13 +235,26 @@ def play_recall(run: Simulation) -> None:
         for tx, code in zip(blocks[number].transactions, codes, strict=True)
         if code == VALID
     ]
-    expect(("recall", "F0") in ledger, "the recall of F0 never committed")
+    expect(
+        ("recall", "F0") in ledger,
+        "the recall of F0 never committed",
+        rule=Requirement("a recall eventually commits"),
+    )
     after = ledger[ledger.index(("recall", "F0")) :]
     expect(("sell", "F2") not in after, "F2, which descends from F0, was sold after the recall of F0")
-    expect(("sell", "S2") in ledger, "the retailer could not sell S2, which does not descend from F0")
+    expect(
+        ("sell", "S2") in ledger,
+        "the retailer could not sell S2, which does not descend from F0",
+        rule=recall_is_precise,
+    )
 
 
-@checks("17.R", "no recalled fruit is sold if the ordering service's leader crashes", points=3)
+@checks(
+    "17.R",
+    "no recalled fruit is sold if the ordering service's leader crashes",
+    points=3,
+    invariants=PEER_INVARIANTS,
+)
 def recall_on_the_network(program: Program) -> None:
     workload = {"farm_app": repacking("F", 1), "retailer_app": repacking("R", 1), "inspector_app": []}
     system = System.of(deployment("SupplyChainPeer"), client="Gateway", workload=workload)

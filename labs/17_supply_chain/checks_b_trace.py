@@ -11,7 +11,7 @@ from typing import Any
 
 from given_b_trace import TraceEvent
 
-from labkit import checks, dice, expect
+from labkit import Requirement, checks, dice, expect
 from labkit.nodes.program import Program
 from labkit.notebook.datasets import dataset_path
 
@@ -37,10 +37,22 @@ def expect_traces(program: Program, rows: Rows, wanted: Mapping[tuple[str, str],
     context = f". The links are {', '.join(links)}" if len(links) <= 12 else ""
     for ((lot, direction), lots), (got, _) in zip(wanted.items(), results, strict=True):
         call = f"trace_lot(events, {lot!r}, {direction!r})"
-        expect(isinstance(got, frozenset | tuple), f"{call} returned {got!r}, expected a set of lot ids")
+        expect(
+            isinstance(got, frozenset | tuple),
+            f"{call} returned {got!r}, expected a set of lot ids",
+            rule=Requirement("trace_lot returns a set of lot ids"),
+        )
         missing, extra = sorted(set(lots) - set(got)), sorted(set(got) - set(lots), key=str)
-        expect(not missing, f"{call} misses {len(missing)} of the lots, such as {missing[:5]}{context}")
-        expect(not extra, f"{call} has {len(extra)} too many, such as {extra[:5]}{context}")
+        expect(
+            not missing,
+            f"{call} misses {len(missing)} of the lots, such as {missing[:5]}{context}",
+            rule=Requirement("a trace finds every lot that is reachable in its direction"),
+        )
+        expect(
+            not extra,
+            f"{call} has {len(extra)} too many, such as {extra[:5]}{context}",
+            rule=Requirement("a trace has only reachable lots, and excludes the starting lot"),
+        )
     return [steps for _, steps in results]
 
 

@@ -21,7 +21,7 @@ from given_c_private import (
     issue_certificate,
 )
 
-from labkit import checks, dice, expect
+from labkit import Requirement, checks, dice, expect
 from labkit.nodes.program import Program
 
 PRIVATE_DATA = 'Fabric documentation, "Protecting private data content"'
@@ -38,6 +38,7 @@ def commit_to(program: Program, record: PrivateRecord, attempt: int = 0) -> tupl
     expect(
         isinstance(result, tuple) and len(result) == 2 and all(isinstance(part, str) for part in result),
         f"hash_private_data returned {result!r}, expected two strings: (commitment, salt)",
+        rule=Requirement("hash_private_data returns a commitment and a salt, both strings"),
     )
     return result[0], result[1], random_bytes
 
@@ -49,6 +50,7 @@ def expect_binding(program: Program, record: PrivateRecord, others: Iterable[Pri
         got is True,
         f"verify_private_data returned {got!r} for {record} and its own salt, expected True",
         look_at="both hash_private_data and verify_private_data",
+        rule=Requirement("a commitment opens to its own record and salt", source=PRIVATE_DATA),
     )
     for other in others:
         got = program.call("verify_private_data", commitment, other, salt)
@@ -91,6 +93,7 @@ def salts_are_secret(program: Program) -> None:
             random_bytes >= 16,
             f"hash_private_data drew {8 * random_bytes} bits from `secrets`, expected at least 128. Hashing "
             "or padding a short random value does not make it harder to guess",
+            rule=Requirement("a salt has at least 128 random bits from `secrets`", source=PRIVATE_DATA),
         )
         expect(
             len(salt) >= 32,
@@ -106,6 +109,7 @@ def salts_are_secret(program: Program) -> None:
             len(commitment) == 64 and set(commitment) <= set("0123456789abcdef"),
             f"the commitment {commitment!r} is not a single hash of 64 hexadecimal digits",
             look_at="hash_private_data",
+            rule=Requirement("a commitment is a single hash"),
         )
     varying = sum(len(set(column)) > 1 for column in zip(*salts, strict=False))
     expect(
@@ -158,17 +162,20 @@ def expect_disclosure(program: Program, certificate: Certificate, names: tuple[s
     expect(
         isinstance(got, tuple | frozenset) and all(isinstance(field, Disclosure) for field in got),
         f"disclose returned {got!r}, expected a tuple of Disclosure objects",
+        rule=Requirement("disclose returns a tuple of Disclosure objects"),
     )
     expect(
         set(got) == wanted,
         f"asked for {list(names)}, disclose returned the fields {sorted(field.name for field in got)}; it "
         "must return exactly the requested fields, with their values and salts",
+        rule=discloses_requested_fields,
     )
     values = {field.name: field.value for field in wanted}
     result = program.call("verify_disclosure", certificate.credential, tuple(got))
     expect(
         isinstance(result, tuple) and result == tuple(sorted(values.items())),
         f"verify_disclosure returned {shown(result)} for genuine fields, expected the dict {values}",
+        rule=discloses_requested_fields,
     )
 
 
@@ -225,23 +232,37 @@ def expect_range_proofs(program: Program, certificate: Certificate, thresholds: 
         proof = program.call("prove_at_least", certificate, threshold)
         about = f"a weight of {weight} and a threshold of {threshold}"
         if threshold > weight:
-            expect(proof is None, f"for {about}, prove_at_least returned {proof!r}, expected None")
+            expect(
+                proof is None,
+                f"for {about}, prove_at_least returned {proof!r}, expected None",
+                rule=Requirement("a false lower bound has no proof"),
+            )
             continue
-        expect(isinstance(proof, str), f"for {about}, prove_at_least returned {proof!r}, expected one hash")
+        expect(
+            isinstance(proof, str),
+            f"for {about}, prove_at_least returned {proof!r}, expected one hash",
+            rule=proves_lower_bounds,
+        )
         distances = [n for n, link in enumerate(links(proof, weight)) if link == credential.weight_anchor]
         expect(
             distances,
             f"for {about}, the proof is not a link of the certificate's hash chain",
             look_at="prove_at_least",
+            rule=proves_lower_bounds,
         )
         expect(
             distances == [threshold],
             f"for {about}, the proof is {distances[0]} hashes from the anchor, so it tells the verifier "
             f"that the weight is at least {distances[0]}",
             look_at="prove_at_least",
+            rule=proves_lower_bounds,
         )
         got = program.call("verify_at_least", credential, threshold, proof)
-        expect(got is True, f"for {about}, verify_at_least returned {got!r} for a genuine proof")
+        expect(
+            got is True,
+            f"for {about}, verify_at_least returned {got!r} for a genuine proof",
+            rule=proves_lower_bounds,
+        )
 
 
 def links(start: str, length: int) -> list[str]:

@@ -8,10 +8,14 @@ from random import Random
 
 from given import EU, REGIONS, Constraint, Region, measured_latency_ms, rtt_ms, simulate_write
 
-from labkit import checks, dice, expect
+from labkit import Requirement, checks, dice, expect
 from labkit.nodes.program import Program
 
 QUORUMS = "Ongaro & Ousterhout 2014, section 5.3"
+
+VALID_PLACEMENT = Requirement(
+    "a placement has the requested number of distinct regions, including its leader"
+)
 
 
 def expect_prediction(program: Program, client: Region, leader: Region, replicas: Sequence[Region]) -> None:
@@ -22,6 +26,7 @@ def expect_prediction(program: Program, client: Region, leader: Region, replicas
         isinstance(predicted, int | float) and abs(predicted - measured) < 0.01,
         f"commit_latency_ms({client!r}, {leader!r}, {tuple(replicas)}) returned {predicted!r}, "
         f"but the simulated write took {measured:g} ms",
+        rule=Requirement("the predicted latency matches a simulated write", source=QUORUMS),
     )
 
 
@@ -73,21 +78,28 @@ def expect_optimal(
     what = f"place_replicas({tuple(clients)}, {among}, {size}, {constraint}) returned {result!r}"
     allowed = [replicas for replicas in combinations(regions, size) if constraint(replicas)]
     if not allowed:
-        expect(result is None, f"{what}, expected None: no placement meets the constraint")
+        expect(
+            result is None,
+            f"{what}, expected None: no placement meets the constraint",
+            rule=Requirement("the result is None if no placement meets the constraint"),
+        )
         return
     expect(
         isinstance(result, tuple) and len(result) == 2 and isinstance(result[1], tuple | frozenset),
         f"{what}, expected a pair (leader, replicas)",
+        rule=VALID_PLACEMENT,
     )
     leader, replicas = result[0], tuple(result[1])
     expect(
         len(replicas) == len(set(replicas) & set(regions)) == size and leader in replicas,
         f"{what}, expected {size} different regions from `regions`, including the leader",
+        rule=VALID_PLACEMENT,
     )
     expect(
         constraint(replicas),
         f"{what}, which violates the constraint",
         look_at="where you apply the constraint, and to which replicas",
+        rule=Requirement("the placement meets the constraint"),
     )
     mean_ms = _mean_latency_ms(clients, leader, replicas)
     for others in allowed:

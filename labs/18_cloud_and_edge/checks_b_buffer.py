@@ -23,12 +23,17 @@ from given_b_gateway import (
 )
 from given_b_scenarios import readings_in_cloud, schedule_faults, site, weather
 
-from labkit import Link, Simulation, System, by_hand, checks, dice, expect, questions, scenarios
+from labkit import Link, Requirement, Simulation, System, by_hand, checks, dice, expect, questions, scenarios
 from labkit.nodes.program import Program
 from labkit.nodes.trace import Trace
 
 AT_LEAST_ONCE = "MQTT 5.0, section 4.3.2"
 UNRELIABLE_LINK = Link(delay_ms=(40, 80), loss=0.1, duplication=0.2, tail=0.2, tail_ms=25_000)
+
+FRESH_NUMBERS = Requirement("sequence numbers increase, even across a crash")
+NEXT_BATCH = Requirement("an Ack triggers a batch exactly when it removes some records and others remain")
+RECORDS_ONLY = Requirement("the buffer holds Record objects, and is saved as a tuple")
+WITHIN_CAPACITY = Requirement("the buffer never exceeds the disk's capacity")
 
 
 def _numbers(records: Iterable[Record]) -> str:
@@ -71,17 +76,23 @@ class BufferDriver:
         self.time_ms += after_ms
         reading = Reading(sensor, self.time_ms, float(self.last_seq % 3), alarm)
         sent, kept = self._deliver("greenhouse", reading, "enqueue")
-        expect(not sent, "enqueue sent a message; leave that to the upload timer")
+        expect(
+            not sent,
+            "enqueue sent a message; leave that to the upload timer",
+            rule=Requirement("enqueue sends no message"),
+        )
         expect(
             kept and kept[-1].reading == reading,
             f"the buffer does not end with the new {reading}",
             look_at="enqueue",
+            rule=Requirement("a new reading goes to the end of the buffer"),
         )
         expect(
             kept[-1].seq > self.last_seq,
             f"the new record has sequence number {kept[-1].seq}, but numbers up to {self.last_seq} "
             "are already used, so the cloud could discard it as a duplicate",
-            look_at="how you update and persist next_seq",
+            look_at="enqueue: the number that it assigns, and how it updates and persists next_seq",
+            rule=FRESH_NUMBERS,
         )
         self._expect_retained((*self.records, kept[-1]), kept)
         self.records, self.last_seq = kept, kept[-1].seq
@@ -91,13 +102,17 @@ class BufferDriver:
         what = f"the buffer is {_numbers(kept)}"
         if len(full) <= self.capacity:
             expect(
-                kept == full, f"{what}, expected {_numbers(full)}: the disk is not full", look_at="enqueue"
+                kept == full,
+                f"{what}, expected {_numbers(full)}: the disk is not full",
+                look_at="enqueue",
+                rule=Requirement("every record is kept while the disk has room"),
             )
             return
         expect(
             kept == tuple(r for r in full if r.seq in seqs),
             f"{what}; records were changed or reordered",
             look_at="enqueue",
+            rule=Requirement("the records that are kept stay unchanged and in order"),
         )
         if not (error := _downsampling_error(full, kept)):
             return
@@ -107,6 +122,7 @@ class BufferDriver:
                 is_protected,
                 f"the gateway discarded {error}. It could have discarded record {record.seq}",
                 look_at="enqueue: which records it discards",
+                rule=downsamples_when_full,
             )
         oldest = next(record for record in full if not record.reading.alarm)
         expect(
@@ -114,6 +130,7 @@ class BufferDriver:
             f"no record can be downsampled, and {what}; expected it to lose only record {oldest.seq}, "
             "the oldest that is not an alarm",
             look_at="enqueue: which records it discards",
+            rule=evicts_as_last_resort,
         )
 
     def ack(self, *seqs: int) -> None:
@@ -124,6 +141,7 @@ class BufferDriver:
             kept == wanted,
             f"after {Ack(seqs)}, the buffer is {_numbers(kept)}, expected {_numbers(wanted)}",
             look_at="on_ack: which records it removes",
+            rule=Requirement("an acknowledgement removes exactly its records"),
         )
         if wanted and wanted != self.records:
             expect(
@@ -131,6 +149,7 @@ class BufferDriver:
                 f"{Ack(seqs)} removed records and {_numbers(wanted)} remain; expected one Batch that starts "
                 f"with record {wanted[0].seq}, but the gateway sent {str(sent)[:200] if sent else 'nothing'}",
                 look_at="on_ack: when it calls self.upload()",
+                rule=NEXT_BATCH,
             )
         else:
             reason = "removed nothing" if wanted else "left the buffer empty"
@@ -138,6 +157,7 @@ class BufferDriver:
                 not sent,
                 f"{Ack(seqs)} {reason}, but the gateway sent a batch",
                 look_at="on_ack: when it calls self.upload()",
+                rule=NEXT_BATCH,
             )
         self.records = kept
 
@@ -150,11 +170,13 @@ class BufferDriver:
             all(isinstance(r, Record) for r in kept),
             "the buffer must contain only Record objects",
             look_at=handler,
+            rule=RECORDS_ONLY,
         )
         expect(
             len(kept) <= self.capacity,
             f"the buffer has {len(kept)} records, but self.capacity is {self.capacity}",
             look_at=handler,
+            rule=WITHIN_CAPACITY,
         )
         old = {record.seq for record in kept if record.seq <= self.last_seq}
         for fields in (effect[1] for effect in self.node.effects if effect[0] == "save"):
@@ -164,6 +186,7 @@ class BufferDriver:
             disk.get("buffer", ()) == kept,
             f"self.buffer is {_numbers(kept)}, but the disk has {_numbers(disk.get('buffer', ()))}",
             look_at=f"{handler}: what you save after your last change to the buffer",
+            rule=Requirement("every change to the buffer is persisted"),
         )
         return sent, kept
 
@@ -173,20 +196,26 @@ class BufferDriver:
             isinstance(saved, tuple) and all(isinstance(record, Record) for record in saved),
             "save the buffer as a tuple of Record objects",
             look_at=handler,
+            rule=RECORDS_ONLY,
         )
         what = f"one of the writes leaves the buffer {_numbers(saved)} on the disk"
         expect(
-            len(saved) <= self.capacity, f"{what}, which holds only {self.capacity} records", look_at=handler
+            len(saved) <= self.capacity,
+            f"{what}, which holds only {self.capacity} records",
+            look_at=handler,
+            rule=WITHIN_CAPACITY,
         )
         expect(
             old <= {record.seq for record in saved},
             f"{what}; a crash at that point would lose records",
             look_at=handler,
+            rule=Requirement("a crash between two saves loses no record"),
         )
         expect(
             next_seq > max([self.last_seq, *(record.seq for record in saved)]),
             f"{what}, with next_seq = {next_seq}; after a crash, a sequence number would be used twice",
             look_at=f"{handler}: the value of next_seq on the disk after each save",
+            rule=FRESH_NUMBERS,
         )
 
 
@@ -327,13 +356,21 @@ def expect_outage_survived(program: Program, minutes: int) -> None:
 def _expect_delivered(received: Sequence[Reading], stored: Sequence[Reading]) -> None:
     copies, when = Counter(stored), "2 minutes after the outage"
     for reading, count in copies.items():
-        expect(count == 1, f"the cloud has stored {reading} under {count} sequence numbers")
+        expect(
+            count == 1,
+            f"the cloud has stored {reading} under {count} sequence numbers",
+            rule=Requirement("the cloud stores each reading at most once"),
+        )
     for reading in received:
         expect(not reading.alarm or reading in copies, f"{when}, the cloud lacks the alarm {reading}")
     for sensor in SENSORS:
         first, *_, last = (reading for reading in received if reading.sensor == sensor)
         for reading in (first, last):
-            expect(reading in copies, f"{when}, the cloud lacks {reading}")
+            expect(
+                reading in copies,
+                f"{when}, the cloud lacks {reading}",
+                rule=Requirement("the cloud gets each sensor's first and last reading"),
+            )
         times_ms = sorted(reading.time_ms for reading in stored if reading.sensor == sensor)
         for a, b in pairwise(times_ms):
             expect(b - a <= MAX_GAP_MS, f"{when}, the cloud has no {sensor} reading from {a:,} to {b:,} ms")

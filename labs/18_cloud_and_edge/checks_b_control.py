@@ -26,7 +26,7 @@ from given_b_scenarios import (
     weather,
 )
 
-from labkit import by_hand, checks, dice, expect, expect_equal, questions
+from labkit import Requirement, by_hand, checks, dice, expect, expect_equal, questions
 from labkit.nodes.program import Program
 
 HOUR_MS = 60 * MINUTE_MS
@@ -50,9 +50,13 @@ def count_reports(program: Program, readings: Iterable[Reading]) -> int:
                 earlier,
                 f"{reading} is the first reading of its sensor, but it was not reported",
                 look_at="should_report",
+                rule=Requirement("the first reading of each sensor is reported"),
             )
             expect(
-                not reading.alarm, f"{reading} is an alarm, but it was not reported", look_at="should_report"
+                not reading.alarm,
+                f"{reading} is an alarm, but it was not reported",
+                look_at="should_report",
+                rule=reports_alarms_and_heartbeats,
             )
             silence_ms = reading.time_ms - earlier[-1].time_ms
             expect(
@@ -60,6 +64,7 @@ def count_reports(program: Program, readings: Iterable[Reading]) -> int:
                 f"{reading} was not reported, although that sensor's last report is {silence_ms:,} ms "
                 f"older; HEARTBEAT_MS is {HEARTBEAT_MS:,}",
                 look_at="should_report",
+                rule=reports_alarms_and_heartbeats,
             )
         estimate = program.call("reconstruct", tuple(earlier[-REPORTS_KEPT:]), reading.time_ms)
         tolerance = TOLERANCE[reading.sensor]
@@ -69,6 +74,7 @@ def count_reports(program: Program, readings: Iterable[Reading]) -> int:
                 f"for {reading}, the cloud reconstructs {estimate!r}, but the tolerance is {tolerance}. "
                 f"That sensor's last report is {earlier[-1]}",
                 look_at="reconstruct" if buffer else "should_report, and the estimate from reconstruct",
+                rule=stays_within_tolerance,
             )
     return sum(map(len, reports.values()))
 
@@ -168,6 +174,7 @@ class ControlDriver:
                     allowed[0],
                     f"self.config is wrong: {reason}",
                     look_at="on_config, and any other code that changes self.config or the stored chunks",
+                    rule=Requirement("the gateway uses the newest complete configuration"),
                 )
             saved = self.node.storage.get("config")
             expect_equal(
@@ -175,6 +182,7 @@ class ControlDriver:
                 got,
                 "the configuration on the disk differs from self.config",
                 look_at="what you save whenever self.config changes",
+                rule=Requirement("the current configuration is persisted"),
             )
             self.config = got
 
@@ -191,12 +199,14 @@ class ControlDriver:
             not (is_open and reason),
             f"after {reading}, the roof is open, although {reason}",
             look_at="decide",
+            rule=Requirement("the roof is closed unless it is known to be safe to open"),
         )
         expect(
             is_open or reason,
             f"after {reading}, the roof is closed, although there is no alarm, and every rule of a valid "
             f"configuration holds (self.now_ms is {self.node.now_us // 1000:,})",
             look_at="decide",
+            rule=Requirement("the roof is open when there is no reason to close it"),
         )
 
     def fair_weather(self) -> None:

@@ -21,7 +21,7 @@ from given_b_scenarios import (
     weather,
 )
 
-from labkit import Link, Simulation, checks, dice, expect
+from labkit import Link, Requirement, Simulation, checks, dice, expect
 from labkit.nodes.program import Program
 
 
@@ -80,7 +80,9 @@ def expect_better_than_baselines(
             hybrid.wan_kb <= cloud.wan_kb, f"you sent {hybrid.wan_kb} kB, and cloud-only {cloud.wan_kb} kB"
         )
         expect(
-            hybrid.coverage_percent >= 95, f"the coverage is {hybrid.coverage_percent}%, expected 95% or more"
+            hybrid.coverage_percent >= 95,
+            f"the coverage is {hybrid.coverage_percent}%, expected 95% or more",
+            rule=Requirement("the cloud's data covers at least 95% of the readings"),
         )
 
 

@@ -29,12 +29,20 @@ from given_c_rounds import (
     Train,
 )
 
-from labkit import by_hand, checks, dice, expect, questions
+from labkit import Requirement, by_hand, checks, dice, expect, questions
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.program import Program
 
 FEDAVG = "McMahan et al. 2017, Algorithm 1"
 ROUNDS = "Bonawitz et al. 2019, section 2"
+
+UPDATE_FORMAT = Requirement(
+    "client_update returns a ModelUpdate with five weights and the number of readings"
+)
+AVERAGE_FORMAT = Requirement("federated_average returns five weights if any update has readings")
+NEXT_ROUND = Requirement(
+    "one new round starts at the goal count, at the deadline or after a restart", source=ROUNDS
+)
 
 
 def is_model(value: Any) -> bool:
@@ -66,6 +74,7 @@ def random_readings(rng: Random, count: int) -> tuple[Example, ...]:
 # -- 18.6: federated averaging -------------------------------------------------------------------
 
 
+@UPDATE_FORMAT
 def local_update(
     program: Program, model: Model, readings: Sequence[Example], steps: int, rate: float
 ) -> ModelUpdate:
@@ -111,7 +120,11 @@ def expect_weighted(program: Program, updates: Sequence[ModelUpdate]) -> None:
     """Check that the deviations from the average, weighted by count, cancel out."""
     average = program.call("federated_average", tuple(updates))
     counts = [update.count for update in updates]
-    expect(is_model(average), f"for the counts {counts}, federated_average returned {average!r}, not a model")
+    expect(
+        is_model(average),
+        f"for the counts {counts}, federated_average returned {average!r}, not a model",
+        rule=AVERAGE_FORMAT,
+    )
     for index, mean in enumerate(average):
         deviation = sum(update.count * (update.weights[index] - mean) for update in updates)
         values = [update.weights[index] for update in updates]
@@ -119,6 +132,7 @@ def expect_weighted(program: Program, updates: Sequence[ModelUpdate]) -> None:
             abs(deviation) < 1e-9 * sum(counts),
             f"weight {index} has the values {values} with the counts {counts}; federated_average returned "
             f"{mean:.6g}, but a step on the pooled readings gives {mean + deviation / sum(counts):.6g}",
+            rule=weights_by_sample_count,
         )
 
 
@@ -172,6 +186,7 @@ def handles_empty_greenhouses(program: Program) -> None:
             average is None,
             f"for {len(updates)} updates without readings, federated_average returned {shown(average)}, "
             "expected None",
+            rule=Requirement("federated_average returns None if no update has readings"),
         )
 
 
@@ -215,7 +230,11 @@ def matches_centralized_training(program: Program) -> None:
     for _ in range(15):
         updates = [local_update(program, model, own, LOCAL_STEPS, LEARNING_RATE) for own in data.values()]
         model = program.call("federated_average", tuple(updates))
-        expect(is_model(model), f"federated_average returned {model!r}, expected five weights")
+        expect(
+            is_model(model),
+            f"federated_average returned {model!r}, expected five weights",
+            rule=AVERAGE_FORMAT,
+        )
     readings = pooled(data)
     got, best = loss(model, readings), loss(best_model(readings), readings)
     expect(got <= best + 0.01, f"the loss is {got:.4f}, but centralized training reaches {best:.4f}")
@@ -251,6 +270,7 @@ class RoundDriver:
                 not sent,
                 f"{self._status()}, but the aggregator ended the round",
                 look_at="when on_update ends a round, and what remains of the previous round",
+                rule=Requirement("a round stays open until its goal count or its deadline", source=ROUNDS),
             )
 
     def deadline(self) -> None:
@@ -272,14 +292,22 @@ class RoundDriver:
             rounds == [self.round + 1] * len(GREENHOUSES),
             f"{self._status()}. Expected the aggregator to start round {self.round + 1}, once; "
             f"it sent out {f'the rounds {sorted(set(rounds))}' if rounds else 'nothing'}",
+            rule=NEXT_ROUND,
         )
         model = sent[0].model
         wanted = self.program.call("federated_average", tuple(self.updates.values())) or self.model
         expect(
             is_close(model, wanted) or (may_discard and model == self.model),
             f"{self._status()}. The next round starts with {shown(model)}, expected {shown(wanted)}",
+            rule=Requirement(
+                "the new model averages this round's updates, or stays if there are none", source=ROUNDS
+            ),
         )
-        expect("deadline" in self.node.timers, f"round {self.round + 1} has no deadline")
+        expect(
+            "deadline" in self.node.timers,
+            f"round {self.round + 1} has no deadline",
+            rule=Requirement("every round has a deadline", source=ROUNDS),
+        )
         self.round, self.model, self.updates = self.round + 1, model, {}
 
 
@@ -365,7 +393,7 @@ def is_independent_of_arrival_order(program: Program) -> None:
             if disk["goal_count"] > len(order):
                 node.fire("deadline")
             train = node.sent_to("g01", Train)
-            expect(train.round == 2, f"the round is {train.round}, expected 2")
+            expect(train.round == 2, f"the round is {train.round}, expected 2", rule=NEXT_ROUND)
             models[train.model] = ", ".join(order)
         found = " and ".join(f"{shown(model)} in the order {order}" for model, order in models.items())
         expect(

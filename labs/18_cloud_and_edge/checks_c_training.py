@@ -20,8 +20,10 @@ from given_c_rounds import (
     global_models,
 )
 
-from labkit import Link, Simulation, checks, dice, expect, scenarios
+from labkit import Link, Requirement, Simulation, checks, dice, expect, scenarios
 from labkit.nodes.program import Program
+
+ROUNDS_END = Requirement("every round ends at its goal count or its deadline", source=ROUNDS)
 
 
 @checks(
@@ -40,7 +42,9 @@ def trains_despite_dropouts(program: Program) -> None:
             run.at(1, run.crash, name)
         models = [model for _, model in global_models(run.run(20 * ROUND_MS).trace)]
         expect(
-            len(models) >= 20, f"after 20 times ROUND_MS, the round is {len(models)}, expected at least 20"
+            len(models) >= 20,
+            f"after 20 times ROUND_MS, the round is {len(models)}, expected at least 20",
+            rule=ROUNDS_END,
         )
         got = median(loss(model, readings) for model in models[-5:])
         expect(got <= best + 0.02, f"the loss is {got:.4f}, but centralized training reaches {best:.4f}")
@@ -55,7 +59,11 @@ def expect_no_canaries(program: Program, data: Mapping[str, Sequence[Example]]) 
 
     def play(run: Simulation) -> None:
         sends = [event for event in run.run(ROUND_MS).trace.of_kind("send") if event.node in secrets]
-        expect(len(global_models(run.trace)) >= 3, "fewer than two rounds have finished without any faults")
+        expect(
+            len(global_models(run.trace)) >= 3,
+            "fewer than two rounds have finished without any faults",
+            rule=ROUNDS_END,
+        )
         for event in sends:
             expect_no_secrets(f"a message from {event.node}", event.data, secrets[event.node])
 

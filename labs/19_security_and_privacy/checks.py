@@ -12,12 +12,14 @@ from given import TODAY, Certificate, Identity, enroll, flip_bit
 from given_a_secure_channels import ClientHello, Handshake, Policy, Request, ServerHello
 from given_probes import Party
 
-from labkit import checks, dice, expect, expect_equal
+from labkit import Requirement, checks, dice, expect, expect_equal
 from labkit.nodes.program import Program
 from labkit.nodes.telling import brief
 
 TLS = "RFC 8446 (TLS 1.3)"
 ZERO_TRUST = "NIST SP 800-207, section 2.1"
+
+ACCEPTS_GENUINE = Requirement("a genuine hello is accepted", source=TLS)
 
 
 # -- 19.1 The handshake ------------------------------------------------------------------------------
@@ -35,35 +37,47 @@ class Exchange:
         expect(
             accepted is not None,
             f"{server} rejected a genuine ClientHello from {client}",
-            look_at="what client_hello sends and signs, and what server_hello verifies",
+            look_at="what client_hello sends and signs, and when server_hello returns None",
+            rule=ACCEPTS_GENUINE,
         )
         self.reply, self.key = accepted
         expect(
             isinstance(self.key, bytes) and len(self.key) == 32,
             "server_hello returned a session key that is not 32 bytes",
             look_at="derive_session_key, and what server_hello returns",
+            rule=Requirement("a session key has 32 bytes"),
         )
         client_key = self.client_finish(self.reply)
         expect(
             client_key is not None,
             f"{client} rejected a genuine ServerHello from {server}",
-            look_at="what server_hello sends and signs, and what client_finish verifies",
+            look_at="what server_hello sends and signs, and when client_finish returns None",
+            rule=ACCEPTS_GENUINE,
         )
         expect(
             client_key == self.key,
             f"{client} and {server} derived different session keys",
             look_at="derive_session_key, and how server_hello and client_finish call it",
+            rule=handshake_agrees_on_key,
         )
 
     def client_hello(self, party: Party) -> Any:
         hello = self.program.call("probe_forged_hello", party)
-        expect(isinstance(hello, ClientHello), f"client_hello returned {brief(hello)}, not a ClientHello")
+        expect(
+            isinstance(hello, ClientHello),
+            f"client_hello returned {brief(hello)}, not a ClientHello",
+            rule=Requirement("client_hello returns a ClientHello"),
+        )
         return hello
 
     def server_hello(self, party: Party, hello: ClientHello) -> Any:
         result = self.program.call("probe_handshake", party, "server_hello", hello)
         is_pair = isinstance(result, tuple) and len(result) == 2 and isinstance(result[0], ServerHello)
-        expect(result is None or is_pair, "server_hello must return (ServerHello, session key) or None")
+        expect(
+            result is None or is_pair,
+            "server_hello must return (ServerHello, session key) or None",
+            rule=Requirement("server_hello returns a ServerHello and a key, or None"),
+        )
         return result
 
     def client_finish(self, reply: ServerHello) -> Any:
@@ -94,7 +108,11 @@ class Exchange:
     def client_must_reject_reply(self, server: Party, hello: ClientHello, what: str) -> None:
         """Have `server` answer `hello`, and pass its reply to the client."""
         reply = self.program.call("probe_forged_hello", server, hello)
-        expect(reply is not None, f"{server.identity.id} rejected a genuine ClientHello from {server.peer}")
+        expect(
+            reply is not None,
+            f"{server.identity.id} rejected a genuine ClientHello from {server.peer}",
+            rule=ACCEPTS_GENUINE,
+        )
         self.client_must_reject(reply, what)
 
     def impostors(self, victim: Identity) -> Iterator[tuple[Identity, str]]:
@@ -128,6 +146,9 @@ def handshake_agrees_on_key(program: Program) -> None:
             ClientHello(server, own.certificate, own.x25519_key, own.mlkem_key, run.hello.signature),
             "the ClientHello must contain self.peer, self.certificate, self.x25519_key and self.mlkem_key",
             look_at="client_hello",
+            rule=Requirement(
+                "a ClientHello has the recipient, the certificate and both key shares", source=TLS
+            ),
         )
 
 
@@ -214,6 +235,7 @@ def key_binds_secrets_and_transcript(program: Program) -> None:
         run.key in (key, run.derive(post_quantum, classical, run.hello, run.reply)),
         "the session key is not derive_session_key(X25519 secret, ML-KEM secret, hello, reply)",
         look_at="derive_session_key, and how server_hello and client_finish call it",
+        rule=Requirement("the session key is the result of derive_session_key", source=TLS),
     )
     changes = [((classical, post_quantum, hello, run.reply), f) for hello, f in run.modified(run.hello)]
     changes += [((classical, post_quantum, run.hello, reply), f) for reply, f in run.modified(run.reply)]
@@ -242,6 +264,10 @@ def expect_decisions(program: Program, cases: list[tuple[Case, bool, str]]) -> N
             decision is expected,
             f"authorize returned {brief(decision)}, expected {expected}, "
             f"for {case[2]} on day {case[4]}: {what}",
+            rule=Requirement(
+                "a request is allowed exactly when its certificate is valid and a policy matches",
+                source=ZERO_TRUST,
+            ),
         )
 
 

@@ -12,7 +12,20 @@ from given_a_secure_channels import WINDOW_SIZE, ClientHello, Record, ServerHell
 from given_a_system import MALLORY, PAYMENTS, with_adversary
 from given_probes import APPLICATION, Burst, Plaintext
 
-from labkit import Link, Simulation, System, Walk, by_hand, checks, dice, expect, questions, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    Simulation,
+    System,
+    Walk,
+    by_hand,
+    checks,
+    dice,
+    expect,
+    questions,
+    scenarios,
+    walks,
+)
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Program
 from labkit.runs.runtime import Runtime
@@ -40,6 +53,14 @@ NAME_PAIRS = (
     ("n1", "n11"),
     ("replica-12-eu", "replica-21-eu"),
 )
+
+REJECTS_REPLAYS = Requirement("a record is rejected if it is a replay or older than the window", source=IPSEC)
+REJECTS_FORGERIES = Requirement("modified and reflected records are rejected", source=AEAD)
+CHANNEL_INVARIANTS = {
+    "a node accepts only what its peer sent": Requirement(
+        "a node accepts only what its peer sent, and only once"
+    ),
+}
 
 
 class End:
@@ -78,7 +99,11 @@ class End:
 
     def encrypt(self, plaintext: bytes) -> Record:
         (record,) = self.node.deliver(APPLICATION, Plaintext(plaintext))
-        expect(isinstance(record, Record), f"encrypt returned a {type(record).__name__}, not a Record")
+        expect(
+            isinstance(record, Record),
+            f"encrypt returned a {type(record).__name__}, not a Record",
+            rule=Requirement("encrypt returns a Record"),
+        )
         number, last = record.sequence_number, self.sent[-1][0].sequence_number if self.sent else -1
         last += self.skipped
         expect(
@@ -86,6 +111,7 @@ class End:
             f"{self.id} used sequence number {number}, expected {last + 1}{' or more' * self.may_skip}"
             + self.crash_note,
             look_at="the counter in encrypt, and what restore reads",
+            rule=Requirement("sequence numbers increase by one, and skip ahead only at a restart"),
         )
         self.sent.append((record, plaintext))
         self.may_skip, self.skipped = False, 0
@@ -98,6 +124,7 @@ class End:
     def must_reject(self, record: Record, what: str, look_at: str = "") -> None:
         expect(self.decrypt(record) is None, f"{self.id} accepted {what}{self.crash_note}", look_at=look_at)
 
+    @REJECTS_REPLAYS
     def receive(self, record: Record, plaintext: bytes) -> None:
         """Deliver a genuine record, and compare the outcome with the model."""
         number, highest = record.sequence_number, max(self.accepted, default=-1)
@@ -108,7 +135,11 @@ class End:
                 record, f"record {number}, which is {highest - number} below the highest", IN_WINDOW
             )
         elif (result := self.decrypt(record)) is not None:
-            expect(result == plaintext, f"{self.id} decrypted {result!r}, expected {plaintext!r}")
+            expect(
+                result == plaintext,
+                f"{self.id} decrypted {result!r}, expected {plaintext!r}",
+                rule=Requirement("a record decrypts to its plaintext"),
+            )
             self.accepted.add(number)
         else:
             before = (
@@ -118,6 +149,7 @@ class End:
                 number < self.highest_at_restart or number in self.interrupted,
                 f"{self.id} rejected the genuine record {number}, with the plaintext {plaintext!r}, "
                 f"on its first arrival; {before}" + self.crash_note,
+                rule=Requirement("a genuine record within the window is accepted on its first arrival"),
             )
 
 
@@ -140,11 +172,13 @@ class Session:
                 bytes(SAMPLE_BYTES) not in record.ciphertext,
                 f"{name} contains its plaintext",
                 look_at="encrypt",
+                rule=Requirement("a record does not reveal its plaintext"),
             )
             expect(
                 keystream not in self.keystreams,
                 f"{name} was encrypted with the same key and nonce as {self.keystreams.get(keystream)}",
                 look_at="the key and the nonce that you pass to aead_encrypt",
+                rule=channel_never_reuses_nonce,
             )
             self.keystreams[keystream] = name
 
@@ -182,6 +216,7 @@ class Session:
             for end in self.ends:
                 end.must_reject(replace(record, sequence_number=number), what)
 
+    @REJECTS_FORGERIES
     def forge(self, side: int, index: int, position: int) -> None:
         """Deliver modified copies of one record, and reflect it."""
         sender, receiver = self.ends[side], self.ends[1 - side]
@@ -288,7 +323,10 @@ def channel_rejects_forgeries(program: Program) -> None:
     session.renumber(1)
     other = Session(program, key=sha256("another session"))
     other.send(0)
-    Session(program).ends[1].must_reject(other.ends[0].sent[0][0], "a record of a session with another key")
+    with Requirement("a record is valid only in its own session"):
+        Session(program).ends[1].must_reject(
+            other.ends[0].sent[0][0], "a record of a session with another key"
+        )
 
 
 @checks("19.2", "a restarted receiver rejects replays and accepts new records", points=2, source=IPSEC)
@@ -356,6 +394,7 @@ def expect_all_payments(run: Simulation) -> None:
             expect(
                 paid == sorted(PAYMENTS),
                 f"no packet was lost, but {id} paid {paid}, expected {list(PAYMENTS)}",
+                rule=Requirement("every payment is made once if no packet is lost"),
             )
 
 
@@ -374,7 +413,13 @@ def mallory_cannot_forge(program: Program) -> None:
     scenarios(program, system, crash_replicas, runs=30, link=link, judge=authenticity)
 
 
-@checks("19.A", "injected packets do not block genuine ones", points=2, source=IPSEC)
+@checks(
+    "19.A",
+    "injected packets do not block genuine ones",
+    points=2,
+    source=IPSEC,
+    invariants=CHANNEL_INVARIANTS,
+)
 def mallory_cannot_block(program: Program) -> None:
     system = System.of(with_adversary("SecureReplica", "Mallory", 3))
     scenarios(program, system, expect_all_payments, runs=12, link=Link(delay_ms=(1, 30)), judge=authenticity)

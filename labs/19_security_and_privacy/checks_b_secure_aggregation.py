@@ -23,7 +23,7 @@ from given_b_secure_aggregation import (
     paillier_encrypt,
 )
 
-from labkit import Link, Simulation, System, checks, dice, expect, expect_equal, scenarios
+from labkit import Link, Requirement, Simulation, System, checks, dice, expect, expect_equal, scenarios
 from labkit.nodes.program import Program
 from labkit.nodes.telling import brief
 
@@ -32,6 +32,11 @@ BONAWITZ = "Bonawitz et al. 2017"
 PAILLIER = "Paillier 1999"
 IN_TALLY = "tally, and add_ciphertexts if tally calls it"
 FIVE = ("n1", "n2", "n3", "n4", "n5")
+
+SHARE_FORMAT = Requirement(
+    "the shares are pairs (x, y), with x from 1 to count and y modulo the prime", source=SHAMIR
+)
+VALID_CIPHERTEXT = Requirement("the result is a valid ciphertext modulo n²", source=PAILLIER)
 
 
 def distribution(outcomes: Iterable[tuple[Any, int]]) -> dict[Any, Fraction]:
@@ -45,6 +50,7 @@ def distribution(outcomes: Iterable[tuple[Any, int]]) -> dict[Any, Fraction]:
 # -- 19.4 Secret sharing -----------------------------------------------------------------------------
 
 
+@SHARE_FORMAT
 def expect_shares(shares: Any, prime: int, count: int) -> None:
     """The shares are `count` pairs (x, y) of field elements, with x = 1, 2, ..."""
     is_pairs = isinstance(shares, tuple) and all(isinstance(s, tuple) and len(s) == 2 for s in shares)
@@ -178,7 +184,15 @@ def client_reveals_one_share(program: Program) -> None:
                     first_share[owner] = correct
                     kind = "private key" if dropped else "self-mask seed"
                     what = f"told that {owner} {state}, n1 did not reveal its share of {owner}'s {kind}"
-                    expect(shares.get(owner) == correct, what, look_at="reveal_share")
+                    expect(
+                        shares.get(owner) == correct,
+                        what,
+                        look_at="reveal_share",
+                        rule=Requirement(
+                            "a client reveals a survivor's seed share, and a dropout's key share",
+                            source=BONAWITZ,
+                        ),
+                    )
                 else:
                     expect(
                         shares.get(owner) in (None, first_share[owner]),
@@ -213,6 +227,7 @@ def small_key(draw: Random) -> PaillierPrivateKey:
             return PaillierPrivateKey(p, q)
 
 
+@VALID_CIPHERTEXT
 def decrypted(key: PaillierPrivateKey, ciphertext: Any, look_at: str) -> int:
     """Decrypt a value that the answer returned."""
     n = key.public_key.n
@@ -249,7 +264,11 @@ def tally_counts_votes(program: Program) -> None:
             for choice in choices
         )
         totals = program.call("tally", key.public_key, ballots)
-        expect(isinstance(totals, tuple), f"tally returned {brief(totals, 20)}, not a sequence")
+        expect(
+            isinstance(totals, tuple),
+            f"tally returned {brief(totals, 20)}, not a sequence",
+            rule=Requirement("tally returns a sequence of ciphertexts"),
+        )
         counts = [decrypted(key, total, IN_TALLY) for total in totals]
         expected = [choices.count(c) for c in range(candidates)]
         expect_equal(counts, expected, f"{voters} ballots decrypt to the wrong counts", look_at=IN_TALLY)
@@ -300,7 +319,11 @@ def crash_clients(run: Simulation) -> None:
         run.at(run.now_ms + draw.choice((0, 0, 2, 55)), run.crash, id)
     run.run(200)
     results = dict(run.observe(SERVER)["results"])
-    expect(results, "a majority of the clients stayed up, but the server has no result")
+    expect(
+        results,
+        "a majority of the clients stayed up, but the server has no result",
+        rule=Requirement("a round completes if a majority of the clients stay up", source=BONAWITZ),
+    )
     survivors, total = results[1]
     expected = vector_sum((updates[id] for id in survivors), MODULUS)
     expect_equal(total, expected, f"the server has the wrong sum over {', '.join(survivors)}")

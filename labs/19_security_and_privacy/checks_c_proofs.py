@@ -18,7 +18,7 @@ from given_c_zero_knowledge import (
     simulate_transcript,
 )
 
-from labkit import checks, dice, expect
+from labkit import Requirement, checks, dice, expect
 from labkit.nodes.program import Program
 from labkit.nodes.telling import brief
 
@@ -29,6 +29,14 @@ CONTEXT = "login 17 at n2"
 SQUARES = Group(0x1000000000000000000000B47, 0x8000000000000000000005A3, 4)
 """Here p = 2q + 1, so every square is in the group, including small ones whose digits can run together."""
 SIMILAR_TEXTS = ("x", "X", "x ", "x4", "x6", "9x", "x" * 70, "x" * 71)
+
+PROOF_FORMAT = Requirement("schnorr_prove returns a Proof whose response is from 0 to q - 1")
+COMPLETENESS = Requirement("an honest proof verifies", source=SCHNORR)
+SIGNATURE_FORMAT = Requirement(
+    "a RingSignature has a challenge and one response per key, all from 0 to q - 1"
+)
+MEMBER_SIGNS = Requirement("a ring member's signature verifies")
+RANDOM_RESPONSES = Requirement("responses are uniformly random modulo q", source=AOS)
 
 
 class Keys:
@@ -56,31 +64,44 @@ class Keys:
             look_at=look_at,
         )
 
+    @COMPLETENESS
     def prove(self, context: str = CONTEXT) -> Proof:
         """Return a proof for the first key, which must verify."""
         ((proof, _),) = self.calls(("schnorr_prove", self.private[0], context))
-        expect(isinstance(proof, Proof), f"schnorr_prove returned {brief(proof)}, not a Proof")
         expect(
-            0 <= proof.response < self.group.q, "the response is not from 0 to q - 1", look_at="schnorr_prove"
+            isinstance(proof, Proof), f"schnorr_prove returned {brief(proof)}, not a Proof", rule=PROOF_FORMAT
+        )
+        expect(
+            0 <= proof.response < self.group.q,
+            "the response is not from 0 to q - 1",
+            look_at="schnorr_prove",
+            rule=PROOF_FORMAT,
         )
         what = f"an honest proof in a group with a {self.group.p.bit_length()}-bit modulus"
         both = "both schnorr_prove and schnorr_verify"
         self.expect_verdict(("schnorr_verify", self.public[0], context, proof), True, what, look_at=both)
         return proof
 
+    @MEMBER_SIGNS
     def sign(self, index: int, text: str = CONTEXT) -> RingSignature:
         """Return a ring signature by one member, which must verify."""
         ((signature, _),) = self.calls(("ring_sign", self.private[index], index, self.public, text))
-        expect(isinstance(signature, RingSignature), f"ring_sign returned {brief(signature)}")
+        expect(
+            isinstance(signature, RingSignature),
+            f"ring_sign returned {brief(signature)}",
+            rule=SIGNATURE_FORMAT,
+        )
         expect(
             len(signature.responses) == len(self.public),
             "there is not one response for each key",
             look_at="ring_sign",
+            rule=SIGNATURE_FORMAT,
         )
         expect(
             all(0 <= value < self.group.q for value in (signature.challenge, *signature.responses)),
             "the signature contains a number that is not from 0 to q - 1",
             look_at="ring_sign",
+            rule=SIGNATURE_FORMAT,
         )
         what = f"a signature by ring[{index}] in a ring of {len(self.public)}"
         both = "both ring_sign and ring_verify"
@@ -97,6 +118,7 @@ def expect_distinct_challenges(program: Program, calls: list[tuple[Any, ...]]) -
             other == call,
             f"{call[0]} computes the same challenge for {other[1:]} and {call[1:]}",
             look_at="which values reach self.hash_to_scalar, and whether each is a whole, separate argument",
+            rule=Requirement("different inputs give different challenges"),
         )
 
 
@@ -164,7 +186,8 @@ def schnorr_is_zero_knowledge(program: Program) -> None:
     for challenge, response in ((keys.draw.randrange(q), keys.draw.randrange(q)), (7, 0), (q - 1, q - 1)):
         simulated = simulate_transcript(keys.group, key, challenge, response)
         what = "a simulated transcript with g^s = R * y^c, when self.hash_to_scalar returns c"
-        keys.expect_verdict(("schnorr_verify", key, CONTEXT, simulated), True, what, oracle=challenge)
+        with Requirement("a proof that satisfies g^s = R * y^c verifies"):
+            keys.expect_verdict(("schnorr_verify", key, CONTEXT, simulated), True, what, oracle=challenge)
     contexts = ("login 1", "login 2", "login 1", "login 33", "login 4", "login 5")
     results = keys.calls(*(("schnorr_prove", keys.private[0], context) for context in contexts))
     nonces = sorted((proof.response - challenge * keys.private[0]) % q for proof, challenge in results)
@@ -249,6 +272,7 @@ def expect_only_members_signatures(program: Program) -> None:
             f"in a group of order {keys.group.q}, ring_verify returned {brief(result)} for {other}, "
             "which ring_sign never produces for any member",
             look_at="which signatures ring_verify accepts, and the range of ring_sign's draws",
+            rule=Requirement("ring_verify accepts only signatures that a member can produce", source=AOS),
         )
 
 
@@ -263,11 +287,13 @@ def ring_hides_signer(program: Program) -> None:
         len(set(responses)) == len(responses),
         "a response occurs twice in three signatures",
         look_at="ring_sign",
+        rule=RANDOM_RESPONSES,
     )
     expect(
         min(responses) > keys.group.q >> 64,
         "some responses are small, so the signer's stands out",
         look_at="ring_sign",
+        rule=RANDOM_RESPONSES,
     )
 
 

@@ -8,7 +8,7 @@ from typing import Any
 from given import TODAY, ed25519_public_key, flip_bit, sha256
 from given_c_zero_knowledge import Credential, Disclosure, Presentation
 
-from labkit import checks, dice, expect
+from labkit import Requirement, checks, dice, expect
 from labkit.nodes.program import Program
 from labkit.nodes.telling import brief
 
@@ -24,6 +24,11 @@ CLAIMS = (
 NOT_REVOKED: frozenset[int] = frozenset({3})
 
 Wallet = tuple[bytes, Credential, tuple[Disclosure, ...]]
+
+ACCEPTS_GENUINE = Requirement(
+    "a genuine presentation verifies, and yields exactly the requested claims", source=SD_JWT
+)
+DIGESTS = Requirement("a credential has the digests of its disclosures, in sorted order", source=SD_JWT)
 
 
 class Parties:
@@ -46,14 +51,22 @@ class Parties:
         wallets = []
         for result in self.program.call("probe_issue", issuer_key, self.draw.getrandbits(32), *requests):
             is_pair = isinstance(result, tuple) and len(result) == 2 and isinstance(result[0], Credential)
-            expect(is_pair, f"issue returned {brief(result)}, not (credential, disclosures)")
+            expect(
+                is_pair,
+                f"issue returned {brief(result)}, not (credential, disclosures)",
+                rule=Requirement("issue returns a credential and its disclosures"),
+            )
             wallets.append((self.holder_key, *result))
         return wallets
 
     def present(self, wallet: Wallet, names: tuple[str, ...], audience: str = "", nonce: bytes = b"") -> Any:
         request = names, audience or self.audience, nonce or self.nonce
         (result,) = self.program.call("probe_present", wallet, request)
-        expect(isinstance(result, Presentation), f"present returned {brief(result)}, not a Presentation")
+        expect(
+            isinstance(result, Presentation),
+            f"present returned {brief(result)}, not a Presentation",
+            rule=Requirement("present returns a Presentation"),
+        )
         return result
 
     def forge(self, wallet: Wallet, nonce: bytes = b"") -> Any:
@@ -86,6 +99,7 @@ class Parties:
                 got == expected,
                 f"verify returned {got}, expected {expected}, for {what}",
                 look_at="verify, and what issue and present put into the presentation",
+                rule=None if names is None else ACCEPTS_GENUINE,
             )
 
     def must_reject(self, presentation: Presentation, what: str) -> None:
@@ -118,17 +132,20 @@ def digests_hide_claims(program: Program) -> None:
         expect(
             len(disclosures) == len(claims) and {d.name: d.value for d in disclosures} == dict(claims),
             "issue did not return one disclosure for each claim",
+            rule=Requirement("issue returns one disclosure for each claim", source=SD_JWT),
         )
         digests = sorted(sha256(disclosure) for disclosure in disclosures)
         expect(
             sorted(credential.digests) == digests,
             "the digests are not sha256(d) for each disclosure d",
             look_at="issue",
+            rule=DIGESTS,
         )
         expect(
             list(credential.digests) == digests,
             "the digests are not sorted, so their order is a hint",
             look_at="issue",
+            rule=DIGESTS,
         )
         salts += [disclosure.salt for disclosure in disclosures]
     shortest = min(map(len, salts))

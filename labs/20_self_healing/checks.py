@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from given import THRESHOLD, Minute, Sample, detection_result, error_series, precision_and_recall
 from given_a_data import before_repair, generate_disks, generate_traffic
 
-from labkit import checks, dice, expect
+from labkit import Requirement, checks, dice, expect
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -48,6 +48,9 @@ def expect_flags(
             (score > THRESHOLD) == is_anomalous,
             f"{about}. A value of {value:.8g} on {day} at {timestamp // 60 % 24}:{timestamp % 60:02} scored "
             f"{score:.3g}, expected {'more than' if is_anomalous else 'at most'} {THRESHOLD}",
+            rule=Requirement(
+                "a value is flagged exactly when it is an outlier for its hour of the week", source=NAB
+            ),
         )
 
 
@@ -139,7 +142,13 @@ def expect_page(
 ) -> None:
     """Expect `should_page` to return `wanted` at the end of `minutes`."""
     got = program.call("should_page", tuple(minutes), slo)
-    expect(got == wanted, f"with an SLO of {slo}, {about}: should_page returned {got!r}, expected {wanted}")
+    expect(
+        got == wanted,
+        f"with an SLO of {slo}, {about}: should_page returned {got!r}, expected {wanted}",
+        rule=Requirement(
+            "the alert pages exactly when both windows have a burn rate above 14.4", source=WORKBOOK
+        ),
+    )
 
 
 @checks("20.2", "an outage pages only once it has used 2% of the budget", points=2, source=WORKBOOK)

@@ -9,7 +9,7 @@ from typing import Any
 
 from given_b_chunks import MANAGER, CloneChunk, DeleteChunk, Heartbeat
 
-from labkit import NodeId, by_hand, checks, expect, expect_equal, questions
+from labkit import NodeId, Requirement, by_hand, checks, expect, expect_equal, questions
 from labkit.nodes.program import Program
 
 GFS = "Ghemawat et al. 2003, section 4.3"
@@ -85,6 +85,7 @@ class ManagerUnderTest:
                 value,
                 f"plan_repairs modified self.{name}",
                 look_at="operations that change a set, list or dict in place, such as -= and pop",
+                rule=Requirement("plan_repairs does not modify the manager's state"),
             )
 
     def _check_plan(self, sent: list[tuple[NodeId, Any]]) -> None:
@@ -94,6 +95,7 @@ class ManagerUnderTest:
                 f"{len(self.suspected)} of {len(self.servers)} servers are suspected, which is more than a "
                 f"third, but the plan has {len(sent)} step(s)",
                 look_at="the comparison with a third of self.servers",
+                rule=waits_during_mass_suspicion,
             )
             return
         live = {chunk: self.live(chunk) for chunk in range(len(self.replicas))}
@@ -111,27 +113,36 @@ class ManagerUnderTest:
                 source in live.get(chunk, ()),
                 f"{about}, but {source} has no live replica",
                 look_at="which servers you treat as possible sources",
+                rule=clones_missing_replicas,
             )
-            expect(len(live[chunk]) < self.factor, f"{about}, but the replication factor is {self.factor}")
+            expect(
+                len(live[chunk]) < self.factor,
+                f"{about}, but the replication factor is {self.factor}",
+                rule=Requirement("only a chunk with too few live replicas is cloned", source=GFS),
+            )
             expect(
                 chunk not in self.clones,
                 f"{about}, but it already has a clone in flight",
                 look_at="how you account for the clones in self.clones and in this plan",
+                rule=throttles_clones,
             )
             expect(
                 target in self.servers,
                 f"{about}, but {target} is not a chunkserver",
                 look_at="which servers you treat as possible targets",
+                rule=clones_missing_replicas,
             )
             expect(
                 target not in self.suspected,
                 f"{about}, but {target} is suspected",
                 look_at="which servers you treat as possible targets",
+                rule=clones_missing_replicas,
             )
             expect(
                 target not in live[chunk],
                 f"{about}, but {target} already has a replica",
                 look_at="which servers you treat as possible targets",
+                rule=Requirement("a clone's target has no replica of the chunk yet", source=GFS),
             )
             self.clones[chunk] = clone
         in_flight = f"the plan leaves {len(self.clones)} clone(s) in flight, with max_clones = "
@@ -139,17 +150,25 @@ class ManagerUnderTest:
             len(self.clones) <= self.max_clones,
             f"{in_flight}{self.max_clones}",
             look_at="how you count clones against self.max_clones",
+            rule=throttles_clones,
         )
         for chunk, holders in live.items():
             if chunk in self.clones or not 0 < len(holders) < min(self.factor, unsuspected):
                 continue
             waits = f"chunk {chunk} waits with {len(holders)} of {self.factor} live replicas"
-            expect(len(self.clones) == self.max_clones, f"{in_flight}{self.max_clones}, although {waits}")
+            expect(
+                len(self.clones) == self.max_clones,
+                f"{in_flight}{self.max_clones}, although {waits}",
+                rule=Requirement(
+                    "a possible repair waits only if max_clones clones are in flight", source=GFS
+                ),
+            )
             for _, clone in sent:
                 count = len(live[clone.chunk])
                 expect(
                     count <= len(holders),
                     f"chunk {clone.chunk} has {count} live replicas and is cloned, while {waits}",
+                    rule=repairs_most_urgent_first,
                 )
 
     def _check_deletes(
@@ -160,6 +179,7 @@ class ManagerUnderTest:
                 server not in self.suspected,
                 f"the plan deletes chunk {delete.chunk} on {server}, which is suspected",
                 look_at="which replicas you treat as candidates for deletion",
+                rule=deletes_only_excess_replicas,
             )
             self.replicas[delete.chunk].pop(server, None)
         deleted = Counter(delete.chunk for _, delete in sent)
@@ -169,6 +189,7 @@ class ManagerUnderTest:
             expect(
                 min(1, excess) <= deleted[chunk] <= excess,
                 f"{about}; the replication factor is {self.factor}",
+                rule=Requirement("excess live replicas are deleted, and no others", source=GFS),
             )
 
 

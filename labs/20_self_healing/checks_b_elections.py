@@ -15,7 +15,18 @@ from given_b_elections import (
     failover_ms,
 )
 
-from labkit import Link, Simulation, System, by_hand, checks, dice, expect, expect_equal, scenarios
+from labkit import (
+    Link,
+    Requirement,
+    Simulation,
+    System,
+    by_hand,
+    checks,
+    dice,
+    expect,
+    expect_equal,
+    scenarios,
+)
 from labkit.nodes.program import Program
 
 TIMING = "Ongaro & Ousterhout 2014, section 5.6"
@@ -42,6 +53,7 @@ class Follower:
             self.rtts,
             "election_timeout_ms modified self.rtts",
             look_at="operations that change a list in place, such as sort and remove",
+            rule=Requirement("election_timeout_ms does not modify self.rtts"),
         )
         plausible = sorted(self.rtts)[1:-1] if len(self.rtts) >= 5 else sorted(self.rtts) or [0]
         low, high = (
@@ -51,6 +63,7 @@ class Follower:
         expect(
             max(MIN_TIMEOUT_MS, low - 1) <= got <= min(MAX_TIMEOUT_MS, high + 1),
             f"with RTTs of {self.rtts} ms, the timeout is {got:g} ms, expected {wanted}",
+            rule=Requirement("the timeout is ten times the typical RTT, within its limits", source=TIMING),
         )
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from given_b_retries import MAX_TOKENS, AlwaysRetry, NeverRetry, RetryScenario, simulate_retries
 from given_month import run_retry_budget
 
-from labkit import checks, dice, expect
+from labkit import Requirement, checks, dice, expect
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -57,6 +57,7 @@ def refusals_are_free(program: Program) -> None:
         f"45 successes earned {few} retries after 30 timeouts in a row, and {many} after 500; "
         "expected the same positive number",
         look_at="how a refused retry changes your state" if few != many else "",
+        rule=earns_by_success if few == many else None,
     )
 
 
@@ -72,7 +73,11 @@ def recovers_from_a_slowdown(program: Program) -> None:
     own = [run_retry_budget(program, busy, seed).failures() for seed in seeds]
     baseline = [simulate_retries(NeverRetry(), busy, seed).failures() for seed in seeds]
     summary = f"at 85% utilization, three runs had {own} failed requests, and {baseline} without retries"
-    expect(sum(own) <= 1.3 * sum(baseline), f"{summary}; expected at most 30% more")
+    expect(
+        sum(own) <= 1.3 * sum(baseline),
+        f"{summary}; expected at most 30% more",
+        rule=Requirement("retries add few failures at high utilization", source=METASTABLE),
+    )
     trial().evidence.append(summary)
 
 

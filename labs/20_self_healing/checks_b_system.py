@@ -19,7 +19,7 @@ from given_b_chunks import (
 )
 from given_month import DAILY_BUDGET_S, REMEDIATION, run_month
 
-from labkit import Link, NodeId, Simulation, System, Walk, checks, dice, expect, scenarios, walks
+from labkit import Link, NodeId, Requirement, Simulation, System, Walk, checks, dice, expect, scenarios, walks
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Program
@@ -71,7 +71,11 @@ def expect_three_replicas(run: Simulation) -> None:
         if set(counts) == {REPLICATION_FACTOR}:
             return
     chunk = next(chunk for chunk, count in enumerate(counts) if count != REPLICATION_FACTOR)
-    expect(False, f"8 s after the last fault, chunk {chunk} has {counts[chunk]} replicas, expected 3")
+    expect(
+        False,
+        f"8 s after the last fault, chunk {chunk} has {counts[chunk]} replicas, expected 3",
+        rule=Requirement("every chunk returns to three replicas once the faults end"),
+    )
 
 
 @checks(
@@ -105,7 +109,7 @@ def waits_out_a_partition(program: Program) -> None:
         expect(
             clones <= MAX_CONCURRENT_CLONES,  # the three suspicions do not begin at the same instant
             f"the manager started {clones} clones while it could not reach three of the six servers",
-            look_at="what plan_repairs does while half of the servers are suspected",
+            look_at="plan_repairs",
         )
         run.heal()
         expect_three_replicas(run)

@@ -13,7 +13,7 @@ from given_c_scaling import FORECAST_STEPS, MAX_REPLICAS, replicas_for, simulate
 from given_c_tuner import loss_table, relative_losses
 from given_month import CONTROLLERS
 
-from labkit import checks, dice, expect
+from labkit import Requirement, checks, dice, expect
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -23,6 +23,10 @@ BANDITS = "Garivier & Moulines 2011"
 ROUTING_SEED = 0
 PICKS_PER_CALL = 250
 """The picks of one call share its CPU time limit, so a large sample takes several calls."""
+
+VALID_CAPACITY = Requirement(
+    "the capacity is an int that covers the current load, up to MAX_REPLICAS", source=PREDICTIVE_SCALING
+)
 
 # -- 20.7 Load balancing -------------------------------------------------------------------------
 
@@ -66,7 +70,13 @@ def expect_p99(program: Program, report_interval: float, bound: float, requests:
     router = partial(program.call, "route_requests")
     tail = p99(simulate_routing(router, report_interval, ROUTING_SEED, requests=requests))
     summary = f"with reports every {report_interval:g} service times, p99 is {tail:.1f}"
-    expect(tail <= bound, f"{summary} service times, expected at most {bound:g}")
+    expect(
+        tail <= bound,
+        f"{summary} service times, expected at most {bound:g}",
+        rule=Requirement(
+            "tail latency is low, whether load reports are fresh or stale", source=OLD_INFORMATION
+        ),
+    )
     trial().evidence.append(summary)
 
 
@@ -81,6 +91,7 @@ def uses_fresh_reports(program: Program) -> None:
             idle >= 0.57,
             f"with loads {loads}, idle servers got {idle:.0%} of the requests, expected 60%",
             look_at="whether you prefer shorter queues",
+            rule=Requirement("less loaded servers get more requests", source=OLD_INFORMATION),
         )
     expect_p99(program, 0.5, 9)
 
@@ -103,6 +114,7 @@ def expect_capacity(program: Program, load: float, forecast: Sequence[float]) ->
         type(got) is int and least <= got <= MAX_REPLICAS,
         f"for a load of {load:g} and {about}, desired_capacity returned {got!r}, expected an int from "
         f"{least} to {MAX_REPLICAS}",
+        rule=VALID_CAPACITY,
     )
 
 
@@ -131,7 +143,11 @@ def handles_extreme_inputs(program: Program) -> None:
 def scales_ahead_of_the_load(program: Program) -> None:
     def autoscaler(load: float, forecast: tuple[float, ...]) -> int:
         got = program.call("desired_capacity", load, forecast)
-        expect(type(got) is int, f"for a load of {load:g}, desired_capacity returned {got!r}; return an int")
+        expect(
+            type(got) is int,
+            f"for a load of {load:g}, desired_capacity returned {got!r}; return an int",
+            rule=VALID_CAPACITY,
+        )
         return got
 
     result = simulate_scaling(autoscaler, *two_weeks(dice().getrandbits(32)))

@@ -12,7 +12,7 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
-from labkit import dice, expect
+from labkit import Requirement, dice, expect
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 from labkit.nodes.telling import cut
@@ -82,12 +82,19 @@ class Result:
     def look_at(self) -> str:
         return f"how {self.function} computes {self.path[0]!r}" if self.path else self.function
 
+    @property
+    def rule(self) -> Requirement:
+        """The rule that a wrong value breaks. A check's title names just one of the possible mistakes."""
+        part = repr(self.path[0]) if self.path else "its result"
+        return Requirement(f"{self.function} computes {part} as specified")
+
     def require(self, condition: object, wanted: str) -> None:
         """Fail unless `condition` holds; `wanted` describes the expected value."""
         expect(
             condition,
             f"{self.case}: {self.name} is {brief(self.value)}, expected {wanted}{self.tables}",
             look_at=self.look_at,
+            rule=self.rule,
         )
 
     def __getitem__(self, key: object) -> Result:
@@ -119,6 +126,7 @@ class Result:
                 False,
                 f"{self.case}: {self.name} has the keys [{got}], expected [{keys}]{self.tables}",
                 look_at=self.look_at,
+                rule=self.rule,
             )
         self.require(has_keys, f"a dict with the keys {brief(sorted(wanted))}")
         for key, value in wanted.items():

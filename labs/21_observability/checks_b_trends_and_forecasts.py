@@ -11,7 +11,7 @@ from statistics import fmean
 
 from checks import Result, Row, analyse, is_number, model, variants
 
-from labkit import checks, dice, expect
+from labkit import Requirement, checks, dice, expect
 from labkit.nodes.program import Program
 
 COVERAGE_MIN, WIDTH_MAX = 0.88, 3.6
@@ -181,6 +181,7 @@ def harmless_anomalies(program: Program) -> None:
         len(flagged) <= 1,
         f"in a log without attacks, you report {len(flagged)} ordinary accounts",
         look_at="suspicious_accounts",
+        rule=Requirement("ordinary accounts are not reported as attacked"),
     )
 
 

@@ -7,12 +7,14 @@ from dataclasses import replace
 
 from given import CLIENT_REGIONS, OBJECTIVES, Incident, Op
 
-from labkit import checks, expect
+from labkit import Requirement, checks, expect
 from labkit.nodes.program import Program
 
 SRE_BOOK = "Beyer et al. 2016, chapter 4"
 NOW_MS = 100_000
 BRAZIL = "Brazil South"
+
+RESULT_FORMAT = Requirement("evaluate_slo returns a dict with one entry for each objective")
 
 
 def ops(
@@ -48,12 +50,22 @@ def expect_missed(
     )
     result = program.call("evaluate_slo", distinct, tuple(incidents), NOW_MS)
     is_dict = isinstance(result, tuple) and all(isinstance(pair, tuple) and len(pair) == 2 for pair in result)
-    expect(is_dict, f"evaluate_slo must return a dict, but returned {result!r}")
+    expect(is_dict, f"evaluate_slo must return a dict, but returned {result!r}", rule=RESULT_FORMAT)
     met = dict(result)
-    expect(set(met) == set(OBJECTIVES), f"the keys must be {OBJECTIVES}, but they are {tuple(met)}")
+    expect(
+        set(met) == set(OBJECTIVES),
+        f"the keys must be {OBJECTIVES}, but they are {tuple(met)}",
+        rule=RESULT_FORMAT,
+    )
     for name in OBJECTIVES:
         expected = name not in missed
-        expect(met[name] == expected, f"{situation}: {name} should be {expected}, but is {met[name]!r}")
+        expect(
+            met[name] == expected,
+            f"{situation}: {name} should be {expected}, but is {met[name]!r}",
+            rule=Requirement(
+                f"{name} is True exactly when the history meets that objective", source=SRE_BOOK
+            ),
+        )
 
 
 def healthy(regions: Iterable[str] = CLIENT_REGIONS, count: int = 3) -> list[Op]:

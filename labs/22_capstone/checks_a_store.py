@@ -21,7 +21,7 @@ from given_a_world import (
     simulate_deployment,
 )
 
-from labkit import by_hand, checks, dice, expect
+from labkit import Requirement, by_hand, checks, dice, expect
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program, Unwritten
 
@@ -43,21 +43,30 @@ CONFIG_ADVICE = {
 }
 """Where to look if BasicStore misses an objective. It uses no exercise of this lab but the configuration."""
 
+ONE_REPLY = Requirement("a read gets one reply, with the request's sequence number")
+
 
 def valid_config(program: Program) -> DeploymentConfig:
     """Return the learner's configuration, if it is valid and tolerates the loss of any continent."""
     config: DeploymentConfig = program.call("deployment_config")
-    expect(not config_error(config), config_error(config), look_at="deployment_config")
+    expect(
+        not config_error(config),
+        config_error(config),
+        look_at="deployment_config",
+        rule=Requirement("the deployment configuration is valid"),
+    )
     expect(
         len(config.replicas) == 5,
         f"expected 5 replicas, but got {len(config.replicas)}",
         look_at="deployment_config: replicas",
+        rule=Requirement("the deployment has five replicas"),
     )
     continent, count = Counter(CONTINENT_OF[region] for region in config.replicas).most_common(1)[0]
     expect(
         count <= 2,
         f"losing {continent} would leave {5 - count} of 5 replicas, which is not a majority",
         look_at="deployment_config: replicas",
+        rule=survives_a_continent,
     )
     return config
 
@@ -71,7 +80,12 @@ def simulated(program: Program, role: str, schedule: Sequence[Outage], **options
 
 def expect_none(missed: dict[str, str], where: str, advice: dict[str, str] = ADVICE) -> None:
     for objective, evidence in missed.items():
-        expect(False, f"{objective} was missed {where}: {evidence}", look_at=advice.get(objective, ""))
+        expect(
+            False,
+            f"{objective} was missed {where}: {evidence}",
+            look_at=advice.get(objective, ""),
+            rule=Requirement(f"the store meets the {objective} objective"),
+        )
 
 
 def faults_of(report: Report) -> str:
@@ -142,6 +156,7 @@ def follows_sustained_load(program: Program) -> None:
         expect(
             moves == [busiest],
             f"with the counts {counts}, leadership moved to {moves}; expected one transfer",
+            rule=Requirement("a sustained shift in load causes exactly one transfer", source=TRANSFER),
         )
     cluster = Leadership(program, size=3, leader="n3")
     cluster.feed((2, 6, 2), 12)
@@ -212,6 +227,7 @@ def shifts_among_bursts(program: Program) -> None:
                 cluster.transfers[before:] == expected,
                 f"{leader} was the leader; after {earlier}12 windows with {then}, "
                 f"the transfers should be {expected}, but they are {cluster.transfers[before:]}",
+                rule=Requirement("every sustained shift in load moves leadership, and nothing else does"),
             )
 
 
@@ -286,14 +302,24 @@ class Replica:
             f"a {replica} whose safe time {age} got a read of {key} "
             f"(bound {bound_ms:,g} ms, skew up to {skew_ms:,g} ms)"
         )
-        expect(len(replies) == 1, f"{situation}, and sent {len(replies)} replies instead of 1")
+        expect(
+            len(replies) == 1, f"{situation}, and sent {len(replies)} replies instead of 1", rule=ONE_REPLY
+        )
         (reply,) = replies
-        expect(reply.number == self.number, f"{situation}, and replied with the wrong sequence number")
+        expect(
+            reply.number == self.number,
+            f"{situation}, and replied with the wrong sequence number",
+            rule=ONE_REPLY,
+        )
         expect(
             locally in (None, reply.done),
             f"{situation}; it must {'reply locally' if locally else 'ask the leader'}",
         )
-        expect(not reply.done or reply.result == data.get(key), f"{situation}, and returned {reply.result!r}")
+        expect(
+            not reply.done or reply.result == data.get(key),
+            f"{situation}, and returned {reply.result!r}",
+            rule=Requirement("a local read returns the replica's value for the key"),
+        )
 
 
 @checks("22.4", "a replica that is up to date serves menu reads locally", points=2, source=SAFE_TIME)

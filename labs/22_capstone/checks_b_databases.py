@@ -20,11 +20,18 @@ from given_b_faults import (
 )
 from given_b_redis_model import simulate_redis
 
-from labkit import checks, expect
+from labkit import Requirement, checks, expect
 from labkit.nodes.program import Program
 
 STORES = ("etcd", "redis", "postgresql")
 REDIS_DOCS = "Redis documentation, replication and WAIT"
+
+OUTCOME_RULES = {
+    "ok": Requirement('a request that was fully acknowledged is "ok"'),
+    "fail": Requirement('an unsuccessful request that cannot have taken effect is "fail"'),
+    "info": Requirement('an unacknowledged write that may have taken effect is "info"'),
+}
+VALID_PREDICTION = Requirement("durability_setting returns a Prediction for one of SETTINGS")
 
 
 def expect_outcome(program: Program, expected: str, store: str, is_write: bool = True, **fields: Any) -> None:
@@ -35,6 +42,7 @@ def expect_outcome(program: Program, expected: str, store: str, is_write: bool =
         outcome == expected,
         f"for a {'write' if is_write else 'read'} ({store}{details}), "
         f"your classify_outcome returned {outcome!r}, expected {expected!r}",
+        rule=OUTCOME_RULES[expected],
     )
 
 
@@ -102,12 +110,18 @@ def wait_results(program: Program) -> None:
 def losing_schedule(program: Program) -> Sequence[Fault]:
     """Return the learner's schedule, if it is valid and loses enough writes with the default settings."""
     schedule: Sequence[Fault] = program.call("fault_schedule")
-    expect(not schedule_error(schedule), schedule_error(schedule), look_at="fault_schedule")
+    expect(
+        not schedule_error(schedule),
+        schedule_error(schedule),
+        look_at="fault_schedule",
+        rule=Requirement("the fault schedule is valid"),
+    )
     lost = len(lost_writes(simulate_redis(schedule)))
     expect(
         lost >= LOST_WRITES_WANTED,
         f"the schedule lost {lost} acknowledged writes; it must lose at least {LOST_WRITES_WANTED}",
         look_at="fault_schedule: which server acknowledges writes that the final primary never receives?",
+        rule=loses_acknowledged_writes,
     )
     return schedule
 
@@ -117,6 +131,7 @@ def loses_acknowledged_writes(program: Program) -> None:
     losing_schedule(program)
 
 
+@VALID_PREDICTION
 def valid_prediction(program: Program) -> Prediction:
     prediction: Prediction = program.call("durability_setting")
     expect(isinstance(prediction, Prediction), f"expected a Prediction, but got {prediction!r}")

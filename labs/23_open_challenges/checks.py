@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 
 from given import home_of
 
-from labkit import Link, NodeId, Operation, Simulation, System, expect, scenarios
+from labkit import Link, NodeId, Operation, Requirement, Simulation, System, expect, scenarios
 from labkit.nodes.message import is_message
 from labkit.nodes.program import Program
 from labkit.nodes.trace import Event
@@ -108,6 +108,7 @@ def expect_reply(operation: Operation, circumstances: str = "") -> None:
         f"{operation.client} got no reply to {operation.f}({key}), "
         f"which it invoked at {start_ms(operation):.0f} ms{circumstances}",
         about=[operation, operation.key],
+        rule=Requirement("an operation gets a reply unless a fault prevents it"),
     )
 
 

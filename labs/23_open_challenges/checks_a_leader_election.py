@@ -8,7 +8,7 @@ from itertools import pairwise
 
 from checks import Costs, Samples, brief, end_ms, has_ended, random_for, run_scenario, wait
 
-from labkit import Link, NodeId, Simulation, System, checks, dice, expect
+from labkit import Link, NodeId, Requirement, Simulation, System, checks, dice, expect
 from labkit.judging.verdict import trial
 from labkit.nodes.handle import hashed
 from labkit.nodes.node import NodeRandom
@@ -81,6 +81,7 @@ def election(
             send.peer == successors[send.node],
             f"{send.node} sent a message to {send.peer}, but its successor is {successors[send.node]}",
             about=[send.node],
+            rule=Requirement("a node sends messages only to its successor"),
         )
     first = run.history.operations[0]
     for operation in run.history:
@@ -89,8 +90,13 @@ def election(
             operation.outcome == "ok",
             f"in a ring of {len(ring)}, {node} did not complete elect in 60 s",
             about=[operation],
+            rule=Requirement("every node completes the election within 60 s"),
         )
-        expect(leader in ring, f"{node} elected {brief(leader)}, which is not the ID of a node in the ring")
+        expect(
+            leader in ring,
+            f"{node} elected {brief(leader)}, which is not the ID of a node in the ring",
+            rule=Requirement("the leader is a node of the ring"),
+        )
         expect(
             leader == first.result,
             f"in a ring of {len(ring)}, {first.client} elected {first.result}, but {node} elected {leader}",

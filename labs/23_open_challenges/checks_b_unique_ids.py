@@ -35,7 +35,7 @@ from checks import (
 )
 from given import home_of
 
-from labkit import Link, NodeId, Operation, Simulation, checks, expect
+from labkit import Link, NodeId, Operation, Requirement, Simulation, checks, expect
 from labkit.nodes.program import Program
 
 MAX_SKEW_MS = 400
@@ -59,13 +59,29 @@ def expect_valid_ids(run: Simulation) -> None:
     latest: dict[NodeId, Operation] = {}
     for operation in succeeded(run):
         client, new = operation.client, operation.result
-        expect(type(new) is int and 0 <= new < 2**64, f"{client} received {brief(new)}, not a 64-bit ID")
+        expect(
+            type(new) is int and 0 <= new < 2**64,
+            f"{client} received {brief(new)}, not a 64-bit ID",
+            rule=Requirement("an ID is an unsigned 64-bit integer"),
+        )
         owner = owners.setdefault(new, operation)
         twice = f"ID {new} was issued twice: to {owner.client}, and then to {client}"
-        expect(owner is operation, twice, about=[operation, owner], safety=True)
+        expect(
+            owner is operation,
+            twice,
+            about=[operation, owner],
+            safety=True,
+            rule=Requirement("no ID is issued twice"),
+        )
         if last := latest.get(client):
             decreased = f"{client} received ID {new} after ID {last.result}"
-            expect(new > last.result, decreased, about=[operation, last], safety=True)
+            expect(
+                new > last.result,
+                decreased,
+                about=[operation, last],
+                safety=True,
+                rule=Requirement("each client's IDs increase"),
+            )
         latest[client] = operation
 
 

@@ -36,7 +36,7 @@ from checks import (
 from given import home_of
 from given_c_wide_area_broadcast import DATACENTERS, datacenter_of
 
-from labkit import Link, NodeId, Operation, Simulation, System, checks, expect
+from labkit import Link, NodeId, Operation, Requirement, Simulation, System, checks, expect
 from labkit.nodes.program import Program
 
 NODES = tuple(f"{datacenter}{number}" for datacenter in DATACENTERS for number in range(1, 6))
@@ -112,11 +112,19 @@ class Broadcasts:
             if kind != "deliver" or receiver != PROBE:
                 continue
             if not isinstance(reply.result, tuple | frozenset):
-                expect(False, f"a read at {node} returned {brief(reply.result)}, not a tuple or frozenset")
+                expect(
+                    False,
+                    f"a read at {node} returned {brief(reply.result)}, not a tuple or frozenset",
+                    rule=Requirement("a read returns a tuple or a frozenset"),
+                )
             values = self.latest[node] = frozenset(reply.result)
             for value in sorted(values.difference(self.first_read_ms[node]), key=repr):
                 if value not in self.submitted:
-                    expect(False, f"a read at {node} returned {brief(value)}, which nobody has broadcast")
+                    expect(
+                        False,
+                        f"a read at {node} returned {brief(value)}, which nobody has broadcast",
+                        rule=Requirement("a read returns only values that were broadcast"),
+                    )
                 self.first_read_ms[node][value] = time_us / 1000
         self._position = len(rows)
 
@@ -136,9 +144,17 @@ class Broadcasts:
             self.collect_reads()
             behind = [node for node in NODES if not wanted <= self.latest.get(node, frozenset())]
         for node in behind:
-            expect(node in self.latest, f"{node} does not reply to reads")
+            expect(
+                node in self.latest,
+                f"{node} does not reply to reads",
+                rule=Requirement("every node replies to reads"),
+            )
             missing = min(wanted - self.latest[node])
-            expect(False, f"{missing!r} was acknowledged, but {node} lacks it 6 s after the faults ended")
+            expect(
+                False,
+                f"{missing!r} was acknowledged, but {node} lacks it 6 s after the faults ended",
+                rule=Requirement("every acknowledged value reaches every node once the faults end"),
+            )
 
 
 @checks("23.3", "values cross a partition after it heals, even if their origin has restarted", points=2)

@@ -24,7 +24,7 @@ from checks import (
 )
 from given import home_of
 
-from labkit import Link, NodeId, Simulation, checks, expect
+from labkit import Link, NodeId, Requirement, Simulation, checks, expect
 from labkit.nodes.program import Program
 
 SIX_NODES = ("n1", "n2", "n3", "n4", "n5", "n6")
@@ -59,7 +59,9 @@ class Store:
         if result != self.values[key]:
             what = f"get({key!r}) at {home_of(client)} returned {brief(result)}, not the acknowledged value"
             gets = [op for op in self.run.history if (op.client, op.key) == (client, key)]
-            expect(False, what, about=[*gets[-1:], key])
+            expect(
+                False, what, about=[*gets[-1:], key], rule=Requirement("a get returns the acknowledged value")
+            )
 
     def expect_all_readable(self) -> None:
         """Read each value at one random node."""

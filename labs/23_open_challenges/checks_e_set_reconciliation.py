@@ -20,7 +20,7 @@ from checks import (
 )
 from given import home_of
 
-from labkit import Link, NodeId, Simulation, checks, expect
+from labkit import Link, NodeId, Requirement, Simulation, checks, expect
 from labkit.nodes.program import Program
 
 SET_SYSTEM = system_of(("n1", "n2"), "SetNode", "PersistentClient", ("n1", "n2"))
@@ -30,6 +30,8 @@ SET_SIZE, DIFFERENCES = 3_000, (0, 10, 100)
 LARGEST = 2**32 - 1
 TRIAL_RUNS, TRIALS_PER_RUN = 40, 25
 """1,000 trials expose a failure chance of 1 in 256, as with a one-byte hash, 98% of the time."""
+
+UNION = Requirement("after reconcile returns, both replicas hold exactly the union of their sets")
 
 
 class Replicas:
@@ -54,13 +56,17 @@ class Replicas:
         for client in clients:
             node, result = home_of(client), call(run, client, "read")
             if not isinstance(result, tuple | frozenset):
-                expect(False, f"a read at {node} returned {brief(result)}, not a tuple or frozenset")
+                expect(
+                    False,
+                    f"a read at {node} returned {brief(result)}, not a tuple or frozenset",
+                    rule=Requirement("a read returns a tuple or a frozenset"),
+                )
             if missing := self.union.difference(result):
                 what = f"reconcile returned, but {node} lacks {min(missing)} ({len(missing)} missing)"
-                expect(False, what, about=[operation, node, min(missing)])
+                expect(False, what, about=[operation, node, min(missing)], rule=UNION)
             if extra := set(result) - self.union:
                 what = f"{node} holds {brief(value := min(extra, key=repr))}, which nobody has added"
-                expect(False, what, about=[operation, node, value])
+                expect(False, what, about=[operation, node, value], rule=UNION)
         run.heal()
         return duration_ms
 

@@ -29,7 +29,7 @@ from checks import (
 from given import home_of
 from given_f_seat_reservation import SEATS
 
-from labkit import Link, NodeId, Operation, Simulation, System, checks, dice, expect
+from labkit import Link, NodeId, Operation, Requirement, Simulation, System, checks, dice, expect
 from labkit.nodes.program import Program
 
 SELL_OUT_MS, INTERVAL_MS = 20_000, 50
@@ -55,7 +55,11 @@ def expect_no_double_sale(run: Simulation) -> None:
     buyers: dict[int, Operation] = {}
     for operation in (op for op in succeeded(run) if op.result is not None):
         client, seat = operation.client, operation.result
-        expect(type(seat) is int and 0 <= seat < SEATS, f"{client} received {brief(seat)}, which is no seat")
+        expect(
+            type(seat) is int and 0 <= seat < SEATS,
+            f"{client} received {brief(seat)}, which is no seat",
+            rule=Requirement("a purchase returns a seat number or None"),
+        )
         buyer = buyers.setdefault(seat, operation)
         expect(
             buyer is operation,
@@ -63,6 +67,7 @@ def expect_no_double_sale(run: Simulation) -> None:
             f"and to {client} at {end_ms(operation):.0f} ms",
             about=[seat],
             safety=True,
+            rule=Requirement("no seat is sold twice"),
         )
 
 
@@ -85,6 +90,7 @@ def expect_sell_out(run: Simulation, rng: Random) -> None:
         f"20 s after the faults ended, no client has received {len(unsold)} of the seats, {brief(unsold)}, "
         f"but only {indeterminate} operations timed out during the faults",
         about=unsold[:1],
+        rule=Requirement("every seat is sold once the faults end"),
     )
 
 

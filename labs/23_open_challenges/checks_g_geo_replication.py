@@ -31,7 +31,7 @@ from checks import (
 from given import home_of
 from given_g_geo_replication import round_trip_ms
 
-from labkit import History, NodeId, Simulation, System, check_linearizable, checks, dice, expect
+from labkit import History, NodeId, Requirement, Simulation, System, check_linearizable, checks, dice, expect
 from labkit.consistency.models import Register
 from labkit.judging.rules import subjects_of
 from labkit.judging.verdict import Undecided
@@ -113,7 +113,13 @@ def expect_linearizable(history: History) -> None:
         raise Undecided(judgement.reason)
     reason, *timeline = str(judgement).split("\n\n")
     what = "\n".join([reason.partition(";")[0], *timeline[:1]])
-    expect(judgement, what, about=subjects_of(judgement), safety=True)
+    expect(
+        judgement,
+        what,
+        about=subjects_of(judgement),
+        safety=True,
+        rule=Requirement("the history is linearizable"),
+    )
 
 
 @checks("23.7", "concurrent reads and writes of one key are linearizable", points=2)

@@ -1,4 +1,4 @@
-"""In labs 14 to 23, a failure's advice follows from the assertion that fired, and names no correct code."""
+"""In labs 14 to 23, the broken rule and the advice of a failure follow from the assertion that fired."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 from grading.authoring.answers import Answer, read_answers
 from grading.authoring.edits import apply_edits, without_docstrings
 from grading.content.course import CourseLab
-from labkit.judging.explanation import look_at
+from labkit.judging.explanation import broken_rule, look_at
 from labkit.judging.verdict import Trial, Verdict, run_trial
 from labkit.loading.bundle import Section
 from labkit.nodes.program import LocalProgram
@@ -25,13 +25,13 @@ OPEN_ENDED = re.compile(r"\band (any other code|every line|what remains)\b")
 """Matches advice that also covers the functions that it does not name."""
 
 
-def failures(lab: CourseLab, answer: Answer) -> Iterator[Verdict]:
+def failures(lab: CourseLab, answer: Answer, *, explains: bool = False) -> Iterator[Verdict]:
     """Yield the failures of the exercise's public and hidden checks, in order."""
     loaded = answer.bundle(lab).load()
     program = LocalProgram(loaded.namespace)
     for check in lab.checks_over(loaded.given):
         if check.exercise in answer.exercises:
-            verdict = run_trial(Trial(check, budget="small", explains=False), program)
+            verdict = run_trial(Trial(check, budget="small", explains=explains), program)
             if verdict.status == "failed":
                 yield verdict
 
@@ -104,3 +104,47 @@ def test_a_tally_that_is_not_reduced_is_told_about_the_modulus():
 )
 def test_advice_says_only_what_the_assertion_knows(id, exercise, old, new, advice):
     assert look_at(first_failure(id, exercise, old, new)) == advice
+
+
+@pytest.mark.lab("19")
+def test_a_wrong_decryption_key_is_not_reported_as_nonce_reuse():
+    verdict = first_failure("19", "19.2", "hkdf(self.key, self.peer)", "hkdf(self.key, self.id)")
+    assert verdict.check.name == "channel_never_reuses_nonce"
+    assert broken_rule(verdict) == "a genuine record within the window is accepted on its first arrival"
+
+
+def stored_answer(lab: CourseLab, name: str) -> Answer:
+    answers = {answer.name: answer for path in lab.files("wrong") for answer in read_answers(lab, path)}
+    return answers[name]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("id", "answer", "rule"),
+    [
+        ("14", "requests in flight are repeated", "a lookup queries each node at most once"),
+        ("15", "ignores zones", "the replicas of a service are spread over the zones"),
+        ("16", "builds a hash chain, not a balanced tree", "proofs have logarithmic length"),
+        ("17", "uses a random key in chaincode", "the chaincode is deterministic"),
+        ("18", "saves before making room", "the buffer never exceeds the disk's capacity"),
+        (
+            "20",
+            "forgets the replicas of suspected servers",
+            "plan_repairs does not modify the manager's state",
+        ),
+        ("22", "promotes a paused replica", "the fault schedule is valid"),
+    ],
+)
+def test_a_shared_assertion_reports_its_own_rule(id, answer, rule):
+    lab = lab_of(id)
+    verdict = next(failures(lab, stored_answer(lab, answer)))
+    assert broken_rule(verdict) == rule
+
+
+@pytest.mark.slow
+@pytest.mark.lab("16")
+def test_a_violated_invariant_is_reported_in_place_of_the_title():
+    lab = lab_of("16")
+    answer = stored_answer(lab, "leaves mined transactions in the mempool")
+    rules = {verdict.check.name: broken_rule(verdict) for verdict in failures(lab, answer, explains=True)}
+    assert rules["converges_in_any_order"] == "no transaction is lost or duplicated"

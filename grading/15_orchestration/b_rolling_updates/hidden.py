@@ -6,6 +6,7 @@ from checks import ControllerTest
 from checks_a_system import UNRELIABLE
 from checks_b_rolling_updates import (
     REPLICATED,
+    ROLLOUT_INVARIANTS,
     ApiServerTest,
     LeaseTest,
     play_failover,
@@ -45,6 +46,6 @@ def lease_handles_random_events(program: Program) -> None:
     questions(program, LeaseTest, nodes=30, longest=60)
 
 
-@checks("15.U", "a rollout survives further failovers", points=3)
+@checks("15.U", "a rollout survives further failovers", points=3, invariants=ROLLOUT_INVARIANTS)
 def survives_more_failovers(program: Program) -> None:
     scenarios(program, REPLICATED, play_failover, runs=10, link=UNRELIABLE, needs=("crash", "pause"))

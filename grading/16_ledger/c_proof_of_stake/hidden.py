@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from checks_c_casper import audit_randomly, count_randomly, sign_randomly
-from checks_c_safety import attack_with_a_minority, attack_with_a_third
+from checks_c_safety import CASPER_INVARIANTS, attack_with_a_minority, attack_with_a_third
 
 from labkit import checks, dice
 from labkit.nodes.program import Program
@@ -27,7 +27,9 @@ def audits_long_histories(program: Program) -> None:
         audit_randomly(program, dice(number), 16)
 
 
-@checks("16.F", "accountable safety holds for other Byzantine validators", points=3)
+@checks(
+    "16.F", "accountable safety holds for other Byzantine validators", points=3, invariants=CASPER_INVARIANTS
+)
 def accountable_for_other_attackers(program: Program) -> None:
     attack_with_a_minority(program, (), runs=8)
     attack_with_a_third(program, ("v2", "v3"), ("v1",), ("v4", "v5"), runs=12)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from checks import Endorser, expect_truth_table, random_policy, random_script, subsets
-from checks_a_validation import FAULTY_LINK, RandomBlocks, network, play_hot_key
+from checks_a_validation import FAULTY_LINK, PEER_INVARIANTS, RandomBlocks, network, play_hot_key
 
 from labkit import checks, dice, questions, scenarios
 from labkit.nodes.program import Program
@@ -34,6 +34,11 @@ def serializable_over_many_blocks(program: Program) -> None:
     questions(program, RandomBlocks, nodes=6, longest=160)
 
 
-@checks("17.V", "a network with five orderers and one peer per organization survives faults", points=3)
+@checks(
+    "17.V",
+    "a network with five orderers and one peer per organization survives faults",
+    points=3,
+    invariants=PEER_INVARIANTS,
+)
 def survives_faults_with_five_orderers(program: Program) -> None:
     scenarios(program, network(peers_each=1, orderers=5), play_hot_key, runs=4, link=FAULTY_LINK)
