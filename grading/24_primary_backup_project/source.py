@@ -231,6 +231,7 @@ class Replica(Node):
     - As primary, answer each Request with a Reply, executing it exactly once.
     - Acknowledge a view only when its backup can take over.
     - Stay linearizable under all the faults of the fault model.
+    - These rules also cover a write that leaves a value as it is.
 
     The milestones below state the requirements in full.
     """
@@ -297,7 +298,7 @@ class Replica(Node):
 # ### Milestone 1: one server (20 points)
 # The system has one server, which never crashes.
 #
-# - **1.1 Linearizable and exactly-once.** The clients' history is linearizable. A completed put or append takes effect exactly once, and an abandoned one at most once, at any time after its invocation.
+# - **1.1 Linearizable and exactly-once.** The clients' history is linearizable. A completed put or append takes effect exactly once, and an abandoned one at most once, at any time after its invocation. This includes writes that seem to change nothing: a put of the key's current value, and an append of the empty string.
 # - **1.2 Progress.** While the system is stable, every operation completes within 1,500 ms of its invocation or of the start of the stable period, whichever is later. Some checks use `ImpatientClient`, which gives up after 1,000 ms; the operations that it starts in a stable system must complete before it does.
 # - **1.3 Pings.** A running server with a normal clock never goes more than 150 ms without a ping, from the moment it starts. Without faults, it sends the view service at most 25 messages per second on average, busy or idle.
 # - **1.4 Bounded memory.** Three clients run 1,200 operations on four keys whose values stay under 50 characters, and some messages then arrive a second time. After one more second, all attributes of any one server (private ones and the contents of helper objects included) take at most 5,000 bytes. Its storage never takes more than 200 bytes. From milestone 2, these limits apply to the backup too, and the repeated messages include those between replicas.
@@ -347,7 +348,7 @@ check("24.3")
 # ### Milestone 4: partitions (25 points)
 # Running servers are now suspected, replaced, and later made backup again.
 #
-# - **4.1 No split brain.** A **deposed** primary, one that a newer view has replaced, may not know this, and clients may still reach it. It must not complete an operation, reads included, that was invoked after its successor completed one. It may still deliver the result of an earlier operation that cannot be lost. Safety must not depend on clocks or timeouts, which rules out **leases** (the right to act alone until a deadline).
+# - **4.1 No split brain.** A **deposed** primary, one that a newer view has replaced, may not know this, and clients may still reach it. It must not complete an operation that was invoked after its successor completed one, not even a read or a write that seems to change nothing. It may still deliver the result of an earlier operation that cannot be lost. Safety must not depend on clocks or timeouts, which rules out **leases** (the right to act alone until a deadline).
 # - **4.2 Old messages are harmless.** All earlier properties hold however late a message arrives, and however often: from an earlier view, from earlier in the same view, or from the view service.
 # - **4.3 Rejoining.** All earlier properties hold when a server that was primary or backup in an earlier view, and never crashed, becomes backup and then primary again.
 

@@ -214,10 +214,10 @@ class Raft(Node):
 
     The milestones below state the requirements:
 
-    1. Elect one leader per term.
+    1. Elect one leader per term. Keep a vote until the term changes.
     2. Replicate the log, repair it in a few round trips, and apply committed entries to a StateMachine.
     3. Survive crashes and restarts.
-    4. Serve gets, puts and appends linearizably, and exactly once.
+    4. Serve gets, puts and appends linearizably, and exactly once, even if they change nothing.
     5. Keep the log short with snapshots.
     """
 
@@ -265,7 +265,7 @@ class Raft(Node):
 # | interval between ticks, if you count them | 10 to 25 ms | Optional designs |
 # | time for a connected majority to elect a leader | 5 s | 25.1 Liveness |
 # | median time to replace a failed leader | 1 s | 25.1 Liveness |
-# | messages for the first election among three servers | 30 per server | 25.1 Cost |
+# | messages for the first election among three servers | 30 per server and term | 25.1 Cost |
 # | messages in an idle cluster | 100 per follower per second | 25.1 Cost |
 # | time to complete a command | 5 s | 25.2 Liveness |
 # | further time until every connected server has applied it | 5 s | 25.2 Liveness |
@@ -288,7 +288,7 @@ class Raft(Node):
 # There are no clients and no restarts yet.
 #
 # - **Election Safety.** A term has at most one leader, which has received votes from a majority of the cluster in that term.
-#   A server votes for at most one candidate per term, and its term never decreases.
+#   A server votes for at most one candidate per term, and its term never decreases. Only a higher term frees its vote: a timeout, a pre-vote, a change of role or a snapshot does not.
 # - **Terms.** A server that receives a higher term in one of the given messages adopts it and stops leading or campaigning.
 #   It accepts no request from an older term. (*Optional designs* says when it may ignore a `RequestVote`.)
 # - **Timeouts.** Election timeouts are random, and drawn again for each election. Choose a range that is at least 150 ms wide and lies between 150 and 500 ms.
@@ -299,7 +299,7 @@ class Raft(Node):
 #   however often its messages arrive. (So neither a refused `RequestVote`, even with a higher term, nor a request from an older term
 #   restarts a follower's election timeout. The first case is checked from milestone 2, where logs differ.)
 # - **Stability.** Without faults, there is no election once every server has heard from the leader.
-# - **Cost.** A new cluster of three sends at most 30 messages per server until all have heard from a leader. An idle cluster sends at most 100 messages per follower
+# - **Cost.** A new cluster of three sends at most 30 messages per server until all have heard from a leader, and as many again for each further term that this takes. An idle cluster sends at most 100 messages per follower
 #   per second, replies included.
 
 # %% check=25.1
@@ -373,6 +373,7 @@ check("25.3")
 # - **Exactly-once semantics.** A put or append is executed at most once, however often it is retried or appears in the log, across leader
 #   changes and restarts. Its retry gets the result of the original execution; a get may be executed again. A put or append is not executed after a later put or append of
 #   the same client. Every server skips the same puts and appends, and never one that is newer than all of its client's earlier entries.
+#   A put of the key's current value and an append of the empty string are writes like any other.
 # - **Cost.** With one client, no faults and a delay of 2 ms on every link, a get takes at most 30 ms on average, like any other command.
 #   It costs at most 6 messages per follower on average, on top of the 100 per follower per second that an idle cluster may send.
 #

@@ -291,6 +291,8 @@ class ShardServer(Node):
     3. Migrate shards when the configuration changes.
     4. Keep serving during a migration, and delete shards that have moved.
     5. Run transactions across groups with two-phase commit.
+
+    The requirements also cover a write that leaves a value as it is.
     """
 
     def on_start(self):
@@ -370,7 +372,7 @@ class ShardServer(Node):
 # 2. **Minimal movement.** No balanced assignment changes the owner of fewer shards, even if earlier `Move`s left the configuration unbalanced. Ties are yours to break.
 # 3. **Determinism.** The same sequence of commands gives the same configurations, on every replica and in every run.
 # 4. **Replicas agree.** Replicas of a group that have applied the same entries, before or after a restart, have equal snapshots and have made the same changes to their stores.
-# 5. **Linearizability, exactly once.** The controller's history is linearizable, queries included. A retried `Join`, `Leave` or `Move` takes effect once and returns its original result, even if that was None; a retried `Query` may be executed again. A configuration never changes, and is never forgotten.
+# 5. **Linearizability, exactly once.** The controller's history is linearizable, queries and invalid commands included. A retried `Join`, `Leave` or `Move` takes effect once and returns its original result, even if that was None; a retried `Query` may be executed again. A configuration never changes, and is never forgotten.
 # 6. **Progress.** While the controller is available, each command completes within **5 s**, whatever the state of the shard groups.
 
 # %% check=26.1
@@ -386,7 +388,7 @@ check("26.1")
 #
 # One `Join` of one or more groups creates configuration 1, and there is no other change. Clients may start before it. They send only `Command`s: get, put and append.
 #
-# 1. **Linearizability, exactly once.** The history of gets, puts and appends is linearizable. A retried command takes effect once, and a retried write returns its original result; a retried get may be executed again.
+# 1. **Linearizability, exactly once.** The history of gets, puts and appends is linearizable. A retried command takes effect once, and a retried write returns its original result; a retried get may be executed again. This includes writes that seem to change nothing: a put of the key's current value, and an append of the empty string.
 # 2. **Ownership.** A group creates, installs or writes a shard, or sends a `ClientReply` for a `Command` on it, only if some configuration that the controller has created so far assigns that shard to it.
 # 3. **Progress.** In a healthy system, each operation completes within **5 s**, or within the settling time if configuration 1 is not settled yet.
 # 4. **Independence.** Once configuration 1 is settled, an operation needs only the group that owns its key. It completes within 5 s while that group is available, even if that group has restarted
@@ -461,7 +463,7 @@ check("26.4")
 # The coordinator, the locks and the handling of conflicts are your choice; *Optional designs* lists the alternatives.
 #
 # 1. **Strict serializability.** Transactions and single-key commands appear to take effect atomically, one at a time, each between its invocation and its response. The kit's isolation checker judges histories of gets and appends.
-#    In a bank, every transaction that reads all accounts sees the same total.
+#    In a bank, every transaction that reads all accounts sees the same total. A step that changes nothing, such as a put of the current value or a refused transfer, is ordered like any other.
 # 2. **Atomicity, exactly once.** A transaction takes effect in all of its groups or in none, and at most once, however its request is retried and its shards move. Every `ClientReply` for it has the same result, unless it only reads.
 #    No sequence number gets both `Aborted` and a `ClientReply`, and an aborted attempt leaves no visible write.
 # 3. **No deadlock or livelock.** In a healthy system with a settled configuration, a transaction completes within **5 s**, counting all its attempts, if no other operation is pending. With up to 5 clients contending for the same keys, in any order,
