@@ -497,7 +497,7 @@ bug(
 bug(
     "26.5",
     misconception="an old owner may confirm a transaction that matches its copy",
-    rejected_by="transactions_under_faults",
+    rejected_by="transactions_across_moves",
     edits={
         "reference": [
             (

@@ -205,6 +205,8 @@ def transactions_across_moves(program: Program) -> None:
     drive(program, partial(move_during_first_steps, news_is_late=True), groups=groups)
     for first in 0, 1:
         drive(program, partial(transaction_before_configuration, first=first), groups=groups)
+    for call in UNCHANGING_TRANSACTIONS:
+        drive(program, partial(unchanged_at_old_owner, call=call))
     sweep_moving_locks(program)
     sweep_aborts_across_configurations(program)
 
@@ -326,5 +328,3 @@ def transactions_under_faults(program: Program) -> None:
     drive(program, retry_during_slow_commit, groups=(3, 1))
     drive(program, partial(unchanged_put_on_locked_key, in_transaction=True), clients="c1 c2 c3")
     drive(program, partly_unchanged_transaction, groups=(1, 1, 1), clients="c1 c2 c3")
-    for call in UNCHANGING_TRANSACTIONS:
-        drive(program, partial(unchanged_at_old_owner, call=call))
