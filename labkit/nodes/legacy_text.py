@@ -21,7 +21,6 @@ from labkit.nodes.plain import is_message
 from labkit.state.text import readable, short_form_of
 
 _FRAME = re.compile(r"(?m)^  (?P<file>.+), line (?P<line>\d+), in [^:]*")
-_REMARK = re.compile(r"\. Before that, .*| \(\S+ has restarted during this run\)|\. [^.]* or reordered\.")
 _NETWORK_ACTIONS: dict[str, network_change.Action] = {
     r"\S+'s clock runs at the normal rate": "normal clock",
     r"\S+'s clock": "clock",
@@ -85,20 +84,6 @@ def read_result(text: str) -> str:
     """
     found = re.fullmatch(r"sends (?!\d+ other messages?$)((?:\S+, )*\S+) (.*)", text, re.DOTALL)
     return Sending(text, tuple(found[1].split(", ")), found[2]) if found else text
-
-
-def kind_of_result(text: str) -> str:
-    """Classify a result in a saved oral sheet, which holds only text.
-
-    >>> kind_of_result("saves entry_7 = None")
-    'saves entry_ '
-    """
-    return re.sub(r"\d", "", re.split(r"[(\[=]", text)[0])
-
-
-def without_remarks(what: str) -> str:
-    """Remove the guesses about the cause from a check's message in a released oral sheet."""
-    return _REMARK.sub("", what)
 
 
 def released_text(value: Any) -> str:
