@@ -66,8 +66,11 @@ class Background:
         """Whether a timer or a saved value is the log's."""
         return isinstance(name, str) and name.startswith(self.prefix)
 
-    def foreground(self, event: Event, effects: Sequence[Event]) -> Foreground:
-        """Return the step with this `event` and these `effects`, as the student's code sees it."""
+    def foreground(self, event: Event, effects: Sequence[Event], kept: Sequence[str] = ()) -> Foreground:
+        """Return the step with this `event` and these `effects`, as the student's code sees it.
+
+        The log's saved values whose names are in `kept` are shown too.
+        """
         shown: list[Event] = []
         is_in_own_code = not self.owns(event)
         for effect in effects:
@@ -79,6 +82,8 @@ class Background:
                 shown.append(effect._replace(kind="submit", data=effect.data[self.entries][-1]))
             elif not self.owns(effect):
                 shown.append(effect)
+            elif fields := _saved_under(kept, effect):
+                shown.append(effect._replace(data=fields))
         return Foreground(_input(event, shown), shown, len(effects) - len(shown))
 
 
@@ -98,6 +103,11 @@ class Foreground(NamedTuple):
 def own_effects(input: Event, effects: Sequence[Event]) -> Sequence[Event]:
     """Return a step's effects, without a first "apply" that would only repeat its `input`."""
     return effects[1:] if effects and effects[0] == input else effects
+
+
+def _saved_under(names: Sequence[str], effect: Event) -> dict[str, Any]:
+    saved = effect.data if effect.kind == "save" else {}
+    return {name: saved[name] for name in names if name in saved}
 
 
 def _input(event: Event, effects: Sequence[Event]) -> Event:
