@@ -98,6 +98,19 @@ def released_text(value: Any) -> str:
     return f"{type(value).__name__}({', '.join(released_text(part) for part, _ in given)})"
 
 
+def read_rule_change(text: str) -> NetworkChange:
+    """Parse the start or the end of a message rule in a run's script, which holds only its text.
+
+    >>> read_rule_change("no longer dropping pings").rule
+    'dropping pings'
+    """
+    rule = text.removeprefix("no longer ")
+    is_copy = rule.startswith("copying ")
+    if rule == text:
+        return NetworkChange(text, "copy" if is_copy else "other")
+    return NetworkChange(text, "end copy" if is_copy else "lift", rule=rule)
+
+
 def read_network_change(text: str) -> NetworkChange:
     """Parse the text of a ``net`` event in a saved trace.
 

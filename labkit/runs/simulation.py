@@ -19,6 +19,7 @@ from typing import Any
 from labkit.nodes import network_change
 from labkit.nodes.events import Row
 from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.legacy_text import read_rule_change
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.node import Node
@@ -334,7 +335,7 @@ class Simulation(Interception):
         self._announce(change)
 
     def _announce(self, text: str) -> None:
-        self._log("net", "", text if isinstance(text, NetworkChange) else NetworkChange(text))
+        self._log("net", "", text if isinstance(text, NetworkChange) else read_rule_change(text))
         clocks = {id: (m.skew_us, m.drift_ppm) for id, m in self._members.items() if not m.is_on_time}
         self.fault_details[len(self._rows) - 1] = self.network.cuts, clocks
 
