@@ -28,7 +28,8 @@ def linearizable(
             raise Undecided(judgement.reason)
         if judgement:
             return None
-        return Violation(rule, str(judgement), about=subjects_of(judgement), safety=True)
+        remarks = (judgement.violation.remark,) if judgement.violation else ()
+        return Violation(rule, str(judgement), about=subjects_of(judgement), safety=True, remarks=remarks)
 
     return judge
 

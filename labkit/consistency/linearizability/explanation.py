@@ -61,6 +61,7 @@ def prove(
         states=finding.states,
         key=key,
         judged=len(operations),
+        remark=_minimal_value(finding.states),
     )
 
 
@@ -75,9 +76,13 @@ def _sentence(
         return f"{headline}; {why}"
     if len(core) == 1 or not states:  # states computed without the weakened writes would mislead
         return f"{headline}; no order of the other operations explains it"
+    return headline + _minimal_value(states)
+
+
+def _minimal_value(states: Sequence[Any]) -> str:
     values = " or ".join(shortened(state) for state in states[:4])
     more = f" or one of {len(states) - 4} others" if len(states) > 4 else ""
-    return f"{headline}; in the minimal counterexample, the value would be {values}{more}"
+    return f"; in the minimal counterexample, the value would be {values}{more}"
 
 
 class _Shrinking:

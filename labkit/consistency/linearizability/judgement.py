@@ -72,6 +72,8 @@ class Contradiction:
     states: Sequence[Any] = ()
     key: Any = None
     judged: int = 0
+    remark: str = ""
+    """The part of `sentence`, if it occurs there, that holds only for the `core` and not for the run."""
 
     @property
     def others(self) -> int:
