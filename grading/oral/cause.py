@@ -11,12 +11,25 @@ from collections.abc import Callable, Container, Sequence
 from dataclasses import dataclass
 
 from grading.oral.candidates import Candidate
-from grading.oral.harm import NO_PROGRESS
+from grading.oral.contrast import Comparison, Contrast
+from grading.oral.harm import NO_PROGRESS, WRONG_RESULT
 from grading.oral.runs import Call, Observation
-from grading.oral.switch import EVALUATES, READS, TAKES_EFFECT, Limits, arguments_text
-from grading.oral.wording import Contrast, contrast, later_difference
+from grading.oral.switch import (
+    ENTERS,
+    EVALUATES,
+    READS,
+    RECEIVED_MAX,
+    RECEIVES,
+    TAKES_EFFECT,
+    Limits,
+    arguments_text,
+)
+from grading.oral.wording import SheetWording
 from labkit.loading.bundle import Bundle
+from labkit.nodes.background import Background
+from labkit.nodes.trace import events_of
 from labkit.state.declaration import Snapshot
+from labkit.state.text import readable
 
 Observe = Callable[[Bundle, Container[int]], Observation]
 """Repeats a failure with a version of the program, and records the state after the calls at some places."""
@@ -35,13 +48,15 @@ class Cause:
     place: int
     contrast: Contrast
     values: list[str]
-    """The operands of the original condition, for each evaluation in which the change takes effect."""
+    """The function's arguments and the condition's operands, for each time that the change takes effect."""
     submitted_state: Snapshot
     """The state in which the submitted code leaves the node."""
     first_place: int
     """The place of the first call in which the change takes effect."""
     is_decisive: bool
     """Whether the run passes if the change is switched off from this step on."""
+    entries: Sequence[int] = ()
+    """The places, among the log entries that the step applies, of those in which the change takes effect."""
 
 
 def find_cause(program: Bundle, candidate: Candidate, observe: Observe) -> Cause | None:
@@ -54,7 +69,7 @@ def find_cause(program: Bundle, candidate: Candidate, observe: Observe) -> Cause
     announced = next((one for one in runs if _outline(one) == _outline(run)), None)
     if announced is None:
         return None
-    places = [place for place, call in enumerate(announced.calls) if TAKES_EFFECT in call.reports]
+    places = _places_of_change(announced)
     # The switch cannot tell two equal calls at the same instant apart.
     instants = sorted({_identity(run.calls[at]): at for at in reversed(places)}.values())
 
@@ -73,19 +88,50 @@ def find_cause(program: Bundle, candidate: Candidate, observe: Observe) -> Cause
     window = range(instants[count], instants[count] + LOOKAHEAD)
     other = switched_off(count, window)
     run = observe(candidate.applied_to(program), _recorded_places(run, window.start, places[0]))
+    return _first_difference(run, other, announced, window) if run.fails else None
+
+
+def _first_difference(
+    run: Observation, other: Observation, announced: Observation, window: range
+) -> Cause | None:
+    """Compare the changed program's `run` with the `other`, in which the change is off from `window` on."""
+    places = _places_of_change(announced)
+    background = run.background()
+    comparison = Comparison(SheetWording(run.harm.value if run.harm else ""), background)
     for place, (changed, submitted) in enumerate(zip(run.calls, other.calls, strict=False)):
         if changed.event != submitted.event:
             return None
         takes_effect = place in window and place in places
-        if takes_effect and (found := contrast(changed, submitted, run.calls[:place])):
-            found["later"] = later_difference(run.calls[place:], other.calls[place:])
-            values = _values(announced.calls[place].reports)
-            return (
-                Cause(run, place, found, values, submitted.state, places[0], other.passes)
-                if run.fails
-                else None
-            )
+        if takes_effect and (found := comparison.contrast(changed, submitted, run.calls[:place])):
+            found["later"] = comparison.later_difference(run.calls[place:], other.calls[place:])
+            call = announced.calls[place]
+            entries = _entries_with_change(call, background) if background else {}
+            values = _values(call.reports, _named_in_row(call, list(entries.values())))
+            return Cause(run, place, found, values, submitted.state, places[0], other.passes, list(entries))
     return None
+
+
+def _places_of_change(announced: Observation) -> list[int]:
+    return [place for place, call in enumerate(announced.calls) if TAKES_EFFECT in call.reports]
+
+
+def _entries_with_change(call: Call, background: Background) -> dict[int, object]:
+    """Return the entries during whose application the change takes effect, by their place in the call."""
+    applied: list[object] = []
+    found = {}
+    for effect in background.foreground(call.event, events_of(call.output, call.event.node)).effects:
+        if effect.kind == "apply":
+            applied += effect.data
+        elif applied and effect.kind == "print" and effect.data.strip() == TAKES_EFFECT:
+            found[len(applied) - 1] = applied[-1]
+    return found
+
+
+def _named_in_row(call: Call, entries: Sequence[object]) -> set[str]:
+    """Return the arguments that would only repeat the step's input. Several entries must be told apart."""
+    if len(entries) > 1:
+        return set()
+    return {readable(value, RECEIVED_MAX) for value in entries or (call.event.peer, call.event.data)}
 
 
 def _identity(call: Call) -> tuple[str, int, str]:
@@ -139,8 +185,12 @@ def _start_of_repetition(run: Observation, places: Sequence[int]) -> int:
     return next(filter(is_alike, places), places[-1])
 
 
-def _subject(run: Observation) -> tuple[bool, str] | None:
-    return (run.harm.kind == NO_PROGRESS, run.harm.value) if run.harm else None
+def _subject(run: Observation) -> tuple[object, ...] | None:
+    """Identify a run's harm, so that the decisive step causes the very result that the sheet quotes."""
+    harm = run.harm
+    if harm and harm.kind == WRONG_RESULT and harm.witness:
+        return harm.witness.client, harm.witness.key, harm.witness.result
+    return (harm.kind == NO_PROGRESS, harm.value) if harm else None
 
 
 def _outline(run: Observation) -> tuple[object, ...]:
@@ -148,15 +198,21 @@ def _outline(run: Observation) -> tuple[object, ...]:
     return run.fails, run.harm and run.harm.text, calls
 
 
-def _values(reports: Sequence[str]) -> list[str]:
-    """Return the operands of each evaluation in which the two forms of a condition differ."""
-    evaluations, operands = [], list[str]()
+def _values(reports: Sequence[str], known: Container[str]) -> list[str]:
+    """Return what the code reads each time that the change takes effect, except the `known` arguments."""
+    evaluations = []
+    arguments: list[str] = []
+    operands: list[str] = []
     for report in reports:
-        if report == EVALUATES:
+        if report == ENTERS:
+            arguments = []
+        elif report == EVALUATES:
             operands = []
+        elif report.startswith(RECEIVES) and report.partition(" = ")[2] not in known:
+            arguments.append(report.removeprefix(RECEIVES))
         elif report.startswith(READS):
             operands.append(report.removeprefix(READS))
-        elif report == TAKES_EFFECT and operands:
-            evaluations.append(", ".join(dict.fromkeys(operands)))
-    distinct = list(dict.fromkeys(evaluations))
+        elif report == TAKES_EFFECT:
+            evaluations.append(", ".join(dict.fromkeys(arguments + operands)))
+    distinct = list(dict.fromkeys(filter(None, evaluations)))
     return [*distinct[:1], *(f"then {text}" for text in distinct[1:])]

@@ -15,7 +15,7 @@ from labkit.state.text import cut, readable
 
 LOST_WRITE, STALE_READ, MISSED_WRITE = "a lost write", "a stale read", "a read that misses a completed write"
 DUPLICATE, WRONG_RESULT, NO_PROGRESS = "a write that takes effect twice", "a wrong result", "no progress"
-CALL_MAX, RESULT_MAX = 70, 60
+RESULT_MAX = 60
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,11 +71,9 @@ def keys_of(history: Iterable[Operation]) -> list[str]:
 
 
 def call_of(operation: Operation) -> str:
-    """Format an operation as in "c1's get('x')"."""
-    arguments = ", ".join(
-        readable(one, CALL_MAX) for one in (operation.key, operation.value) if one is not None
-    )
-    return f"{operation.client}'s {operation.f}({cut(arguments, CALL_MAX)})"
+    """Format an operation in full, as in "c1's get('x')"."""
+    arguments = [readable(part) for part in (operation.key, operation.value) if part is not None]
+    return f"{operation.client}'s {operation.f}({', '.join(arguments)})"
 
 
 def time_of(time_us: int | None) -> str:
@@ -105,7 +103,7 @@ def _duplicate(read: _Access, writes: Sequence[_Access]) -> Harm | None:
         if _is_unique(write, writes) and (count := str(read.result or "").count(write.value)) > 1:
             text = (
                 f"{call_of(write.operation)} is the only write of {write.value!r} to that key. "
-                f"{_returned(read)}, which contains it {count} times."
+                f"{_returned(read, _around(write.value, read.result))}, which contains it {count} times."
             )
             return Harm(DUPLICATE, text, read.operation, write.operation, write.value, write.key)
     return None
@@ -124,7 +122,7 @@ def _missing(read: _Access, writes: Sequence[_Access], reads: Sequence[_Access])
             kind, ending = MISSED_WRITE, ""
         text = (
             f"{call_of(write.operation)} completes at {time_of(write.operation.returned_us)}. "
-            f"{_returned(read)}, without {write.value!r}.{ending}"
+            f"{_returned(read, readable(read.result, RESULT_MAX))}, without {write.value!r}.{ending}"
         )
         return Harm(kind, text, read.operation, write.operation, write.value, write.key)
     return None
@@ -147,9 +145,15 @@ def _precedes(first: _Access, second: _Access) -> bool:
     return first.operation.outcome == "ok" and (first.operation.returned or 0) < second.operation.invoked
 
 
-def _returned(read: _Access) -> str:
+def _around(value: str, result: object) -> str:
+    """Shorten a result only between the occurrences of `value`."""
+    parts = str(result).split(value)
+    return repr(value.join(cut(part, RESULT_MAX // 3) for part in parts))
+
+
+def _returned(read: _Access, result: str) -> str:
     operation = read.operation
     return (
         f"{operation.client}'s read of {read.key!r}, invoked at {time_of(operation.invoked_us)}, "
-        f"returns {readable(read.result, RESULT_MAX)}"
+        f"returns {result}"
     )

@@ -1,4 +1,4 @@
-"""Shorten the answers of an examiner's sheet until they fit on two printed pages.
+"""Shorten the answers of an examiner's sheet to fill two printed pages, or three if they need more.
 
 Heights are estimated in lines of text. The constants match the print styles in ``examiner.html``, for the
 width of A4 and the height of US Letter.
@@ -17,20 +17,29 @@ from grading.oral.bank import Question
 from grading.oral.candidates import CONTEXT_LINES, DiffLine
 from grading.oral.harm import NO_PROGRESS
 from grading.oral.preparation import ChangeQuestion
-from grading.oral.results import RESULTS_MAX
 from grading.oral.story import Row
 from grading.oral.wording import joined
-from labkit.nodes.legacy_text import without_remarks
 from labkit.state.text import cut
 
-LINES = 134
-"""The lines of two pages, without the title, the introduction, the scale and some slack at the page break."""
-TEXT_WIDTH, ROW_WIDTH, CODE_WIDTH = 128, 116, 110
-CHANGE_LINES, QUESTION_LINES, ROW_SPACING = 4, 1, 0.1
+PAGE_LINES = 60
+"""The lines of a page, without some slack at the page break."""
+FIXED_LINES = 14
+"""The lines of the title, the introduction and the scale."""
+TEXT_WIDTH = 116
+ROW_WIDTH = 100
+CONTRAST_WIDTH = 86
+CODE_WIDTH = 80
+CHANGE_LINES = 2.6
+QUESTION_LINES = 0.6
+ROW_SPACING = 0.1
 """The lines for headings and margins."""
 MARK_WIDTHS = {"first": 38, "violation": 14, "decisive": 14}
-ROWS_MAX, ROWS_WANTED, ROWS_MIN = 15, 8, 3
-CONTRAST_MAX, REPORT_MAX, CODE_MAX = 330, 230, 200
+ROWS_MAX = 10
+CUTS = (ROWS_MAX, 3), (8, 2), (6, 1), (5, 1)
+"""The numbers of rows and of context lines to which the answers are cut in turn. Essential rows stay."""
+VALUES_MAX = 240
+REPORT_MAX = 230
+CODE_MAX = 200
 
 
 class Code(NamedTuple):
@@ -50,22 +59,29 @@ class Answer:
     change: ChangeQuestion
     context: int = CONTEXT_LINES
     rows_shown: int = ROWS_MAX
-    contrast_max: int = CONTRAST_MAX
 
     def __post_init__(self) -> None:
         self.rows_shown = min(self.rows_shown, len(self.change["rows"]))
 
     @property
+    def has_spare_row(self) -> bool:
+        """Whether the answer can be judged without its least relevant row."""
+        return self.rows_shown > self.change["rows_min"]
+
+    @property
     def contrast(self) -> dict[str, str]:
-        """The texts of the decisive step."""
-        contrast, limit = self.change["contrast"], self.contrast_max
-        return {
-            "values": joined(self.change["values"], limit),
-            "submitted": joined(contrast["submitted"], limit),
-            "changed": joined(contrast["changed"], limit),
-            "both": joined(contrast["both"], limit * 2 // 3),
-            "later": contrast["later"] if limit == CONTRAST_MAX else "",
+        """The texts of the decisive step, by their labels."""
+        contrast = self.change["contrast"]
+        absent = "(nothing here)" if contrast["before"] or contrast["after"] else "(no effects)"
+        texts = {
+            "Values": joined(self.change["values"], VALUES_MAX),
+            "First, in both": "; ".join(contrast["before"]),
+            "As submitted": "; ".join(contrast["submitted"]) or absent,
+            "As changed": "; ".join(contrast["changed"]) or absent,
+            "Then, in both": "; ".join(contrast["after"]),
+            "A later step": contrast["later"],
         }
+        return {label: text for label, text in texts.items() if text}
 
     @property
     def report(self) -> str:
@@ -73,8 +89,7 @@ class Answer:
         is_about_history = self.change["is_about_history"] and self.change["harm"] not in ("", NO_PROGRESS)
         if is_about_history:
             return ""
-        what = self.change.get("report") or without_remarks(self.change["check"]["what"])
-        return cut(what.partition("\n")[0], REPORT_MAX)
+        return cut(self.change["report"].partition("\n")[0], REPORT_MAX)
 
     @property
     def follows_violation(self) -> bool:
@@ -96,56 +111,56 @@ class Answer:
     def rows(self) -> list[tuple[Row, str]]:
         """The most relevant rows, each with its results as one text."""
         rows = (row for row in self.change["rows"] if row["rank"] < self.rows_shown)
-        return [(row, _results(row)) for row in rows]
+        return [(row, "; ".join(row["results"])) for row in rows]
 
     @property
     def height(self) -> float:
         """The estimated number of lines."""
         change = self.change
         harm = change["harm_text"] + change["harm"] if change["harm"] else " " * (TEXT_WIDTH + 20)
-        texts = [f"{harm}{'':90}", f"{change['invariant'] or ' ' * 35}{self.report}{'':45}"]
+        texts = [f"{harm}{'':18}", f"{change['invariant'] or ' ' * 35}{self.report}{'':32}"]
         rows = [
             f"{row['event']}: {results}{'':{MARK_WIDTHS.get(row['mark'], 0)}}" for row, results in self.rows
-        ]
-        contrast = [
-            f"{'':24}{text}"
-            for name, text in self.contrast.items()
-            if text or name in ("submitted", "changed")
         ]
         code = ["".join(line[2:]) for line in self.diff]
         return (
             CHANGE_LINES
             + _lines(texts, TEXT_WIDTH)
-            + _lines([*rows, *contrast], ROW_WIDTH)
+            + _lines(rows, ROW_WIDTH)
+            + _lines(self.contrast.values(), CONTRAST_WIDTH)
             + ROW_SPACING * len(rows)
             + _lines(code, CODE_WIDTH)
             + (not change["is_first"])
         )
 
 
-def _results(row: Row) -> str:
-    if row.get("is_shortened"):
-        return "; ".join(row["results"])
-    return joined(row["results"], RESULTS_MAX)
-
-
 def fitted(changes: Sequence[ChangeQuestion], questions: Sequence[Question]) -> list[Answer]:
     """Return the answers. Leave out the least relevant rows and the outer lines of code, as far as needed."""
-    answers = [Answer(change) for change in changes]
-    texts = [text for one in questions for text in (f"{'':18}{one.text}", f"{'':16}{one.answer}")]
-    room = LINES - _lines(texts, TEXT_WIDTH) - QUESTION_LINES * len(questions)
-    for rows_min, context_min in (ROWS_WANTED + 3, 3), (ROWS_WANTED, 2), (ROWS_WANTED - 2, 1), (ROWS_MIN, 0):
-        while sum(one.height for one in answers) > room:
-            if long := [one for one in answers if one.rows_shown > rows_min]:
-                max(long, key=lambda one: one.rows_shown).rows_shown -= 1
-            elif wide := [one for one in answers if one.context > context_min]:
-                max(wide, key=lambda one: one.context).context -= 1
+    taken = FIXED_LINES + sum(map(_question_height, questions))
+    for pages in 2, 3:
+        answers = [Answer(change) for change in changes]
+        if _shorten(answers, pages * PAGE_LINES - taken):
+            break
+    return answers
+
+
+def _question_height(question: Question) -> float:
+    return QUESTION_LINES + _lines([f"{'':18}{question.text}", f"{'':16}{question.answer}"], TEXT_WIDTH)
+
+
+def _shorten(answers: Sequence[Answer], room: float) -> bool:
+    """Shorten the answers in place, and return whether they fit."""
+    for rows_min, context_min in CUTS:
+        while sum(answer.height for answer in answers) > room and answers:
+            longest = max(answers, key=lambda answer: (answer.has_spare_row, answer.rows_shown))
+            widest = max(answers, key=lambda answer: answer.context)
+            if longest.has_spare_row and longest.rows_shown > rows_min:
+                longest.rows_shown -= 1
+            elif widest.context > context_min:
+                widest.context -= 1
             else:
                 break
-    if sum(one.height for one in answers) > room:
-        for one in answers:
-            one.contrast_max //= 2
-    return answers
+    return sum(answer.height for answer in answers) <= room
 
 
 def marked(diff: Sequence[DiffLine]) -> list[Code]:

@@ -8,7 +8,7 @@ import traceback
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from pathlib import Path
-from typing import NotRequired, TypedDict
+from typing import TypedDict
 
 from grading.classroom.explanation import messages_of
 from grading.classroom.grade import answers_digest, work_of
@@ -18,10 +18,10 @@ from grading.classroom.submissions import Location, read_submission
 from grading.content.course import CourseLab, open_lab
 from grading.oral.bank import Bank
 from grading.oral.candidates import DiffLine
+from grading.oral.contrast import Contrast
 from grading.oral.runs import Budget, Outcome, OutOfTime
 from grading.oral.search import SEARCH_SHARE, WANTED, Finding, Search
 from grading.oral.story import Row
-from grading.oral.wording import Contrast
 from grading.untrusted import sandbox
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import judging
@@ -52,13 +52,14 @@ class ChangeQuestion(TypedDict):
     harm: str
     harm_text: str
     rows: list[Row]
+    rows_min: int
     contrast: Contrast
     values: list[str]
     is_first: bool
     is_decisive: bool
     violates_at_once: bool
     is_about_history: bool
-    report: NotRequired[str]
+    report: str
     """The check's message without its remarks, which could suggest a wrong cause."""
 
 
@@ -195,6 +196,7 @@ def _question(finding: Finding) -> ChangeQuestion:
         harm=harm.kind if harm else "",
         harm_text=" ".join(filter(None, [harm.text, story.final_state(), story.cluster()])) if harm else "",
         rows=story.rows(),
+        rows_min=story.rows_min,
         contrast=cause.contrast,
         values=cause.values,
         is_first=cause.place == cause.first_place,

@@ -7,7 +7,7 @@ uses the kit's replay mechanism to run one scenario of a check under one seed.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -22,6 +22,7 @@ from grading.untrusted.remote import RemoteProgram
 from labkit.judging.replayed import Replayed
 from labkit.judging.verdict import Check, Trial, Verdict, run_trial
 from labkit.loading.bundle import Bundle
+from labkit.nodes.background import Background, background_of
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.facts import Violation
 from labkit.nodes.handle import Handle
@@ -114,6 +115,8 @@ class Call:
     state: Snapshot
     cut: int | None = None
     """If the node crashed in this call, the number of effects that took place."""
+    output: Sequence[Effect] = ()
+    """The effects together with the prints, in order."""
 
     @property
     def done(self) -> list[Effect]:
@@ -137,6 +140,10 @@ class Observation:
         steps = [step for step in steps_in(self.simulation.trace) if step.runs_handler]
         for call, step in zip(self.calls, steps, strict=False):
             call.cut = step.cut
+
+    def background(self) -> Background | None:
+        """Return the declaration of the given log on which the program runs, if any."""
+        return background_of(self.simulation.trace) if self.simulation else None
 
 
 class MeteredProgram:
@@ -253,10 +260,11 @@ class _MeteredHandle:
         if program.states is None:
             return effects
         reports = [effect[1].strip() for effect in effects if effect[0] == "print"]
-        effects = [effect for effect in effects if effect[0] != "print"]
+        output = effects
+        effects = [effect for effect in output if effect[0] != "print"]
         before = self._state
         self._state = snapshot_of(self._handle, before) if program.wants_state() else Snapshot()
-        program.calls.append(Call(event, event.time_us, effects, reports, before, self._state))
+        program.calls.append(Call(event, event.time_us, effects, reports, before, self._state, output=output))
         return effects
 
 

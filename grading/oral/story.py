@@ -5,49 +5,46 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import groupby, islice, takewhile
-from typing import NotRequired, TypedDict
+from dataclasses import replace
+from itertools import groupby, islice
+from typing import TypedDict
 
 from grading.oral.cause import Cause
-from grading.oral.continuation import REPAIRED
+from grading.oral.contrast import lasting
+from grading.oral.faults import fault_text, is_fault, is_repair
 from grading.oral.harm import NO_PROGRESS, Harm
-from grading.oral.results import results_of
+from grading.oral.results import has_states, moves_in, results_of
 from grading.oral.runs import Observation
-from grading.oral.wording import input_of, joined, lasting, updates_of
-from labkit.diagnosis.excerpt_steps import described
-from labkit.diagnosis.step_recorder import RunStep, Watched, steps_of
-from labkit.diagnosis.subjects import Subjects
+from grading.oral.switch import RECEIVED_MAX
+from grading.oral.wording import SheetWording
+from labkit.diagnosis.excerpt_steps import described, timing_notes
+from labkit.diagnosis.run_step import Applied, RunStep
+from labkit.diagnosis.step_recorder import Watched, steps_of
 from labkit.nodes.counterexample import FormattedStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.formatting import state_changes
 from labkit.nodes.history import Operation
-from labkit.nodes.message import is_message
-from labkit.nodes.network_change import NetworkChange
-from labkit.nodes.trace import ENDS, Event
+from labkit.nodes.trace import ENDS, Event, events_of
 from labkit.runs.runtime import Runtime
-from labkit.state.values import fields_of
 
 ROWS_MAX = 25
-MESSAGE_MAX, FAULT_MAX = 120, 170
+ENTRIES_MAX = 3
+"""How many of its log entries the decisive step names."""
 NAMED_MAX = 6
 """The largest number of servers that an answer lists."""
-LATE_US = 50_000
-"""A message that took longer than this is described as late."""
 RARE = 3
 """An attribute that changes at most this often between the cause and the failure marks a turning point."""
-FAULT_KINDS = ("crash", "pause", "resume", "net", "note")
 
 
 class Row(TypedDict):
     """One event, or simultaneous faults. If space is short, the rows with the highest `rank` are left out."""
 
+    step: str
     time: str
     event: str
     results: list[str]
     mark: str
     rank: int
-    is_shortened: NotRequired[bool]
-    """Whether the results are ready to print. A released sheet has them all, ordered by relevance."""
 
 
 class Story:
@@ -56,6 +53,8 @@ class Story:
     def __init__(self, cause: Cause, violation: Violation | None) -> None:
         self._cause, self._run, self._harm = cause, cause.run.simulation, cause.run.harm
         self._steps = _steps_of(cause.run)
+        self._background = cause.run.background()
+        self._wording = SheetWording(self._harm.value if self._harm else "")
         self._decisive = self._steps[cause.place]
         self._first = self._steps[cause.first_place]
         self._servers = self._run.system.node_ids if self._run else (self._decisive.node,)
@@ -65,12 +64,15 @@ class Story:
         self._last = self._witness or (self._violating if has_ended else None) or self._steps[-1]
         self._between = self._steps[cause.place + 1 : self._last.number]
         self.violates_at_once = self._violating is self._decisive
+        self._moves = self._moves_of_write()
         faults = self._faults()
         self._fault_texts = dict(faults)
         essential = [*dict.fromkeys([*self._outline(), *self._fault_texts])]
         self.length = len(essential)
         """The number of steps and faults that a complete explanation needs."""
-        self._ranked = list(dict.fromkeys(self._by_relevance(faults)))[:ROWS_MAX]
+        self._ranked = list(islice(self._informative(self._by_relevance(faults)), ROWS_MAX))
+        self.rows_min = len(list(self._informative(self._essential()))) + len(faults[:1])
+        """The number of rows that are printed even if they need another page."""
 
     def rows(self) -> list[Row]:
         """Return the most relevant events, in the order of the run."""
@@ -105,14 +107,13 @@ class Story:
     def _by_relevance(self, faults: Sequence[tuple[int, str]]) -> Iterator[RunStep | int]:
         """Yield steps, and the trace rows of faults."""
         rows = [row for row, _ in faults]
-        moves, turning_points = self._moves(), self._turning_points()
-        yield from self._outline()
-        yield from rows[:2]
-        yield from moves[:1]
-        yield from self._arrivals()
+        moves = self._moves
+        turning_points = self._turning_points()
+        yield from self._essential()
+        yield from rows[:1]
         yield from self._antecedents()[:1]
+        yield from rows[:2]
         yield from [self._first] if self._first.previous else ()
-        yield from self._consequences()[:1]
         yield from moves[:2]
         yield from rows[2:4]
         yield from turning_points[:2]
@@ -122,6 +123,31 @@ class Story:
         yield from moves
         yield from turning_points
         yield from () if self._run else self._between
+
+    def _essential(self) -> Iterator[RunStep]:
+        """Yield the steps that connect the change to the harm."""
+        yield from self._outline()
+        yield from self._originals(self._decisive)[:1]
+        for step in self._moves[:1] + self._consequences()[:1]:
+            yield step
+            yield from self._first_execution(step)
+
+    def _informative(self, items: Iterable[RunStep | int]) -> Iterator[RunStep | int]:
+        """Leave out a given log's own steps, and replicas that only repeat a chosen step."""
+        outline = set(self._outline())
+        chosen: list[RunStep] = []
+        for item in dict.fromkeys(items):
+            if isinstance(item, RunStep):
+                is_repeated = item not in outline and any(map(item.is_replica_of, chosen))
+                if is_repeated or self._is_background(item):
+                    continue
+                chosen.append(item)
+            yield item
+
+    def _is_background(self, step: RunStep) -> bool:
+        """Unlike ``RunStep.is_background``, this allows for states that were not recorded."""
+        is_from_log = self._background is not None and self._background.owns(step.input)
+        return is_from_log and not (step is self._decisive or step.effects or _changed(step))
 
     def _outline(self) -> Iterator[RunStep]:
         """Yield the decisive step, the steps that show the failure, the affected write, and a restart."""
@@ -149,31 +175,56 @@ class Story:
         """Return the server's step that sent the reply with which an operation ended."""
         return [end.cause] if end and end.cause else []
 
-    def _arrivals(self) -> list[RunStep]:
-        """If the decisive step applies log entries, return the steps in which the first two last arrived."""
-        reports = (one[2] for one in self._decisive.intended if one[0] == "fact")
-        entries = [report.entry for report in reports if hasattr(report, "entry")]
-        earlier = [step for step in self._steps[: self._cause.place] if step.event.kind == "deliver"]
-        latest = (
-            next((step for step in reversed(earlier) if _is_part(step.event.data, entry)), None)
-            for entry in entries[:2]
-        )
-        return [step for step in latest if step]
+    def _originals(self, step: RunStep) -> list[RunStep]:
+        """If a step's entry or message is a repetition, return the steps that had it first."""
+        if step.applied:
+            return [applied.earlier for applied in self._entries_of(step) if applied.earlier]
+        if step.event.kind != "deliver" or (self._is_stalled and not step.is_duplicate):
+            return []
+        earlier = (other for other in self._steps[: step.number - 1] if other.node == step.node)
+        return [other for other in earlier if other.event.data == step.event.data][:1]
+
+    def _entries_of(self, step: RunStep) -> list[Applied]:
+        """Return a step's entries or, for the decisive step, those that the changed code received."""
+        if step is not self._decisive:
+            return step.applied
+        places = [place for place in self._cause.entries if place < len(step.applied)]
+        places.sort(key=lambda place: not self._wording.copies_in(step.applied[place].entry))
+        return [step.applied[place] for place in sorted(places[:ENTRIES_MAX])]
+
+    def _first_execution(self, step: RunStep) -> list[RunStep]:
+        """If a step changes state and repeats a reply to a client, return the step that first sent it."""
+        replies = self._replies(step) if _changed(step) else []
+        for earlier in self._steps[: step.number - 1]:
+            if any(reply in replies for reply in self._replies(earlier)):
+                return [earlier]
+        return []
+
+    def _replies(self, step: RunStep) -> list[tuple[str | None, object]]:
+        sends = (effect for effect in step.effects if effect.kind == "send")
+        return [(send.peer, send.data) for send in sends if send.peer not in self._servers]
 
     def _antecedents(self) -> list[RunStep]:
         """Return the servers' steps that sent the messages on which the outline's steps act."""
         outline = [*self._outline()]
-        causes = [
-            cause
-            for step in (*outline[1:], outline[0])
-            for cause in islice(takewhile(self._is_from_server, step.causes()), 2)
-            if cause.cause not in outline
-        ]
-        senders = [step.cause for step in causes if step.cause and step.cause.event.kind != "start"]
+        senders: list[RunStep] = []
+        for step in (*outline[1:], outline[0]):
+            senders += islice(self._senders(step), 2)
+        senders = [step for step in senders if step not in outline and step.event.kind != "start"]
         return sorted(senders, key=lambda step: step.node != self._decisive.node)[:3]
 
-    def _is_from_server(self, step: RunStep) -> bool:
-        return step.event.kind == "deliver" and step.event.peer in self._servers
+    def _senders(self, step: RunStep) -> Iterator[RunStep]:
+        """Yield the server's step that sent a step's message or entry, then its sender, and so on."""
+        entries = self._entries_of(step)
+        arrival = entries[-1].submitted if entries else step
+        if (
+            arrival
+            and arrival.cause
+            and arrival.input.kind == "deliver"
+            and arrival.event.peer in self._servers
+        ):
+            yield arrival.cause
+            yield from self._senders(arrival.cause)
 
     def _last_attempt(self, harm: Harm) -> list[RunStep]:
         """Return the servers' last reactions to a stuck client's messages, and the steps that follow."""
@@ -181,6 +232,7 @@ class Story:
         recent = [step for step in self._steps[len(self._steps) * 3 // 4 : -10] if step.event.peer == client]
         latest = {(type(step.event.data), *(type(e.data) for e in step.effects)): step for step in recent}
         attempts = sorted(latest.values(), key=lambda step: not (_changed(step) or step.lost))
+        attempts = list(map(_application_of, attempts))
         return attempts + [step for step in _descendants(attempts[:1]) if step.node in self._servers][:2]
 
     def _consequences(self) -> list[RunStep]:
@@ -190,31 +242,30 @@ class Story:
         first = [one for one in step.deliveries if type(one.event.data).__name__ in differing]
         first += step.deliveries[:1] if self._unsaved else []
         first += [one for start in self._outline() if start.is_restart for one in start.deliveries[:1]]
+        first = list(map(_application_of, first))
         reached = [*first, *_descendants(first)]
         useful = [one for one in reached if _changed(one) or one in first]
         useful = [one for one in useful if one.node in self._servers and one.number <= self._last.number]
         names = set(self._cause.contrast["attributes"])
         own = (one for one in self._between if one.node == step.node and _changed(one) & names)
-        updates = [*islice(filter(_updates, own), 1)]
+        updates = [*islice(filter(_has_updates, own), 1)]
         stall = self._last_attempt(harm) if harm and self._is_stalled else []
         return [*useful[:2], *updates, *stall, *useful[2:4]]
 
-    def _moves(self) -> list[RunStep]:
+    def _moves_of_write(self) -> list[RunStep]:
         """Return the steps in which a server gains or loses the affected value, with the losses first."""
-        harm = self._harm
-        if not (self._run and harm and harm.value):
-            return []
-        subjects = Subjects(self._run, Violation("", "", about=(harm.value,)))
-        gains, losses = [], []
+        key = self._harm.key if self._harm else ""
+        gains = []
+        losses = []
         for step in self._steps[: self._last.number]:
-            if step.node in self._servers and (updates := _updates(step)):
-                before, after = (subjects.held_in(state).keys() for state in (step.before, step.after))
-                is_about_key = any(repr(harm.key) in text for text in updates)
-                if before - after and (is_about_key or not after):
-                    losses.append(step)
-                elif after - before:
-                    gains.append(step)
-        return [*losses[:2], *sorted(gains, key=lambda step: step.node != self._decisive.node)[:3]]
+            moves = moves_in(step, self._wording) if step.node in self._servers else []
+            stored = [move for move in moves if key in move.path]
+            gained = sum(map(self._wording.copies_gained, stored or moves))
+            if gained > 0:
+                gains.append((not stored, step.node != self._decisive.node, step.number))
+            elif gained < 0:
+                losses.append(step)
+        return [*losses[:2], *(self._steps[number - 1] for *_, number in sorted(gains)[:3])]
 
     def _turning_points(self) -> list[RunStep]:
         """Return the steps that change an attribute that rarely changes, such as a role or a view."""
@@ -222,7 +273,7 @@ class Story:
         counts = Counter((step.node, name) for step in steps for name in _changed(step))
         nodes = {step.node for step in self._outline()}
         rarity = {step: sum(counts[step.node, name] <= RARE for name in _changed(step)) for step in steps}
-        rare = [step for step in steps if rarity[step] and _updates(step)]
+        rare = [step for step in steps if rarity[step] and _has_updates(step)]
         return sorted(rare, key=lambda step: (step.node not in nodes, -rarity[step]))[:8]
 
     def _faults(self) -> list[tuple[int, str]]:
@@ -231,19 +282,25 @@ class Story:
             return []
         end = len(self._run.trace) if self._last is self._steps[-1] else self._last.row
         shown = {step.row for step in self._outline()}
-        events = [(row, event) for row, event in enumerate(self._run.trace) if row < end and _is_fault(event)]
+        events = [(row, event) for row, event in enumerate(self._run.trace) if row < end and is_fault(event)]
         events = [(row, event) for row, event in events if row not in shown]
         groups = [list(group) for _, group in groupby(events, self._instant)]
         earlier = [group for group in groups if group[0][0] < self._decisive.row]
         nodes = {step.node for step in self._outline()}
 
-        def distance(group: list[tuple[int, Event]]) -> tuple[bool, bool, int]:
+        def distance(group: list[tuple[int, Event]]) -> tuple[bool, bool, bool, int]:
             outages = {event.node for _, event in group if event.kind in ("crash", "start")}
             is_near = group in earlier[-1:] or group in groups[len(earlier) :][:1]
-            return not (is_near or outages & nodes), not outages, abs(group[0][0] - self._decisive.row)
+            only_ends = all(is_repair(event) for _, event in group)
+            return (
+                only_ends,
+                not (is_near or outages & nodes),
+                not outages,
+                abs(group[0][0] - self._decisive.row),
+            )
 
         ranked = sorted(earlier[-3:] + groups[len(earlier) :], key=distance)
-        return [(group[0][0], _fault_text(event for _, event in group)) for group in ranked]
+        return [(group[0][0], fault_text(event for _, event in group)) for group in ranked]
 
     def _instant(self, numbered: tuple[int, Event]) -> tuple[object, ...]:
         row, event = numbered
@@ -260,24 +317,51 @@ class Story:
 
     # -- describing -----------------------------------------------------------------------------
 
-    def _row(self, one: RunStep | int, rank: int) -> Row:
-        if isinstance(one, int):
-            time = _time(self._run.trace[one].time_us) if self._run else ""
-            return Row(time=time, event=self._fault_texts[one], results=[], mark="fault", rank=rank)
-        is_decisive = one is self._decisive
-        event = input_of(one.event, 2 * MESSAGE_MAX if is_decisive else MESSAGE_MAX) + _delay(one)
-        if one.is_restart and one not in self._outline():  # a row of faults has the restart itself
-            event = f"{one.node} runs on_start after its restart"
-        mark = {self._first: "first", self._violating: "violation", self._decisive: "decisive"}.get(one, "")
-        results = [] if is_decisive else self._results(one)
+    def _row(self, item: RunStep | int, rank: int) -> Row:
+        if isinstance(item, int):
+            time = _time(self._run.trace[item].time_us) if self._run else ""
+            return Row(step="", time=time, event=self._fault_texts[item], results=[], mark="fault", rank=rank)
+        marks = {self._first: "first", self._violating: "violation", self._decisive: "decisive"}
         return Row(
-            time=_time(one.event.time_us),
-            event=event,
-            results=results,
-            mark=mark,
+            step=str(item.number),
+            time=_time(item.event.time_us),
+            event=self._input(item) + self._timing(item),
+            results=[] if item is self._decisive else self._results(item),
+            mark=marks.get(item, ""),
             rank=rank,
-            is_shortened=True,
         )
+
+    def _input(self, step: RunStep) -> str:
+        if step is self._decisive:
+            return self._decisive_input()
+        if step.is_restart and step not in self._outline():  # a row of faults has the restart itself
+            return f"{step.node} runs on_start after its restart"
+        return self._wording.input(step.input, self._background)
+
+    def _decisive_input(self) -> str:
+        """Name the message or the entries that the changed code received."""
+        step = self._decisive
+        wording = replace(self._wording, limit=RECEIVED_MAX)
+        entries = self._entries_of(step)
+        if not entries:
+            return wording.input(step.event)
+        if len(step.applied) == 1 and not step.is_restart:
+            return wording.input(step.input)
+        names = ", then ".join(wording.message(applied.entry) for applied in entries)
+        others = len(self._cause.entries) - len(entries)
+        rest = f" (and {others} more)" if others else ""
+        return f"{wording.input(step.input)}; the changed code runs for {names}{rest}"
+
+    def _timing(self, step: RunStep) -> str:
+        """Note a duplicate or late input only where it does harm. Elsewhere it suggests a wrong cause."""
+        entries = self._entries_of(step)
+        if step is not self._decisive and len(entries) > 1:
+            entries = [applied for applied in entries if self._wording.copies_in(applied.entry)]
+        is_harmful = step in (self._decisive, self._violating) or (
+            step in self._moves and step.number > self._decisive.number
+        )
+        notes = "; ".join(timing_notes(replace(step, applied=entries))) if is_harmful else ""
+        return f" [{notes}]" if notes else ""
 
     def _results(self, step: RunStep) -> list[str]:
         """Describe a step's results. Prefer the replies to the affected clients, and the affected value."""
@@ -285,7 +369,8 @@ class Story:
         clients = {operation.client for operation in operations if operation}
         value = self._harm.value if self._harm else ""
         attributes = [*self._cause.contrast["attributes"], *self._unsaved]
-        return results_of(step, clients, attributes, value)
+        entries = [applied.entry for applied in self._entries_of(self._decisive)]
+        return results_of(step, clients, attributes, value, entries)
 
 
 def _steps_of(run: Observation) -> list[RunStep]:
@@ -294,6 +379,7 @@ def _steps_of(run: Observation) -> list[RunStep]:
         for row, call in enumerate(run.calls):
             previous = next((one for one in reversed(steps) if one.node == call.event.node), None)
             steps.append(RunStep(row + 1, row, call.event, call.effects, call.state, previous=previous))
+            steps[-1].effects = events_of(call.effects, call.event.node)
         return steps
     simulation: Runtime = run.simulation
     watched = Watched(simulation.program, with_states=True)
@@ -303,18 +389,17 @@ def _steps_of(run: Observation) -> list[RunStep]:
 
 def _changed(step: RunStep) -> frozenset[str]:
     """Return the attributes that a step changes, if the states before and after it were recorded."""
-    return step.changed if step.before and step.after else frozenset()
+    return step.changed if has_states(step) else frozenset()
 
 
-def _updates(step: RunStep) -> dict[str, str]:
-    return updates_of(step.state_before, step.state) if _changed(step) else {}
+def _has_updates(step: RunStep) -> bool:
+    return bool(_changed(step) and state_changes(step.state_before, step.state).listed)
 
 
-def _is_part(message: object, entry: object) -> bool:
-    """Whether a log entry is this message, or one of the two directly contains the other."""
-    if not (is_message(message) and is_message(entry)):
-        return False
-    return message == entry or entry in fields_of(message).values() or message in fields_of(entry).values()
+def _application_of(step: RunStep) -> RunStep:
+    """If a step only submits an entry to a given log, return the step that applies it."""
+    only_submits = {effect.kind for effect in step.effects} == {"submit"} and not _changed(step)
+    return step.deliveries[0] if only_submits and step.deliveries else step
 
 
 def _descendants(steps: Iterable[RunStep], depth: int = 3) -> Iterator[RunStep]:
@@ -327,55 +412,10 @@ def _position(one: RunStep | int) -> tuple[int, bool]:
     return (one, False) if isinstance(one, int) else (one.row, True)
 
 
-def _is_fault(event: Event) -> bool:
-    if event.kind == "net":
-        return event.data.action not in ("copy", "end copy", "clock", "normal clock")
-    return event.kind in FAULT_KINDS or (event.kind == "start" and event.id > 1)
-
-
-def _fault_text(events: Iterable[Event]) -> str:
-    verbs = {"crash": "crash", "start": "restart", "pause": "pause", "resume": "resumption"}
-    groups: dict[str, list[str]] = {}
-    is_repaired = False
-    for event in events:
-        if event.data == REPAIRED:  # this says more than the other changes to the network
-            groups, is_repaired = {text: ids for text, ids in groups.items() if ids} | {REPAIRED: []}, True
-        if event.kind in verbs:
-            groups.setdefault(f"{verbs[event.kind]} of ", []).append(event.node)
-        elif not is_repaired:
-            groups.setdefault(_network_text(event), [])
-    ordered = sorted(groups.items(), key=lambda item: not item[1])
-    return joined([text + ", ".join(ids) for text, ids in ordered], FAULT_MAX)
-
-
-def _network_text(event: Event) -> str:
-    change = event.data
-    if not isinstance(change, NetworkChange):  # a note
-        return str(change)
-    if change.action == "cut" and len(change.links) == 1:
-        ((source, destination),) = change.links
-        return f"link cut: {source} → {destination}"
-    if change.action == "cut":
-        return f"partition {change}"
-    if change.action == "reliable":
-        return "reliable delivery"
-    heals_all = change.action == "heal" and not (change.links or change.nodes)
-    return "all links connected" if heals_all else str(change)
-
-
-def _delay(step: RunStep) -> str:
-    if step.event.kind != "deliver" or step.cause is None:
-        return ""
-    sent_us = step.cause.event.time_us or 0
-    if step.is_duplicate:
-        return f" (a duplicate; sent at {_time(sent_us)})"
-    return f" (late; sent at {_time(sent_us)})" if (step.event.time_us or 0) - sent_us > LATE_US else ""
-
-
 def _time(time_us: int | None) -> str:
     return "" if time_us is None else f"{time_us // 1000:,}"
 
 
 def _formatted(step: RunStep) -> FormattedStep:
-    state = state_changes(step.state_before, step.state) if step.before and step.after else None
+    state = state_changes(step.state_before, step.state) if has_states(step) else None
     return described(step, state)

@@ -17,7 +17,11 @@ TAKES_EFFECT = "labkit-change"
 """The output of a changed program each time that the change takes effect."""
 EVALUATES, READS = "labkit-condition", "labkit-value "
 """The output before a changed condition is evaluated, and the start of the output for each operand."""
+ENTERS = "labkit-function"
+RECEIVES = "labkit-argument "
+"""The output when the changed function is called, and the start of the output for each of its arguments."""
 VALUE_MAX, ARGUMENTS_MAX = 70, 2_000
+RECEIVED_MAX = 160
 
 Limits = Mapping[str, tuple[int, Sequence[str]]]
 """For each node, the last time on its clock at which the change is on, and the calls at that time for which
@@ -54,12 +58,30 @@ def announcing(source: str, mutant: Mutant, *, compares: bool = True) -> str:
 
 def _rewritten(source: str, mutant: Mutant, is_on: ast.expr | None, *, compares: bool) -> str:
     tree = ast.parse(source)
+    function = _function_around(tree, mutant.span)
     if mutant.trigger.is_statement:
         _replace_statements(tree, mutant, is_on)
     else:
         test = is_on or _parsed(f"not print({TAKES_EFFECT!r})")
         _ExpressionSwitch(mutant, None if compares else test).visit(tree)
+    if compares and function:
+        _report_arguments(function)
     return ast.unparse(ast.fix_missing_locations(tree))
+
+
+def _function_around(tree: ast.Module, span: Span) -> ast.FunctionDef | None:
+    functions = [node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)]
+    around = [node for node in functions if Span.of(node)[:2] <= span[:2] <= Span.of(node)[2:]]
+    return around[-1] if around else None
+
+
+def _report_arguments(function: ast.FunctionDef) -> None:
+    reports = [f"print({ENTERS!r})"]
+    for argument in (*function.args.posonlyargs, *function.args.args, *function.args.kwonlyargs):
+        if argument.arg != "self":
+            label = f"{RECEIVES}{argument.arg} ="
+            reports.append(f"print({label!r}, {_READABLE}({argument.arg}, {RECEIVED_MAX}))")
+    function.body[:0] = [ast.Expr(_parsed(report)) for report in reports]
 
 
 def _replace_statements(tree: ast.Module, mutant: Mutant, is_on: ast.expr | None) -> None:

@@ -6,6 +6,8 @@ import pytest
 
 from grading.oral.harm import DUPLICATE, LOST_WRITE, MISSED_WRITE, STALE_READ, no_progress, wrong_read
 from labkit import History
+from labkit.consistency.models import KeyValue
+from labkit.judging.rules import linearizable
 
 
 def append(value):
@@ -38,11 +40,34 @@ def put(value):
     ],
 )
 def test_a_sequential_history(operations, kind):
+    harm = harm_in(*operations)
+    assert (harm and harm.kind) == kind
+
+
+def harm_in(*operations):
     history = History()
     for f, key, value, result in operations:
         history.ok(history.invoke("c1", f, key, value).id, result)
-    harm = wrong_read(history)
-    assert (harm and harm.kind) == kind
+    return wrong_read(history)
+
+
+def test_a_lost_write_in_a_long_transaction_is_not_abbreviated():
+    steps = tuple(("append", key, f"a value for {key};") for key in "abcxdef")
+    assert repr(steps) in harm_in(("txn", None, steps, ()), get(None)).text
+
+
+def test_a_long_result_shows_each_copy_of_a_repeated_write():
+    harm = harm_in(append("twice;"), get("twice;".join(["-" * 200] * 3)))
+    assert harm.text.count("-twice;-") == 2
+
+
+def test_the_claim_about_a_wrong_result_has_no_value_from_a_minimized_history():
+    history = History()
+    for f, value, result in ("append", "a", None), ("append", "b", None), ("get", None, "ba"):
+        history.ok(history.invoke("c1", f, "x", value).id, result)
+    violation = linearizable(KeyValue(), "a rule", of=lambda _: history)(None)
+    assert "would be" in violation.what
+    assert violation.claim.endswith("cannot be ordered")
 
 
 def test_a_read_may_miss_a_concurrent_write():

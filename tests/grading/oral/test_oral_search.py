@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 
 import pytest
 
@@ -13,11 +14,13 @@ from grading.oral.candidates import candidates_in
 from grading.oral.harm import DUPLICATE, LOST_WRITE
 from grading.oral.preparation import searched as prepared_by
 from grading.oral.runs import Budget
+from grading.oral.sheets import sheet_paths, write_sheets
 from grading.untrusted import sandbox
 from grading.untrusted.judge import judging
 from labkit.judging.verdict import run_check
 from labkit.loading.bundle import Section
 from labkit.nodes.counterexample import Counterexample
+from labkit.nodes.facts import Violation
 from labkit.nodes.handle import origin
 from labkit.nodes.program import LocalProgram
 from tests.counter_project import COURSE
@@ -113,6 +116,19 @@ def test_the_decisive_step_shows_both_versions_and_the_values_of_the_condition(j
     assert cause.run.harm is None
 
 
+def test_a_checks_remarks_about_the_cause_are_not_printed(judge, monkeypatch, tmp_path):
+    only(monkeypatch, "request.id > self.last", "request.id >= self.last")
+    result = searched(judge)
+    (finding,) = result.found
+    violation = Violation("a rule", "n2 voted twice, perhaps by chance", remarks=(", perhaps by chance",))
+    outcome = replace(finding.failure.outcome, violation=violation)
+    result.found = [replace(finding, failure=replace(finding.failure, outcome=outcome))]
+    monkeypatch.setattr(result, "run", lambda: None)
+    paths = sheet_paths(tmp_path, "ada")
+    write_sheets(paths, "Ada", "Lab 92", prepared_by(result, ""), [])
+    assert "The check reports: n2 voted twice</p>" in paths[1].read_text(encoding="utf-8")
+
+
 def test_the_search_stays_within_its_budget(judge):
     result = searched(judge, events=5_000)
     assert result.budget.spent <= 5_000
@@ -128,9 +144,9 @@ def test_the_seed_determines_the_choice(judge):
     assert len({choice(seed) for seed in "abcd"}) > 1
 
 
-def raft_question(monkeypatch, check_name, before, after):
+def question_for(monkeypatch, check_name, before, after, lab_id="25"):
     """Return the program, the search's finding and the question for one change to the reference solution."""
-    lab = open_project("25")
+    lab = open_project(lab_id)
     program, bank = bundle_of(lab, read_program(designs(lab)["reference"])), read_bank(lab)
     checks = [check for check in public_checks(lab) if check.name == check_name]
     only(monkeypatch, before, after)
@@ -147,7 +163,7 @@ def raft_question(monkeypatch, check_name, before, after):
 @pytest.mark.lab("25")
 def test_a_run_continues_past_the_violation_until_a_client_sees_harm(monkeypatch):
     change = "command.sequence > sequence", "command.sequence >= sequence"
-    lab, program, finding, question = raft_question(monkeypatch, "exactly_once", *change)
+    lab, program, finding, question = question_for(monkeypatch, "exactly_once", *change)
     assert (question["invariant"], question["harm"]) == ("exactly-once semantics", DUPLICATE)
     assert any("executed=False" in text for text in question["contrast"]["submitted"])
     assert any("executed=True" in text for text in question["contrast"]["changed"])
@@ -167,9 +183,9 @@ def test_a_run_continues_past_the_violation_until_a_client_sees_harm(monkeypatch
 @pytest.mark.slow
 @pytest.mark.lab("25")
 def test_a_removed_save_is_explained_by_a_restart_after_the_decisive_step(monkeypatch):
-    *_, question = raft_question(monkeypatch, "restarts", "self.storage.save(log=self.log)", "pass")
+    *_, question = question_for(monkeypatch, "restarts", "self.storage.save(log=self.log)", "pass")
     assert question["harm"] == LOST_WRITE
-    assert [text.partition(" =")[0] for text in question["contrast"]["submitted"]] == ["saves log"]
+    assert [text.split()[:2] for text in question["contrast"]["submitted"]] == [["saves", "log"]]
     assert re.search(r"Servers in this run: n1(, n\d)*\.$", question["harm_text"])
     marks = [row["mark"] for row in question["rows"]]
     assert any("restarts" in row["event"] for row in question["rows"][marks.index("decisive") :])
@@ -179,7 +195,20 @@ def test_a_removed_save_is_explained_by_a_restart_after_the_decisive_step(monkey
 @pytest.mark.lab("25")
 def test_a_vote_for_an_old_request_claims_no_harm(monkeypatch):
     rest = "self.voted_for in (None, source) and up_to_date"
-    *_, question = raft_question(
+    *_, question = question_for(
         monkeypatch, "votes_and_terms", f"request.term == self.current_term and {rest}", rest
     )
     assert (question["invariant"], question["harm"]) == ("a request from an older term is rejected", "")
+
+
+@pytest.mark.slow
+@pytest.mark.lab("26")
+def test_a_sheet_shows_the_entries_that_are_applied_and_not_the_given_log(monkeypatch):
+    change = "command.sequence <= last.sequence", "command.sequence < last.sequence"
+    *_, finding, question = question_for(monkeypatch, "store_under_faults", *change, lab_id="26")
+    (marked,) = [row["event"] for row in question["rows"] if row["mark"] == "decisive"]
+    assert re.match(r"g\d\w applies ", marked)
+    assert repr(finding.cause.run.harm.value) in marked
+    original = re.search(r"REPEATED: .*? in step (\d+)", marked)[1]
+    assert original in [row["step"] for row in question["rows"] if row["rank"] < question["rows_min"]]
+    assert not re.search(r"vr_|VR|log\._", str([question["rows"], question["contrast"]]))

@@ -8,39 +8,53 @@ import shutil
 import pytest
 
 from grading.oral.bank import Question
-from grading.oral.layout import marked
+from grading.oral.layout import fitted, marked
 from grading.oral.sheets import sheet_paths, write_sheets
-from grading.oral.wording import joined
+
+PAGE_PIXELS = 680
+POINT_SIZES = """[...document.querySelectorAll("body *")]
+    .filter(element => element.checkVisibility())
+    .map(element => parseFloat(getComputedStyle(element).fontSize) * 0.75)"""
 
 
 def change(words):
     text = "AppendEntries(term=1, leader_id='n1') " * words
     line = "        if " + "self.a_long_name < other.name and " * words
     context = [(" ", 1, line)] * 4
+    effects = [text[:200]]
     marks = ["decisive", "violation", "first", *[""] * 22]
     rows = [
-        {"time": "1,000", "event": text[:150], "results": [text] * 3, "mark": mark, "rank": rank}
+        {
+            "step": "1234",
+            "time": "1,000",
+            "event": text[:110],
+            "results": [text[:140]],
+            "mark": mark,
+            "rank": rank,
+        }
         for rank, mark in enumerate(marks)
     ]
     return {
         "place": "file" * words, "function": "Function" * words, "kind": "guard_dropped", "milestone": "1",
         "diff": [*context, ("-", 5, f"{line}a:"), ("+", None, f"{line}b:"), *context],
-        "invariant": "a rule", "check": {"title": "a check", "what": text}, "rows": rows,
-        "harm": "a lost write", "harm_text": text[:250], "values": [text],
-        "contrast": {"submitted": [text] * 9, "changed": [text] * 9, "both": [text] * 9, "later": text[:300]},
+        "invariant": "a rule", "check": {"title": "a check", "what": text}, "rows": rows, "rows_min": 6,
+        "harm": "a lost write", "harm_text": text[:250], "values": [text[:240]], "report": text,
+        "contrast": {"before": [], "submitted": effects, "changed": effects, "after": effects, "later": ""},
         "is_first": False, "is_decisive": True, "violates_at_once": True, "is_about_history": False,
     }  # fmt: skip
 
 
 @pytest.mark.slow
 @pytest.mark.browser
-def test_a_sheet_prints_on_two_pages_even_with_long_lines_and_names(tmp_path):
+def test_the_sheets_print_in_ten_points_and_only_long_answers_take_a_third_page(tmp_path):
     from tests.browser.harness import chromium
 
     questions = [Question("1", "Why is this so? " * 12, "Because of that. " * 25)] * 2
     with chromium(shutil.which("chromium")) as browser:
         page = browser.new_page()
-        for words in 1, 3, 40:
+        page.set_viewport_size({"width": PAGE_PIXELS, "height": 1000})
+        page.emulate_media(media="print")
+        for words, page_count in (1, 2), (3, 3), (40, 3):
             prepared = {
                 "changes": [change(words)] * 3,
                 "shortfall": "",
@@ -48,9 +62,17 @@ def test_a_sheet_prints_on_two_pages_even_with_long_lines_and_names(tmp_path):
             }
             paths = sheet_paths(tmp_path, "ada")
             write_sheets(paths, "Ada Lovelace, " * words, "Lab 25", prepared, questions)
-            page.set_content(paths[1].read_text(encoding="utf-8"))
+            for path in paths:
+                page.set_content(path.read_text(encoding="utf-8"))
+                assert round(min(page.evaluate(POINT_SIZES)), 2) >= 10, path
+                assert page.evaluate("document.documentElement.scrollWidth") <= PAGE_PIXELS  # or it is shrunk
             pages = [len(re.findall(rb"/Type\s*/Page\b", page.pdf(format=size))) for size in ("A4", "Letter")]
-            assert pages == [2, 2], words
+            assert pages == [page_count, page_count], words
+
+
+def test_essential_rows_are_kept_however_long_the_sheet_is():
+    answers = fitted([change(40) | {"rows_min": 9}] * 3, [Question("1", "Why?", "Because. " * 900)])
+    assert [len(answer.rows) for answer in answers] == [9, 9, 9]
 
 
 def printed(tmp_path, **fields):
@@ -61,22 +83,9 @@ def printed(tmp_path, **fields):
     return paths[1].read_text(encoding="utf-8")
 
 
-@pytest.mark.parametrize(
-    "guess",
-    [
-        " (n2 has restarted during this run)",
-        ". Before that, n1 restarted, and 10 messages arrived late (Request)",
-        ". The read is stale, or a write was lost, repeated or reordered.",
-    ],
-)
-def test_the_checks_guess_about_the_cause_is_not_printed(tmp_path, guess):
-    page = printed(tmp_path, check={"title": "a check", "what": f"n2 voted twice{guess}"})
-    assert "The check reports: n2 voted twice</p>" in page
-
-
 def test_a_report_that_names_its_scenario_is_not_presented_as_the_cause(tmp_path):
     what = "no operation completed after a client stopped"
-    page = printed(tmp_path, invariant="", check={"title": "a check", "what": what})
+    page = printed(tmp_path, invariant="", report=what)
     assert f"(its scenario need not be the cause): {what}" in page
 
 
@@ -89,8 +98,3 @@ def test_a_marked_step_after_the_violation_is_not_presented_as_its_cause(tmp_pat
 def test_whole_tokens_are_marked_where_two_lines_differ():
     old, new = marked([("-", 1, "if term < own and base:"), ("+", None, "if term <= own and base:")])
     assert (old.start, old.marked, new.marked, new.end) == ("if term ", "<", "<=", " own and base:")
-
-
-def test_repeated_items_do_not_crowd_out_another_kind():
-    items = [*(f"saves entry_{number} = None" for number in range(9)), "sends Ack(1) to n2"]
-    assert joined(items, 45) == "saves entry_0 = None; sends Ack(1) to n2 (and 8 others)"

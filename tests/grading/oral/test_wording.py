@@ -1,57 +1,53 @@
-"""The contrast between two versions of a program in one step."""
+"""The words of an examiner's sheet for values and faults."""
 
 from __future__ import annotations
 
-from grading.oral.runs import Call
-from grading.oral.wording import DIFFERS, contrast, effects_of, later_difference
-from labkit import message
+import pytest
+
+from grading.oral.faults import is_fault, is_repair
+from grading.oral.wording import SheetWording
+from labkit import Node, System
+from labkit.nodes.network_change import NetworkChange, cut, heal, set_clock
+from labkit.nodes.program import LocalProgram
 from labkit.nodes.trace import Event
-from labkit.state.declaration import Snapshot
+from labkit.runs.scripted import ScriptedSimulation
+
+PADDING = "0;" * 100
 
 
-@message
-class Ack:
-    index: int
+def test_a_shortened_value_still_names_the_affected_write():
+    wording = SheetWording("1;")
+    assert wording.value({"x": f"{PADDING}1;{PADDING}"}).endswith(" [with '1;']")
+    assert wording.value(f"{PADDING}1;{PADDING}1;").endswith(" [with '1;' 2 times]")
+    assert wording.value("0;1;") == "'0;1;'"
+    assert "with" not in wording.value(f"{PADDING}11;{PADDING}")
 
 
-SAVE, SEND = ("save", {"log": (1,)}), ("send", "n2", Ack(1))
+@pytest.mark.parametrize(
+    ("change", "is_listed"),
+    [
+        (set_clock("n1", 200, 5_000), False),
+        (set_clock("n1", 0, 0), False),
+        (NetworkChange("any text", "copy"), False),
+        (NetworkChange("any text", "end copy"), False),
+        (cut("clock", "copying"), True),
+        (heal(), True),
+    ],
+)
+def test_clock_changes_and_copies_are_not_listed_as_faults(change, is_listed):
+    assert is_fault(Event(0, "net", "", None, change)) == is_listed
 
 
-def call(*effects, cut=None, kind="timer"):
-    return Call(Event(0, kind, "n1", None, "tick"), 0, [*effects], [], Snapshot(), Snapshot(), cut)
+def test_a_run_that_follows_a_script_tells_copies_and_repairs_from_faults():
+    class Idle(Node):
+        pass
 
-
-def test_a_removed_save_does_not_seem_to_move_the_crash():
-    found = contrast(call(SEND, cut=1), call(SAVE, SEND, cut=1))
-    assert (found["submitted"], found["changed"]) == (["saves log = (1,)"], [])
-    assert found["both"] == ["sends n2 Ack(1)", "crashes"]
-
-
-def test_a_crash_between_a_send_and_a_delayed_save_is_a_difference():
-    found = contrast(call(SEND, SAVE, cut=1), call(SAVE, SEND, cut=1))
-    assert found["changed"] == ["sends n2 Ack(1)", "crashes before it saves log = (1,)"]
-    assert found["submitted"] == ["saves log = (1,)", "crashes before it sends n2 Ack(1)"]
-
-
-def test_a_value_that_is_already_stored_does_not_seem_to_be_lost():
-    earlier = call(("save", {"term": 1, "log": ()}))
-    found = contrast(call(), call(("save", {"term": 1, "log": (1,)})), [earlier])
-    assert found["submitted"] == ["saves log = (1,)"]
-
-
-def test_values_that_look_alike_when_shortened_are_said_to_differ():
-    first, old, new = (("save", {"disk": "a" * 200 + middle + "z" * 200}) for middle in "012")
-    found = contrast(call(first, new), call(first, old))
-    (text,) = found["submitted"]
-    assert (found["changed"], found["both"]) == ([f"{text} {DIFFERS}"], [])
-
-
-def test_a_programs_own_fact_is_not_described_as_a_report():
-    own, given = ("fact", "primary of view 1", Ack(1)), ("fact", ("log report", "n1", 1, 2), Ack(2))
-    assert effects_of([own, given]) == ["reports Ack(2)"]
-
-
-def test_a_later_difference_names_the_restart_that_precedes_it():
-    before = [call(), call(kind="start")]
-    text = later_difference([*before, call()], [*before, call(SEND)])
-    assert text.startswith("after its restart, n1's timer 'tick' fires: only as submitted")
+    program = LocalProgram.of(Idle)
+    system = System.of(2, "Idle")
+    run = ScriptedSimulation(program, system)
+    run.hold(lambda *_: True, "pings", copy=True).release()
+    run.drop(lambda *_: True, "pings").lift()
+    again = ScriptedSimulation(program, system)
+    again.follow(run.script(), program.classes)
+    faults = [(event.data, is_repair(event)) for event in again.trace if is_fault(event)]
+    assert faults == [("dropping pings", False), ("no longer dropping pings", True)]
