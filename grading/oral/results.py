@@ -132,4 +132,4 @@ def _state(changes: Sequence[str], limit: int, hidden: int) -> list[str]:
     texts = [", ".join(changes[:limit])] if changes else []
     if others := hidden + len(changes[limit:]):
         texts.append(changes_left_out(others))
-    return [f"state: {' '.join(texts)}"] if texts else []
+    return [f"state: {' '.join(texts)}"] if changes else texts

@@ -11,7 +11,7 @@ import pytest
 from grading.authoring.mutants import Kind
 from grading.oral.candidates import candidates_in, with_probes
 from grading.oral.probes import MARK
-from grading.oral.switch import READS, TAKES_EFFECT, arguments_text
+from grading.oral.switch import ENTERS, READS, RECEIVES, TAKES_EFFECT, arguments_text
 from labkit.loading.bundle import Bundle, Section
 from labkit.nodes import running
 from labkit.nodes.trace import Event
@@ -110,10 +110,10 @@ def test_a_moved_save_is_announced_before_the_send_at_which_a_node_may_crash(gra
     source += "    self.send('send')\n"
     program, done = Bundle("", (Section("raft.py", source),)), []
     (moved,) = (one for one in candidates_in(program) if one.mutant.kind == Kind.SAVE_DELAYED)
-    namespace = {"print": done.append}
+    namespace = {"print": lambda *parts: done.append(" ".join(parts))}
     exec(moved.announced_in(program).sections[0].source, namespace)
     namespace["vote"](SimpleNamespace(send=done.append, storage=SimpleNamespace(save=done.append)), granted)
-    assert done == effects
+    assert done == [ENTERS, f"{RECEIVES}granted = {granted}", *effects]
 
 
 @pytest.mark.parametrize("padding", [0, 10])

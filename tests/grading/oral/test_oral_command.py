@@ -83,7 +83,7 @@ def test_a_class_gets_sheets_with_answers_only_for_the_examiner(teacher):
     seed = json.loads((SHEETS / "examiner/.searches/ada.json").read_text())["changes"][0]["check"]
     for private in (
         "the sums are",
-        "Only as changed",
+        "As changed",
         "The submitted program",
         "Model ",
         "data:image",
