@@ -118,7 +118,7 @@ class Answer:
         """The estimated number of lines."""
         change = self.change
         harm = change["harm_text"] + change["harm"] if change["harm"] else " " * (TEXT_WIDTH + 20)
-        texts = [f"{harm}{'':18}", f"{change['invariant'] or ' ' * 35}{self.report}{'':32}"]
+        texts = [f"{harm}{'':18}", f"{change['invariant'] or ' ' * 35}{self.report}{'':40}"]
         rows = [
             f"{row['event']}: {results}{'':{MARK_WIDTHS.get(row['mark'], 0)}}" for row, results in self.rows
         ]
