@@ -14,6 +14,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, islice
 
+from labkit.diagnosis.key_steps import key_steps
 from labkit.diagnosis.run_step import RunStep, interleaved
 from labkit.diagnosis.subjects import NOTHING, Subjects
 from labkit.diagnosis.suspicion import Suspicion
@@ -25,8 +26,6 @@ from labkit.state.diff import differences
 
 EXCERPT_MAX = 25
 """The maximum number of steps in an excerpt."""
-KEY_STEPS_MAX = 5
-"""The maximum number of steps that a report shows before anything else of the run."""
 BEFORE_CYCLE_MAX = 6
 """The maximum number of steps that an excerpt shows besides the cycle of a message storm."""
 NODES_MAX = 7
@@ -124,20 +123,10 @@ class Excerpt:
         return sorted(reached, key=lambda step: step.number)
 
     def _key_steps(self, suspicion: Suspicion) -> list[RunStep]:
-        """Return the symptom and the likeliest causes. A stall has its symptom in the evidence instead."""
-        chosen = [] if self.has_stalled else [self.focus]
-        for step in chain(suspicion.ranked(chosen), self.ranked):
-            if len(chosen) == KEY_STEPS_MAX:
-                break
-            if not (step.only_counts or any(step.is_replica_of(other) for other in chosen)):
-                chosen.append(step)
-        return [self._first_replica(step) for step in chosen or [self.focus]]
-
-    def _first_replica(self, step: RunStep) -> RunStep:
-        """Prefer the leader's application of an entry, which has the reply, to a backup's later one."""
-        if step is self.focus or step.cause is None:
-            return step
-        return next(filter(step.is_replica_of, step.cause.deliveries), step)
+        symptom = self.focus
+        if symptom.node not in self.servers and not self.violating:
+            symptom = symptom.cause or symptom  # the server's step shows the reply too
+        return key_steps(None if self.has_stalled else symptom, suspicion, self.ranked) or [self.focus]
 
     def _has_stalled(self) -> bool:
         """Whether the failure is about an operation without a result, or the servers stopped changing."""

@@ -85,7 +85,7 @@ def _notes(step: RunStep, excerpt: Excerpt) -> Iterator[str]:
         yield f"CYCLE {excerpt.cycle.index(step) + 1} of {len(excerpt.cycle)}"
     yield from timing_notes(step)
     yield from _losses(step)
-    if skipped := skipped_note(step.intended, step.cut):
+    if skipped := skipped_note(step.skipped):
         yield skipped
     elif step.is_restart and all(effect.kind != "set_timer" for effect in step.effects):
         yield "sets no timer of its own" if step.hidden_effects else "sets no timer"

@@ -24,6 +24,7 @@ def hide_given_log(steps: Sequence[RunStep], background: Background) -> None:
     for step in steps:
         entries.add_saves(step)
         step.input, step.effects, step.hidden_effects = background.foreground(step.event, step.effects)
+        step.skipped = background.foreground(step.input, step.skipped).effects
         step.lost = [drop for drop in step.lost if not background.owns(drop)]
         step.deliveries = [later for later in step.deliveries if not background.owns(later.event)]
         step.timeouts = [later for later in step.timeouts if not background.owns(later.event)]

@@ -55,7 +55,10 @@ class Ignored:
         The very last one is often in a helper, such as the one that sends a reply. So the other is the last
         one that had the opposite outcome in the `accepted` step or, without one, the second to last.
         """
-        own = list(dict.fromkeys(reversed(_conditions(self.last, evaluated))))
+        latest: dict[tuple[str, int], Condition] = {}  # in a loop, only the last outcome counts
+        for condition in reversed(_conditions(self.last, evaluated)):
+            latest.setdefault((condition.file, condition.line), condition)
+        own = list(latest.values())
         usual = _conditions(self.accepted, evaluated) if self.accepted else []
         opposite = [found for found in own if found._replace(is_true=not found.is_true) in usual]
         other = opposite[:1] or own[1:2]

@@ -59,6 +59,7 @@ class RunStep:
     leaders_after: tuple[NodeId, ...] = ()
     has_state: bool = False
     is_late: bool = False
+    skipped: Sequence[Event] = ()
     # On a given log, the fields above leave out its background, and an entry's submission is the cause of its
     # application.
     input: Event = field(init=False)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Sequence
+from itertools import chain, islice
 from typing import Any
 
 from labkit.diagnosis.excerpt import Excerpt
@@ -18,10 +19,12 @@ from labkit.nodes.counterexample import IGNORED, LEFT_OVER, NO_TIMER
 from labkit.nodes.history import Operation
 from labkit.nodes.wording import NO_EFFECT
 from labkit.runs.scripted import ScriptedSimulation
-from labkit.state.text import readable
+from labkit.state.text import VALUE_MAX, readable
+from labkit.state.values import MISSING
 
 IGNORED_SHOWN = 3
 LEFTOVERS_SHOWN = 3
+TIMERS_SHOWN = 2
 SEARCHED_MAX = 400
 """How much of a value's text is searched for the keys and clients of the stuck operations."""
 
@@ -40,6 +43,7 @@ class Stall:
         steps = [step for step in excerpt.all if step.node in servers and step.has_state]
 
         self._run = run
+        self._last_timeouts = _last_timeouts(steps)
         self._clients = {operation.client for operation in stuck}
         self._keys = _keys_of(stuck)
         self._routine = _ignored_before(steps, began_us)
@@ -70,8 +74,21 @@ class Stall:
             yield LEFT_OVER, "\n".join(map(str, leftovers))
         if ignored_lines:
             yield IGNORED, "\n".join(ignored_lines)
-        if idle := sorted(node for node in self._involved if not self._run.timers(node)):
-            yield NO_TIMER, f"is set at {', '.join(idle)}"
+        if timers := list(islice(self._timer_lines(), TIMERS_SHOWN)):
+            yield NO_TIMER, "\n".join(timers)
+
+    def _timer_lines(self) -> Iterator[str]:
+        """Name the timers that stopped at one server but still run at another, and the servers with none."""
+        pending = {node: self._run.timers(node) for node in self._watched}
+        running = set(chain.from_iterable(pending.values()))
+        for step in self._last_timeouts:
+            timer = step.input.data
+            is_stopped = step.node in pending and timer not in pending[step.node]
+            if is_stopped and timer in running and _ends_period(step):
+                name = readable(timer, VALUE_MAX)
+                yield f"{step.node} did not set {name} again when it fired in step {step.number}"
+        if idle := sorted(node for node in self._involved if not pending[node]):
+            yield f"is set at {', '.join(idle)}"
 
     def _lasting(self, every: Sequence[Leftover], since_us: int) -> list[Leftover]:
         return [held for held in every if held.node in self._watched and held.added.time_us < since_us]
@@ -117,24 +134,29 @@ class Stall:
     def _best_leftovers(self, tested: Collection[str]) -> list[Leftover]:
         """Return one entry of each of the most telling tables. `tested` has the names in the conditions."""
 
-        def has_stuck_key(leftover: Leftover) -> bool:
-            return _mentions((leftover.entry.key, leftover.entry.value), self._keys)
-
-        def interest(leftover: Leftover) -> int:
-            entry = leftover.entry
-            weights = [(3, leftover.is_unusual), (2, entry.attribute in tested), (1, has_stuck_key(leftover))]
-            return sum(weight for weight, applies in weights if applies) - len(entry.table)
-
+        telling = [leftover for leftover in self._leftovers if self._is_telling(leftover, tested)]
         best: dict[str, Leftover] = {}
-        for leftover in sorted(self._leftovers, key=interest, reverse=True):
-            is_only_clue = (
-                not self._holders and has_stuck_key(leftover) and leftover.added is leftover.changed
-            )
-            is_telling = leftover.is_unusual or is_only_clue
-            is_shown = any(leftover.entry.overlaps(shown.entry) for shown in best.values())
-            if is_telling and not is_shown:
+        for leftover in sorted(telling, key=lambda leftover: -self._weight(leftover, tested)):
+            if not any(leftover.entry.overlaps(shown.entry) for shown in best.values()):
                 best.setdefault(leftover.entry.attribute, leftover)
         return list(best.values())[:LEFTOVERS_SHOWN]
+
+    def _is_telling(self, leftover: Leftover, tested: Collection[str]) -> bool:
+        entry = leftover.entry
+        is_flag = entry.value is True and entry.key is MISSING
+        if is_flag and entry.attribute not in tested:  # such as "ready", which is true in a healthy server
+            return False
+        if self._holders:
+            return leftover.is_unusual
+        return self._has_stuck_key(leftover) and leftover.added is leftover.changed
+
+    def _has_stuck_key(self, leftover: Leftover) -> bool:
+        return _mentions((leftover.entry.key, leftover.entry.value), self._keys)
+
+    def _weight(self, leftover: Leftover, tested: Collection[str]) -> int:
+        entry = leftover.entry
+        weights = [(2, entry.attribute in tested), (1, self._has_stuck_key(leftover))]
+        return sum(weight for weight, applies in weights if applies) - len(entry.table)
 
 
 def _keys_of(operations: Sequence[Operation]) -> set[str]:
@@ -154,6 +176,21 @@ def _ignored_before(steps: Sequence[RunStep], time_us: int) -> set[str]:
     """Return the kinds of input that were already ignored again and again, such as polls."""
     early = [step for step in steps if step.time_us < time_us]
     return {ignored.last.trigger for ignored in ignored_in(early, 0)}
+
+
+def _last_timeouts(steps: Sequence[RunStep]) -> list[RunStep]:
+    timeouts = (step for step in steps if step.input.kind == "timer" and not step.is_background)
+    return list({(step.node, step.input.data): step for step in timeouts}.values())
+
+
+def _ends_period(timeout: RunStep) -> bool:
+    """Whether a timer that was set at boot, or by its own last firing, is not set again in this step."""
+    timer = timeout.input.data
+    cause = timeout.cause
+    is_periodic = cause is not None and (cause.input.kind == "start" or cause.input.data == timer)
+    return is_periodic and not any(
+        effect.kind == "set_timer" and effect.data[0] == timer for effect in timeout.effects
+    )
 
 
 def _messages_to(nodes: Collection[str], steps: Sequence[RunStep], since_us: int) -> set[Any]:

@@ -12,6 +12,7 @@ from typing import Any
 from labkit.diagnosis.given_log import hide_given_log
 from labkit.diagnosis.run_step import RunStep as RunStep
 from labkit.nodes.background import ATTRIBUTE, background_of
+from labkit.nodes.effect_lines import skipped_effects
 from labkit.nodes.handle import Handle
 from labkit.nodes.history import Operation
 from labkit.nodes.instrumentation import report_observer
@@ -98,6 +99,7 @@ def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
     steps = linked_steps(trace, len(watched.calls))  # the last handler may not have returned
     for step, (intended, state) in zip(steps, watched.calls, strict=False):
         step.intended = intended
+        step.skipped = skipped_effects(intended, step.cut, step.node)
         step.state = state
         step.entry_states = watched.entry_states.get(step.number - 1, ())
         step.has_state = watched.with_states

@@ -61,21 +61,21 @@ class Suspicion:
         subjects: Subjects,
         horizon: RunStep,
     ) -> None:
-        self._steps = [
+        self.steps = [
             step
             for step in steps[: horizon.number]
             if step.previous and step.node in servers and not (step.is_background or step.only_submits)
         ]
         self._suspects, self._horizon = suspects or servers, horizon
         self._mentions, self._words = Mentions(subjects), frozenset(re.findall(r"\w+", subjects.what))
-        self._forms = {step: _form(step) for step in self._steps}
+        self._forms = {step: _form(step) for step in self.steps}
         self._counts = Counter(self._forms.values())
         self._last_changes, self._last_receipts = self._find_last_changes(), self._find_last_receipts()
         self._last_saves, self._recency = self._find_last_saves(), self._find_recency()
 
     def ranked(self, chosen: Sequence[RunStep]) -> Iterator[RunStep]:
         """Yield steps that are unlike those in `chosen`, most suspicious first. `chosen` may grow."""
-        scores = _spread({step: self._score(step) for step in self._steps})
+        scores = _spread({step: self._score(step) for step in self.steps})
         candidates = self._best_of_each_form(scores)
         while candidates:
             forms = [self._forms[step] for step in chosen if step in self._forms]
@@ -89,20 +89,20 @@ class Suspicion:
     def final_loop(self) -> Iterator[RunStep]:
         """Yield the steps that repeat in the last quarter of the run, and the timers that stopped before."""
         start_us = (self._horizon.event.time_us or 0) * 3 // 4
-        tail = [s for s in self._steps if (s.event.time_us or 0) >= start_us and self._closeness(s)]
+        tail = [s for s in self.steps if (s.event.time_us or 0) >= start_us and self._closeness(s)]
         timeouts = [step for step in tail if step.input.kind == "timer" and step.node in self._suspects]
         return interleaved([self._retries(tail), self._stopped_timers(start_us), self._repeated(timeouts)])
 
     def _retries(self, tail: Sequence[RunStep]) -> list[RunStep]:
         """Return a step of each form that repeats in `tail`. Routine began early, so it comes last."""
         counts = Counter(self._forms[step] for step in tail)
-        first = {self._forms[step]: step.number for step in reversed(self._steps)}
+        first = {self._forms[step]: step.number for step in reversed(self.steps)}
         latest = {self._forms[step]: step for step in sorted(tail, key=self._closeness)}
         return [latest[form] for form in sorted(latest, key=lambda form: -first[form]) if counts[form] > 1]
 
     def _stopped_timers(self, before_us: int) -> list[RunStep]:
         """Return the steps in which a timer fired for the last time at its node, and had no effects."""
-        last = {self._source(step): step for step in self._steps if step.input.kind == "timer"}
+        last = {self._source(step): step for step in self.steps if step.input.kind == "timer"}
         idle = [step for step in last.values() if not step.effects and (step.event.time_us or 0) < before_us]
         return list({self._forms[step].trigger: step for step in sorted(idle, key=self._closeness)}.values())
 
@@ -157,7 +157,7 @@ class Suspicion:
     def _find_recency(self) -> dict[RunStep, float]:
         """Place each step between 0 and 1, on a scale on which routine steps take up almost no room."""
         totals = list(accumulate(1 / self._counts[form] for form in self._forms.values()))
-        return {step: total / totals[-1] for step, total in zip(self._steps, totals, strict=True)}
+        return {step: total / totals[-1] for step, total in zip(self.steps, totals, strict=True)}
 
     def _find_last_changes(self) -> set[RunStep]:
         """Return the steps that last changed each attribute of each server."""
@@ -166,15 +166,15 @@ class Suspicion:
 
     def _find_last_saves(self) -> set[RunStep]:
         """Return the steps that saved the fields from which each server last restarted."""
-        restarts = {step.node: step.number for step in self._steps if step.is_restart}
-        earlier = (step for step in self._steps if step.number < restarts.get(step.node, 0))
+        restarts = {step.node: step.number for step in self.steps if step.is_restart}
+        earlier = (step for step in self.steps if step.number < restarts.get(step.node, 0))
         return set({(step.node, name): step for step in earlier for name in _saved_by(step)}.values())
 
     def _find_last_receipts(self) -> set[RunStep]:
         """Return the steps in which each server last received each class of message."""
         return set(
             {
-                self._source(step): step for step in self._steps if step.input.kind in ("deliver", "apply")
+                self._source(step): step for step in self.steps if step.input.kind in ("deliver", "apply")
             }.values()
         )
 

@@ -160,17 +160,23 @@ def shortened(lines: Sequence[EffectLine], limit: int) -> list[EffectLine]:
     return shown
 
 
-def skipped_note(intended: Iterable[Effect], cut: int | None) -> str:
-    """Describe the effects that a crash after `cut` of the `intended` ones prevented, if there are any."""
+def skipped_effects(intended: Iterable[Effect], cut: int | None, node: NodeId) -> list[Event]:
+    """Return the effects that a crash after `cut` of the `intended` ones prevented."""
     if cut is None:
-        return ""
-    skipped = [effect for effect in intended if effect[0] != "print"][cut:]
-    lines = shortened(effect_lines(events_of(skipped, ""), Describer()), SKIPPED_SHOWN)
+        return []
+    return events_of((effect for effect in intended if effect[0] != "print"), node)[cut:]
+
+
+def skipped_note(skipped: Iterable[Event]) -> str:
+    """Describe ``skipped_effects``, or return "" if there are none."""
+    lines = shortened(effect_lines(skipped, Describer()), SKIPPED_SHOWN)
     return wording.not_done(line.text for line in lines) if lines else ""
 
 
 def _gap(lines: Sequence[EffectLine], *, follows_message: bool) -> EffectLine:
     kinds = {line.kind for line in lines}
+    if "apply" in kinds:  # otherwise the next effects would seem to belong to the entry before the gap
+        kinds = {"apply"}
     kind = kinds.pop() if len(kinds) == 1 else None
     count = sum(line.count for line in lines)
     return EffectLine(kind, wording.left_out(kind, count, follows_message=follows_message), count, rank=None)

@@ -14,11 +14,12 @@ from labkit.nodes.fast_init import fast_init
 from labkit.nodes.formatting import Change, Sending, StateChanges, as_words
 from labkit.nodes.legacy_text import read_result
 from labkit.nodes.message import NodeId, decode, encode
+from labkit.nodes.plain import words
 from labkit.nodes.wording import Wording
-from labkit.state.text import MESSAGE_MAX, brief, readable
+from labkit.state.text import MESSAGE_MAX, brief, cut, short_form_of
 
 ARGUMENT_MAX = 100
-INPUT = Wording(message=brief, value=lambda value: readable(value, ARGUMENT_MAX))
+INPUT = Wording(message=brief, value=lambda value: cut(short_form_of(value) or words(value), ARGUMENT_MAX))
 
 
 @fast_init

@@ -184,6 +184,8 @@ def left_out(kind: Kind | None, count: int, *, follows_message: bool = False) ->
     """Count consecutive effects that a view has no room for. `kind` is None if their kinds differ."""
     if kind == "send" and follows_message:
         return f"sends {counted(count, 'other message')}"
+    if kind == "apply":
+        return "(1 entry not shown)" if count == 1 else f"({count:,} entries and effects not shown)"
     nouns: dict[Kind | None, str] = {"send": "message", "save": "save", "set_timer": "timer", "fact": "fact"}
     return f"({counted(count, nouns.get(kind, 'effect'))} not shown)"
 

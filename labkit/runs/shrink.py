@@ -18,7 +18,7 @@ from itertools import chain
 from typing import Any
 
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
-from labkit.nodes.effect_lines import Describer, effect_lines, skipped_note
+from labkit.nodes.effect_lines import Describer, effect_lines, skipped_effects, skipped_note
 from labkit.nodes.facts import Violation
 from labkit.nodes.formatting import state_changes
 from labkit.nodes.garbage_collection import without_collection
@@ -309,7 +309,7 @@ def _formatted_step(
     lines = effect_lines(effects, Describer(storage, after.attributes))
     message_id = calls[0].event.id if step.kind == "deliver" else 0
     printed = bounded(effect.data for effect in effects if effect.kind == "print")
-    note = skipped_note(world.interrupted, calls[0].cut)
+    note = skipped_note(skipped_effects(world.interrupted, calls[0].cut, step.node))
     return replace(FormattedStep.of(step, lines, state, message_id), note=note, printed=printed)
 
 

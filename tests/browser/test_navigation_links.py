@@ -6,7 +6,7 @@ from playwright.sync_api import expect
 from grading.content.course import ROOT
 from grading.teaching.handout import hand_out
 from labkit.notebook.course.cells import read_notebook
-from labkit.notebook.course.links import HOME_PAGE
+from labkit.notebook.course.folder import HOME_PAGE
 from tests.browser.harness import chromium, jupyterlab, open_notebook
 
 pytestmark = pytest.mark.browser
@@ -26,7 +26,7 @@ def test_each_link_opens_its_page_and_saving_keeps_the_link_to_the_map(tmp_path)
     list(hand_out(ROOT, tmp_path, ["05"], []))
     labs = tmp_path / "labs"
     with jupyterlab(labs) as server, chromium() as browser:
-        (labs / HOME_PAGE).write_text("# My progress")
+        (labs / HOME_PAGE.name).write_text("# My progress")
         page = open_notebook(browser, server, NOTEBOOK).page
         follow(page, "Home", "My progress")
         follow(page, "Notes", "Notes for lab 05")
@@ -39,5 +39,5 @@ def test_each_link_opens_its_page_and_saving_keeps_the_link_to_the_map(tmp_path)
         assert read_notebook(labs / NOTEBOOK) == read_notebook(ROOT / "labs" / NOTEBOOK)
         page.close()
 
-        (labs / HOME_PAGE).unlink()
+        (labs / HOME_PAGE.name).unlink()
         follow(open_notebook(browser, server, NOTEBOOK).page, "Home", "the course map")

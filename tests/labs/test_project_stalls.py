@@ -26,6 +26,7 @@ KEEPS_A_LOCK = "no_wait", "a participant without writes needs no decision"
 IGNORES_A_PREPARE = "reference", "a repeated Prepare gets no vote"
 INSTALLS_TWICE = "pull", "a duplicate of a shard is installed again"
 DELETES_A_SHARD = "pull", "a pending deletion is not cancelled when the shard comes back"
+STOPS_A_TIMER = "pull", "a timer that fires on a backup is not set again"
 
 
 class Failure(NamedTuple):
@@ -68,6 +69,12 @@ def test_an_ignored_entry_is_shown_with_the_line_of_its_guard():
         r"applies Prepare\(.*: no effect .*\n +\S+\.py, line (\d+): `(.+)` was", failure.first_lines
     )
     assert found[2] in failure.source.splitlines()[int(found[1]) - 1]
+
+
+def test_a_periodic_timer_that_stopped_is_named():
+    assert re.search(
+        r"no timer +g\d\w did not set '\w+' again when it fired", failure_of(STOPS_A_TIMER).first_lines
+    )
 
 
 def test_evidence_is_saved_and_drawn_but_does_not_change_the_id():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -98,6 +99,18 @@ def test_a_copied_folder_is_checked_and_handed_in_under_any_name(copy, run, name
     (folder / FILE).write_text(FORGETFUL)
     assert run(folder, "check", "91.2")[0] == 1
     assert run(folder, "check", "91.2", "--replay")[0] == 1
+
+
+def test_a_replay_prints_every_step_or_those_of_one_node(copy, run):
+    folder = copy("team", FORGETFUL)
+    run(folder, "check", "91.2")
+    replay = "check", "91.2", "--replay"
+    every = re.findall(r"(?m)^step \w+[^:]*: (\w+)", run(folder, *replay, "--all-steps")[1])
+    of_n1 = re.findall(r"(?m)^step \w+[^:]*: (n\d|c\d)", run(folder, *replay, "--node", "n1")[1])
+    assert len(every) > every.count("n1") > 0
+    assert of_n1 == ["n1"] * every.count("n1")
+    status, output = run(folder, *replay, "--node", "nobody")
+    assert (status, "has no node 'nobody'" in output) == (2, True)
 
 
 def test_a_copy_without_its_hidden_files_is_handed_in(copy, run):

@@ -181,7 +181,7 @@ def late_count(run):
 def test_a_failure_lists_only_the_rules_that_it_needs_and_can_be_reproduced_without_its_check():
     found = run_check(check_of(late_count), PROGRAM).counterexample
     (fault,) = found.setup["summary"]["faults"]
-    assert fault.startswith("5 ms: holding back the second count, until 6")
+    assert fault.startswith("5 ms: holding back the second count (1 Count), until 6")
     saved = Counterexample.from_encoded(json.loads(json.dumps(found.encoded())), PROGRAM.classes)
     trace = reproduce(None, PROGRAM, saved).trace
     assert [e.data.value for e in trace if (e.kind, e.node) == ("deliver", "n2")] == [1, 3, 2]

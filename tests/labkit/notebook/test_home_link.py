@@ -10,7 +10,8 @@ from nbformat.sign import NotebookNotary
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_output
 
 from labkit.notebook import home_link
-from labkit.notebook.course.links import HOME_LINK, HOME_PAGE, MAP_LINK
+from labkit.notebook.course.folder import HOME_PAGE
+from labkit.notebook.course.links import HOME_LINK, MAP_LINK
 
 NAME = "labs/01_lab/01_lab.ipynb"
 
@@ -34,7 +35,7 @@ def test_the_link_changes_only_in_the_browser_and_outputs_stay_trusted(tmp_path,
     stored = path.read_bytes()
     assert result(manager.get(NAME))["content"].cells[0].source == MAP_LINK
 
-    (tmp_path / "labs" / HOME_PAGE).touch()
+    (tmp_path / HOME_PAGE).touch()
     result(manager.trust_notebook(NAME))
     for _ in range(2):
         model = result(manager.get(NAME))

@@ -60,7 +60,7 @@ def test_a_large_message_is_shown_as_a_difference_from_an_earlier_one():
     report = Report("1.1", (run_check(Check("1.1", "title", check), LocalProgram.of(Listener)),))
     for text in report._repr_mimebundle_().values():
         assert "Snapshot as in 2, but pods + " in text
-    assert "Snapshot as in 1\n" in str(report)
+    assert "Snapshot as in 1 nothing 3 " in " ".join(str(report).split())
 
 
 def test_a_pass_takes_one_line_and_folds_the_rest():

@@ -1,0 +1,76 @@
+"""Choose the few steps that a report shows first: the symptom, and its likeliest causes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice
+
+from labkit.diagnosis.run_step import RunStep
+from labkit.diagnosis.suspicion import Suspicion
+from labkit.state.diff import Change, differences
+from labkit.state.values import MISSING, Path, lookup
+
+KEY_STEPS_MAX = 5
+SHARED_MIN = 3
+"""A string that keeps this many of its first characters is a version of the old one, not a new value."""
+
+
+def key_steps(symptom: RunStep | None, suspicion: Suspicion, others: Sequence[RunStep]) -> list[RunStep]:
+    """Return the key steps, most relevant first. A stall has no `symptom`. `others` fill the free places."""
+    chosen = [symptom] if symptom else []
+
+    def add(steps: Iterable[RunStep], count: int) -> None:
+        new = (step for step in steps if not (step.only_counts or any(map(step.is_replica_of, chosen))))
+        for step in islice(new, min(count, KEY_STEPS_MAX - len(chosen))):
+            chosen.append(step)  # one by one, because the ranking looks at the steps chosen so far
+
+    suspicious = suspicion.ranked(chosen)
+    if symptom:
+        add(islice(filter(_loses_appended_text, suspicion.steps), 1), 1)
+        add(suspicious, 1)
+        add(_creator(symptom), 1)
+        add(suspicious, 1)
+        add(_last_lossy_restart(suspicion.steps), 1)
+        add(others, 1)
+    add(suspicious, KEY_STEPS_MAX)
+    add(others, KEY_STEPS_MAX)
+    return [step if step is symptom else _at_leader(step) for step in chosen]
+
+
+def _loses_appended_text(step: RunStep) -> bool:
+    """Whether a step replaces a string by an older version of it, or by one that has diverged from it."""
+    if step.is_restart or step.keeps_state:
+        return False
+    return any(map(_is_reverted, differences(step.state_before, step.state)))
+
+
+def _is_reverted(change: Change) -> bool:
+    if not type(change.old) is type(change.new) is str:
+        return False
+    begins_alike = change.new.startswith(change.old[:SHARED_MIN])
+    return begins_alike and not change.new.startswith(change.old)
+
+
+def _creator(step: RunStep) -> Iterator[RunStep]:
+    """Yield the node's latest step that created a value that `step` changes, as a state transfer does."""
+    paths = [change.path for change in differences(step.state_before, step.state)]
+    earlier = step.previous
+    while earlier and earlier.previous:
+        if any(_creates(earlier, path) for path in paths):
+            yield earlier
+            return
+        earlier = earlier.previous
+
+
+def _creates(step: RunStep, path: Path) -> bool:
+    return lookup(step.before, path) is MISSING and lookup(step.after, path) is not MISSING
+
+
+def _last_lossy_restart(steps: Sequence[RunStep]) -> list[RunStep]:
+    return [step for step in steps if step.is_restart and not step.keeps_state][-1:]
+
+
+def _at_leader(step: RunStep) -> RunStep:
+    """Prefer the leader's application of an entry, which has the reply, to a backup's later one."""
+    alternatives = step.cause.deliveries if step.cause else []
+    return next(filter(step.is_replica_of, alternatives), step)
