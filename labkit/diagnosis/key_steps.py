@@ -31,7 +31,6 @@ def key_steps(symptom: RunStep | None, suspicion: Suspicion, others: Sequence[Ru
         add(_creator(symptom), 1)
         add(suspicious, 1)
         add(_last_lossy_restart(suspicion.steps), 1)
-        add(others, 1)
     add(suspicious, KEY_STEPS_MAX)
     add(others, KEY_STEPS_MAX)
     return [step if step is symptom else _at_leader(step) for step in chosen]

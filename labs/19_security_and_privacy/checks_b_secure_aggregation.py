@@ -140,7 +140,7 @@ def expect_sum(rounds: Rounds, survivors: Sequence[str]) -> None:
     expected = vector_sum((rounds.state(id, "update") for id in survivors), rounds.start.modulus)
     result, dropped = rounds.finish(survivors), sorted(set(rounds.ids) - set(survivors))
     clients, gone = ", ".join(rounds.ids), ", ".join(dropped) or "none"
-    about = f"in round {rounds.start.round} with the clients {clients}, {gone} dropped out"
+    about = f"in round {rounds.start.round} (clients: {clients}; dropped out: {gone})"
     expect(
         result is not None,
         f"{about}, and the server got too few shares",

@@ -53,7 +53,7 @@ def failure_of(name):
     loaded = bundle.load()
     check = next(check for check in lab.checks_over(loaded.given) if check.name == bug.rejected_by)
     program = LocalProgram(loaded.namespace)
-    return Failure(section.source, bundle, program, run_check(check, program, minimize=False))
+    return Failure(section.source, bundle, program, run_check(check, program))
 
 
 def test_a_stall_names_the_rule_about_progress_and_the_lock_that_was_left_over():
