@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import io
-from collections.abc import Mapping
+from collections import deque
+from collections.abc import Iterator, Mapping
 from contextlib import redirect_stdout, suppress
 from copy import deepcopy
 from functools import cached_property, lru_cache
@@ -21,9 +22,11 @@ from labkit.nodes.plain import surely_plain
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.source_files import label_of
 from labkit.state.declaration import Display, Show, Snapshot
-from labkit.state.values import Instance, Rules, snapshot
+from labkit.state.text import readable
+from labkit.state.values import MISSING, Instance, LastChange, Rules, is_unchanged, snapshot
 
 _METHODS = (FunctionType, property, cached_property)
+_MUTABLE = (list, dict, set, deque)
 
 
 def snapshot_of(handle: Any, previous: Snapshot | None = None) -> Snapshot:
@@ -32,12 +35,47 @@ def snapshot_of(handle: Any, previous: Snapshot | None = None) -> Snapshot:
     node = getattr(handle, "node", None)
     if isinstance(node, Node):
         attributes = {str(name): value for name, value in own_attributes(node).items()}
+        attributes |= _class_changes(type(node), previous.attributes)
         live = Instance(attributes, type(node).__name__, RULES.private_names(type(node)))
         found = Snapshot(snapshot(live, previous.attributes, RULES), display_of(node))
     else:  # a node in another process
         found = handle.snapshot() if hasattr(handle, "snapshot") else Snapshot(handle.attributes())
         found = found._replace(attributes=snapshot(found.attributes, previous.attributes))
     return found._replace(display=previous.display) if found.display == previous.display else found
+
+
+def _class_changes(cls: type, previous: Mapping[str, Any]) -> dict[str, LastChange]:
+    """Return a node's latest change to each container of its class, under a name such as "Server.log".
+
+    All nodes share these, so each is compared with the latest snapshot of any node. A node's first snapshot
+    reports no change, which may stem from an earlier run. A constant never changes, and so never appears.
+    """
+    changes = {name: last for name, last in previous.items() if isinstance(last, LastChange)}
+    is_first = not getattr(previous, "class_name", "")
+    for owner, name, value in _class_containers(cls):
+        seen = _last_seen(owner)
+        before = seen.get(name, MISSING)
+        seen[name] = snapshot(value, before, RULES)
+        if not (is_first or before is MISSING or is_unchanged(seen[name], before)):
+            number = changes[name].number + 1 if name in changes else 1
+            changes[name] = LastChange(number, before, seen[name])
+    return changes
+
+
+def _class_containers(cls: type) -> Iterator[tuple[type, str, Any]]:
+    """Yield (class, qualified name, value) for the mutable containers of a node's class and its bases."""
+    for owner in cls.__mro__:
+        if owner in Node.__mro__:
+            continue
+        for name, value in vars(owner).items():
+            if isinstance(value, _MUTABLE) and not name.startswith("__"):
+                yield owner, f"{owner.__name__}.{name}", value
+
+
+@lru_cache(maxsize=64)
+def _last_seen(_owner: type) -> dict[str, Any]:
+    """Return the dict that holds the latest snapshots of a class's containers."""
+    return {}
 
 
 def display_of(node: Any) -> Display:
@@ -148,4 +186,6 @@ def _is_given(code: CodeType) -> bool:
     return is_given(label_of(code.co_filename).replace("\\", "/").rpartition("/")[2].partition(".py")[0])
 
 
-RULES = Rules(opaque=(Node, Storage), immutable=(Operation,), private_names=private_names)
+RULES = Rules(
+    opaque=(Node, Storage), immutable=(Operation,), private_names=private_names, member_text=readable
+)

@@ -18,6 +18,10 @@ TABLE_WIDTH, VALUE_WIDTH, KEY_WIDTH, DETAIL_MAX = 108, 40, 24, 400
 """Limits in characters, which make a table fit a notebook in a window of 1,280 pixels."""
 NARROW_COLUMNS, WIDE_COLUMNS, NARROW_WIDTH = 10, 6, 8
 """A strip has up to NARROW_COLUMNS if no entry is longer than NARROW_WIDTH, and else up to WIDE_COLUMNS."""
+ENTRIES_WIDTH = 80
+"""The room for entries without a term, which fits a terminal beside the nodes' names."""
+COLUMNS_MIN = 3
+PARTS_MAX = 8
 
 
 class Row(NamedTuple):
@@ -139,7 +143,7 @@ def _important_keys(
 ) -> list[Any]:
     """Return the keys that should get a column, the most important first."""
     conflicts = [key for row in rows for key in row.conflicts]
-    named = [key for key in keys if type(key) in (int, str) and brief(key) in mentioned]
+    named = [key for key in keys if type(key) in (int, str) and brief(key).strip("'") in mentioned]
     changed = [key for row in rows for key in changed_keys(row.old_entries, row.entries)]
     commits = [row.field.commit_index for row in rows if row.field.commit_index]
     ends = [max(row.entries) for row in rows if set(map(type, row.entries)) == {int}]
@@ -158,7 +162,20 @@ def _columns(rows: Sequence[Row], keys: Sequence[Any], important: Sequence[Any])
     columns = {key: [_entry_cell(key, row) for row in rows] for key in shown}
     if any(len(cell.text) > NARROW_WIDTH for cells in columns.values() for cell in cells):
         shown = _with_neighbours(keys, important, WIDE_COLUMNS)
+    if all(row.field.term == "" for row in rows):
+        shown = _legible(shown, columns)
     return {key: _fitted(columns[key], min(VALUE_WIDTH, TABLE_WIDTH // len(shown))) for key in shown}
+
+
+def _legible(keys: Sequence[Any], columns: Mapping[Any, Sequence[Cell]]) -> list[Any]:
+    """Keep the first keys whose columns fit uncut, because a fragment of an entry says nothing."""
+    room = ENTRIES_WIDTH
+    for count, key in enumerate(keys):
+        texts = [brief(key, KEY_WIDTH), *(cell.text for cell in columns[key])]
+        room -= 2 + min(VALUE_WIDTH, max(map(len, texts)))
+        if room < 0 and count >= COLUMNS_MIN:
+            return list(keys[:count])
+    return list(keys)
 
 
 def _with_neighbours(keys: Sequence[Any], important: Sequence[Any], most: int) -> list[Any]:
@@ -199,7 +216,8 @@ def _label(value: Any, depth: int = 0) -> str:
     parts = list(value if isinstance(value, tuple) else fields_of(value).values())
     if not parts or depth > 2 or short_form_of(value):
         return brief(value, DETAIL_MAX)
-    return " ".join(_label(part, depth + 1) for part in parts[:8] if part is not None) or "None"
+    text = " ".join(_label(part, depth + 1) for part in parts[:PARTS_MAX])
+    return f"{text} …" if len(parts) > PARTS_MAX else text
 
 
 def _fitted(cells: Sequence[Cell], width: int) -> list[Cell]:

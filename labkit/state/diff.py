@@ -14,6 +14,7 @@ from labkit.state.values import (
     Attribute,
     Extended,
     Instance,
+    LastChange,
     Path,
     contents,
     entries,
@@ -75,6 +76,8 @@ def differences(before: Snapshot, after: Snapshot) -> list[Change]:
     changes: list[Change] = []
     for name in changed_keys(old, new):
         values = old.get(name, MISSING), new.get(name, MISSING)
+        if isinstance(last := new.get(name), LastChange):  # other nodes may have changed it in between
+            values = last.before, last.after
         changes += differ.compare((name,), name, *values)
     return changes
 

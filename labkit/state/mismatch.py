@@ -38,6 +38,8 @@ class _Group(NamedTuple):
     opening: str
     pairs: Sequence[_Pair]
     closing: str
+    commas: tuple[str, str] = ("", "")
+    """The trailing comma of the expected and of the actual value, if it is a tuple of one item."""
 
 
 class _Rows(NamedTuple):
@@ -119,10 +121,14 @@ def _split(expected: Any, actual: Any) -> _Group | None:
     if both_are(list):
         return _Group("[", _by_position(expected, actual), "]")
     if both_are(tuple):
-        return _Group("(", _by_position(expected, actual), ")")
-    if both_are(set, frozenset):
+        return _Group("(", _by_position(expected, actual), ")", (_trailing(expected), _trailing(actual)))
+    if both_are(set, frozenset) and expected and actual:  # an empty set has no braces
         return _Group("{", list(_by_member(expected, actual)), "}")
     return None
+
+
+def _trailing(items: tuple[Any, ...]) -> str:
+    return "," if len(items) == 1 else ""
 
 
 def _by_field(expected: Any, actual: Any) -> Iterator[_Pair]:
@@ -201,6 +207,7 @@ def _enclosed(group: _Group, items: Iterable[_Rows]) -> _Rows:
         body = _joined([body, comma, item])
         if len(body.carets) > WIDTH:
             break
+    body = _joined([body, _padded(*group.commas)])
     return _joined([_padded(group.opening, group.opening), body, _padded(group.closing, group.closing)])
 
 

@@ -73,7 +73,8 @@ class Table(NamedTuple):
 
     def lines(self) -> list[str]:
         """Format the table for a terminal, with the signs that ``Comparison.text`` explains."""
-        for limit in range(40, 2 if self.title else 15, -1):  # scalars may overflow, but stay legible
+        has_terms = any(cell.short_tag for cell in self.cells)
+        for limit in range(40, 2 if has_terms else 15, -1):  # other cells may overflow, but stay legible
             rows = [
                 self.headings,
                 *([label, *(_text(c, limit) for c in cells)] for label, cells in self.rows),

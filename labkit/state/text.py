@@ -19,6 +19,8 @@ VALUE_MAX, MESSAGE_MAX, SHORT_MAX, FIELD_MIN = 64, 140, 24, 12
 UNLIMITED, LEVELS_MAX = 1 << 30, 100
 SUMMARY_MAX = 200
 """``text`` uses short forms up to this limit."""
+RECORD_MIN = 48
+"""The width at which a shortened message still shows the fields that identify it."""
 POSITIONAL_MAX = 2
 """A message with at most this many fields is shown without their names."""
 UNNAMED = "__unnamed_fields__"
@@ -84,12 +86,12 @@ def readable(value: Any, limit: int = UNLIMITED, *, is_exact: bool = False) -> s
     text = _prefix(value, limit)
     if len(text) <= limit:
         return text
+    if short_form_of(value):  # if little of it fits, its beginning says the most
+        return cut(text, limit) if limit >= SHORT_MAX else f"{text[: max(0, limit - 1)]}…"
     group = _group(value)
-    if group is None or not group.items or limit < len(group.opening) + 2 or short_form_of(value):
+    if group is None or not group.items or limit < len(group.opening) + 2:
         return cut(text, limit)
-    room = limit - len(group.opening) - len(group.closing)
-    body = _fields_within(group, room) if group.is_record else _items_within(group, room)
-    return f"{group.opening}{body}{group.closing}" if len(body) <= room else group.elided
+    return _within(group, limit)
 
 
 def text(value: Any, limit: int = SUMMARY_MAX) -> str:
@@ -234,6 +236,19 @@ def _word(value: Any) -> str:
 def _abbreviated(text: str) -> str:
     """Shorten a hexadecimal hash or signature, which would otherwise crowd out the other fields."""
     return f"{text[:8]}…" if _DIGEST.fullmatch(text) else text
+
+
+def _within(group: _Group, limit: int) -> str:
+    """Shorten a group to `limit` characters. A few messages are all shown, each with its first fields."""
+    room = limit - len(group.opening) - len(group.closing)
+    each = (room + 2) // len(group.items) - 2
+    if group.is_record:
+        body = _fields_within(group, room)
+    elif each >= RECORD_MIN and not group.labels and all(map(is_message, group.items)):
+        body = ", ".join(readable(item, each) for item in group.items)
+    else:
+        body = _items_within(group, room)
+    return f"{group.opening}{body}{group.closing}" if len(body) <= room else group.elided
 
 
 def _fields_within(group: _Group, room: int) -> str:

@@ -7,7 +7,7 @@ becomes an ``Instance``, a container with attributes becomes ``Extended``, and a
 from __future__ import annotations
 
 import re
-from collections import OrderedDict, defaultdict, deque
+from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from enum import Enum
@@ -58,6 +58,14 @@ class Instance(dict[str, Any]):
         return f"{self.class_name}({', '.join(f'{name}={value!r}' for name, value in public(self).items())})"
 
 
+class LastChange(NamedTuple):
+    """A node's latest change to a value that all nodes share. `number` counts that node's changes to it."""
+
+    number: int
+    before: Any
+    after: Any
+
+
 class Extended:
     """A snapshot of a container that also has `attributes`, such as a list subclass with an offset."""
 
@@ -104,6 +112,8 @@ class Rules(NamedTuple):
     opaque: tuple[type, ...] = ()
     immutable: tuple[type, ...] = ()
     private_names: Callable[[type], frozenset[str]] = lambda _cls: frozenset()
+    member_text: Callable[[Any], str] = repr
+    """Formats the snapshot of a mutable object in a set."""
 
 
 def is_message(value: object) -> bool:
@@ -305,7 +315,8 @@ class _Copier:
         if isinstance(value, dict | list | deque | set):
             return self._container(value, previous, depth)
         if isinstance(value, frozenset):
-            return value
+            members = self._members(value, previous, depth)
+            return value if members == value else frozenset(members)
         if isinstance(value, tuple):
             return self._tuple(value, previous, depth)
         if isinstance(value, bytearray):
@@ -317,7 +328,7 @@ class _Copier:
         if isinstance(value, dict):
             items = self._items(value, previous, depth)
         elif isinstance(value, set):
-            items = set(value)
+            items = self._members(value, previous, depth)
         else:
             items = self._sequence(list(value), previous, depth)
         if type(value) in _CONTAINERS:
@@ -327,6 +338,19 @@ class _Copier:
             return items
         made = extended(items, self._new_copy(attributes, getattr(previous, "attributes", MISSING), depth))
         return previous if is_unchanged(made, previous) else made
+
+    def _members(self, value: Collection[Any], previous: Any, depth: int) -> set[Any]:
+        """Copy a set. A mutable member's copy has no hash, so it becomes text, numbered if it is repeated."""
+        members = set(value)
+        texts = Counter[str]()
+        for member in members.difference(previous if isinstance(previous, set | frozenset) else ()):
+            made = member if _is_frozen(member) else self.copy(member, MISSING, depth)
+            if _has_instance(made):
+                text = self._rules.member_text(made)
+                texts[text] += 1
+                members.discard(member)
+                members.add(Text(text if texts[text] == 1 else f"{text} #{texts[text]}"))
+        return members
 
     def _tuple(self, value: tuple[Any, ...], previous: Any, depth: int) -> Any:
         items = self._sequence(list(value), previous, depth)
@@ -369,6 +393,16 @@ class _Copier:
         fields = slots | getattr(value, "__dict__", {})
         fields.pop("__orig_class__", None)  # set by a call such as Counter[str]()
         return Instance(fields, kind.__name__, self._rules.private_names(kind) if fields else frozenset())
+
+
+def _has_instance(made: Any) -> bool:
+    """Whether a snapshot is that of an object, or of a tuple with an object in it."""
+    return isinstance(made, Instance) or (isinstance(made, tuple) and any(map(_has_instance, made)))
+
+
+def _is_frozen(value: Any) -> bool:
+    """Whether `value` is an instance of a frozen dataclass."""
+    return getattr(getattr(type(value), "__dataclass_params__", None), "frozen", False)
 
 
 def _plain_dict(value: dict[Any, Any]) -> dict[Any, Any]:
