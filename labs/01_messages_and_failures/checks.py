@@ -1039,10 +1039,11 @@ def expect_server_follows_model(node, *, restarts=False):
         copies[request] = copies.get(request, 0) + 1
         sent = node.deliver("c1", request)
         wanted = [latest[session]] if request.number == latest[session].number else []
-        expect(
-            sent == wanted,
-            f"copy {copies[request]} of {request} got {sent or 'no reply'}, expected "
-            f"{wanted or 'no reply'}; the session's latest request is number {latest[session].number}",
+        expect_equal(
+            sent,
+            wanted,
+            f"the session's latest request is number {latest[session].number}; the replies to copy "
+            f"{copies[request]} of {request} are wrong",
             rule=rule_for(sent, wanted, copies[request] > 1),
         )
 
@@ -1071,9 +1072,10 @@ def expect_many_sessions(node, count=20):
             session = f"s{place}"
             sent = node.deliver("c1", Request(session, 1, "append", "table 9", "x"))
             wanted = [Reply(session, 1, "x" * place)]
-            expect(
-                sent == wanted,
-                f"session {place} of {count} sent its append{how} and got {sent or 'no reply'}, expected {wanted}",
+            expect_equal(
+                sent,
+                wanted,
+                f"session {place} of {count} sent its append{how}; the replies are wrong",
                 look_at=FORGOTTEN if how and f"'s{count}'" in remembered and repr(session) not in remembered else "",
                 rule=rule_for(sent, wanted, bool(how)),
             )

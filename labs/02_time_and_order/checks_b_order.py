@@ -9,6 +9,7 @@ from random import Random
 from given import BALANCE, Ack, Marker, Post, Request, Transfer
 
 from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, expect_equal, scenarios, walks
+from labkit.judging.verdict import monitored
 from labkit.nodes.facts import Violation
 from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
@@ -252,11 +253,7 @@ def copies_are_dropped(program):
             rule=HELD,
         )
     wanted = (first.text, second.text, third.text)
-    expect(
-        feed(node) == wanted,
-        f"after some duplicates arrived, n2 has delivered {feed(node)}, expected {wanted}",
-        rule=ONCE,
-    )
+    expect_equal(feed(node), wanted, "after some duplicates arrived, n2's delivered posts are wrong", rule=ONCE)
     for number in (3, 2, 1):
         node.deliver("n4", Post("n4", (2, 0, 1, number), first.text))
     expect(
@@ -414,12 +411,13 @@ def waits_for_all(program):
     node = members(program, "TotalForum", "n2", 4)
     tell = Numbered(node)
     tell("n3", Ack, 2)
-    tell("n1", Request, 5, "n1", "first")
-    for source, time in (("n3", 3), ("n4", 9), ("n1", 20)):
-        tell(source, Ack, time)
+    request = ("n1", Request, 5, "n1", "first")
+    for arrivals in ([request, ("n3", Ack, 3)], [("n4", Ack, 9)], [("n1", Ack, 20)]):
+        for arrival in monitored(lambda: not feed(node), arrivals):
+            tell(*arrival)
         expect(
             not feed(node),
-            f"n2 delivered {feed(node)}, a request with timestamp 5, but n3's latest timestamp is 3, "
+            "n2 delivered a request with timestamp 5, but has no timestamp above 3 from n3, "
             "so a request from n3 with timestamp 4 may still be in flight",
         )
     tell("n3", Ack, 8)
@@ -431,28 +429,27 @@ def waits_for_all(program):
     )
     node = members(program, "TotalForum", "n2", 4)
     tell = Numbered(node)
-    tell("n4", Request, 5, "n4", "second")
-    tell("n3", Ack, 9)
-    tell("n1", Ack, 4)
+    arrivals = ("n4", Request, 5, "n4", "second"), ("n3", Ack, 9), ("n1", Ack, 4)
+    for arrival in monitored(lambda: not feed(node), arrivals):
+        tell(*arrival)
     expect(
         not feed(node),
-        "n1's latest timestamp is 4, so its request (5, n1) could still precede (5, n4), but n2 delivered "
-        f"{feed(node)}",
+        "n2 delivered the request (5, n4), but has no timestamp above 4 from n1, so a request (5, n1) could "
+        "still precede it",
     )
     for id, *peers in GROUPS[1:]:
         node = by_hand(program, "TotalForum", id, peers=peers)
         tell = Numbered(node)
         for turn, slow in enumerate(peers):  # each peer in turn is the last to reach the request
             time, author, before = 10 * turn + 8, peers[turn - 1], feed(node)
-            tell(author, Request, time, author, "same text")
-            for peer in peers:
-                if peer not in (author, slow):
-                    tell(peer, Ack, time + turn % 2)
-            tell(slow, Ack, time - 2)
+            acks = [(peer, Ack, time + turn % 2) for peer in peers if peer not in (author, slow)]
+            arrivals = (author, Request, time, author, "same text"), *acks, (slow, Ack, time - 2)
+            for arrival in monitored(lambda node=node, before=before: feed(node) == before, arrivals):
+                tell(*arrival)
             expect(
                 feed(node) == before,
                 f"{id} delivered a request with timestamp {time}, but {slow}, one of its {len(peers)} "
-                f"peers, has only reached {time - 2}",
+                f"peers, has sent no timestamp above {time - 2}",
             )
             tell(slow, Ack, time)
             expect(
@@ -500,10 +497,10 @@ def by_time_and_author(program):
         for author in authors:
             tell(author, Ack, 9)
         texts = ("n1.1", "n10.1", "n2.1", "n3.1")
-        expect(
-            feed(node) == texts,
-            f"n2 and then {', '.join(authors)} each sent a request with timestamp 1; n2 delivered "
-            f"{feed(node)}, expected {texts}",
+        expect_equal(
+            feed(node),
+            texts,
+            f"n2 and then {', '.join(authors)} each sent a request with timestamp 1; n2's deliveries are wrong",
             look_at="how you break a tie: authors are compared as strings, including this node"
             if sorted(feed(node)) == sorted(texts)
             else "",

@@ -218,10 +218,10 @@ def news_is_kept(program):
     node.deliver("c1", Request(1, "post", "smoke"))
     wanted = ("n3 sees 1", "n3 sees 2", "smoke")
     got = book_of(node)
-    expect(got == wanted, f"n5 received two updates and created one, but a read returned {got}, expected {wanted}")
+    expect_equal(got, wanted, "n5 received two updates and created one; the result of a read is wrong")
     node.restart()
     got = book_of(node)
-    expect(got == wanted, f"after a crash, a read at n5 returned {got}, expected {wanted}")
+    expect_equal(got, wanted, "after a crash, the result of a read at n5 is wrong")
     for count, id in ((1, "n1"), (2, "n2"), (3, "n1"), (12, "n6")):
         ids = tuple(f"n{number}" for number in range(1, count + 1))
         node, book = tower_of(program, id=id, ids=ids), set()
@@ -590,10 +590,10 @@ def tired_of_a_rumour(program):
             replies[seen("n4", 1)[0]] = 0
         spread = {s for what in a_round(node).values() for sightings in what for s in sightings}
         hot = {rumour for rumour, count in replies.items() if count < TIRED}
-        expect(
-            spread == hot,
-            f"the numbers of Known replies are {replies} (self.tired is {TIRED}); n5 spread "
-            f"{sorted(spread)}, expected {sorted(hot)}",
+        expect_equal(
+            spread,
+            hot,
+            f"the numbers of Known replies are {replies} (self.tired is {TIRED}); n5 spread the wrong set of rumours",
             look_at="whether you change the count of a rumour that is still hot" if spread - hot else "",
         )
 
@@ -1077,6 +1077,7 @@ def partitions_heal(program):
     for count, runs in ((9, 4), (5, 4)):
 
         def play(run, count=count):
+            run.is_directed = True
             chance = Stream(run.seed, "sides")
             side = chance.some(run.system.node_ids)[: count // 2]
             rest = [id for id, _ in run.system.members if id not in side]
@@ -1154,6 +1155,7 @@ def hubs_may_burn(program):
     for role in ("Star", "Courier"):
 
         def play(run):
+            run.is_directed = True
             run.at(30, run.crash, "n1")
             run.run(25_000)
             expect_all_have_all(run, "25 s after the hub crashed")
@@ -1191,6 +1193,7 @@ def rumours_spread_and_die(program):
 @checks("3.G", "rumour mongering with anti-entropy reaches every node", points=2)
 def backed_rumours_reach_all(program):
     def play(run):
+        run.is_directed = True
         run.at(0, run.isolate, "n7").at(3_000, run.heal)
         run.run(15_000)
         expect_all_have_all(run, "12 s after the partition healed")

@@ -974,6 +974,7 @@ def crashes_are_found(program):
     for count, dying in ((7, 1), (5, 2), (2, 1)):
 
         def play(run, count=count, dying=dying):
+            run.is_directed = True
             ids = Stream(run.seed, "who dies").some(run.system.node_ids)[:dying]
             ids = ids if len(ids) < count else ids[:1]
             missing = watch(run, [i for i in run.system.node_ids if i not in ids], 9_000)
@@ -989,6 +990,7 @@ def crashes_are_found(program):
 @checks("3.M", "a restarted member rejoins", points=2)
 def restarts_are_seen(program):
     def play(run):
+        run.is_directed = True
         id = Stream(run.seed, "who").choice(run.system.node_ids)
         run.at(1_000, run.crash, id).at(9_000, run.restart, id).run(8_900)
         with REMOVED:
@@ -1030,6 +1032,7 @@ def losses_strike_nobody_off(program):
 @checks("3.M", "one broken link causes no suspicion", points=2, source=f"{SWIM}, section 3.1")
 def broken_pairs_stay(program):
     def play(run):
+        run.is_directed = True
         one, two = Stream(run.seed, "pair").choice(run.system.node_ids[:3]), "n5"
         missing = watch(run, run.system.node_ids, 20_000)
         run.at(0, run.cut, one, two).at(0, run.cut, two, one).run(20_000)
@@ -1046,6 +1049,7 @@ def broken_pairs_stay(program):
 @checks("3.M", "the group reunites after a partition", points=3)
 def partitions_heal_lists(program):
     def play(run):
+        run.is_directed = True
         side = Stream(run.seed, "side").some(run.system.node_ids)[:3]
         rest = [id for id in run.system.node_ids if id not in side]
         run.at(500, run.partition, side, rest).run(12_000)
@@ -1116,6 +1120,7 @@ def load_is_constant(program):
     for count in (8, 30):
 
         def play(run, count=count):
+            run.is_directed = True
             run.run(4_000)
             each = messages_between_nodes(run) / count / 4
             expect(

@@ -853,6 +853,7 @@ def mend(run, id):
 @checks("4.V", "both roles are filled again after each single crash", points=3)
 def always_a_primary(program):
     def play(run):
+        run.is_directed = True
         chance, nodes = Stream(run.seed, "who"), run.system.node_ids[1:]
         run.run(300)
         for turn in range(7):

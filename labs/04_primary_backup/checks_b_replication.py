@@ -75,7 +75,7 @@ def sessions_apart(program):
     one(node, "c1", 1, "append", "list", "a;")
     for number in range(2, 6):
         got, wanted = one(node, "c1", number, "get", "list"), Reply("c1", number, "a;")
-        expect(got == wanted, f"c1 appended 'a;', and its new get returned {got}, expected {wanted}", rule=NEW_REQUEST)
+        expect_equal(got, wanted, "c1 appended 'a;'; the reply to its new get is wrong", rule=NEW_REQUEST)
     one(node, "c2", 1, "append", "list", "b;")
     one(node, "c2", 2, "append", "list", "c;")
     one(node, "c1", 6, "append", "list", "d;")
@@ -124,11 +124,7 @@ def copies_get_the_same(program):
         first = one(node, "c2", number, "get", "cup")
         one(node, "c1", number, "put", "cup", then)
         again = one(node, "c2", number, "get", "cup")
-        expect(
-            first == Reply("c2", number, there),
-            f"c2's new get returned {first}, expected {Reply('c2', number, there)}",
-            rule=NEW_REQUEST,
-        )
+        expect_equal(first, Reply("c2", number, there), "the reply to c2's new get is wrong", rule=NEW_REQUEST)
         expect(
             again == first,
             f"c2's get returned {first}; after a put by c1, its duplicate returned {again}, expected the same reply",
@@ -660,10 +656,11 @@ def backup_remembers_replies(program):
         rule=EVERY_INDEX,
     )
     got, wanted = dict(node.observe()["answered"]).get("c3"), Reply("c3", 1, "a;b;")
-    expect(
-        got == wanted,
-        f"the backup received a put of 'a;', an append of 'b;', a get from c3 and another append; its reply "
-        f"table has {got} for c3, expected {wanted}",
+    expect_equal(
+        got,
+        wanted,
+        "the backup received a put of 'a;', an append of 'b;', a get from c3 and another append; "
+        "the entry for c3 in its reply table is wrong",
         rule=EVERY_INDEX,
     )
 
@@ -866,7 +863,7 @@ def state_first(program):
     )
     state = node.sent_to("n2", State)
     wanted = State(2, 2, (("list", "c1.1;c2.1;"),), (Reply("c1", 1, None), Reply("c2", 1, None)))
-    expect(state == wanted, f"n1 sent {state} to the new backup, expected {wanted}")
+    expect_equal(state, wanted, "n1 sent the wrong State to the new backup")
     replies = take(node, request("c1", 2))
     node.fire("ping")
     expect(
@@ -1084,6 +1081,7 @@ def one_at_a_time(run, turns, nodes):
 @checks("4.9", "a restarted server catches up and can take over", points=3, invariants=LINEARIZABLE)
 def rejoining_catches_up(program):
     def play(run):
+        run.is_directed = True
         one_at_a_time(run, 4, run.system.node_ids[1:])
         run.run(run.now_ms + 1_500)
         all_ended(run, "two servers crashed one at a time, with time to recover in between")
@@ -1293,7 +1291,7 @@ def survives_one_crash(program):
     def play(run):
         one_at_a_time(run, 5, run.system.node_ids[1:])
         run.run(run.now_ms + 3_000)
-        all_ended(run, "servers crashed one at a time, with time to recover in between")
+        all_ended(run, "at most one server was down at a time, with time to recover after a crash")
 
     link = Link(delay_ms=(1, 15), loss=0.03, duplication=0.1)
     for stores in (2, 3):
@@ -1316,6 +1314,7 @@ def survives_one_crash(program):
 )
 def unheard_is_unanswered(program):
     def play(run):
+        run.is_directed = True
         chance = Stream(run.seed, "unheard")
         run.run(300 + chance.below(100))
         view = run.observe(VIEW_SERVICE)["view"]
@@ -1341,6 +1340,7 @@ def unheard_is_unanswered(program):
 )
 def crash_between_steps(program):
     def play(run):
+        run.is_directed = True
         chance = Stream(run.seed, "between steps")
         run.run(250 + chance.below(200))
         if run.violation:
@@ -1370,6 +1370,7 @@ def cut_off(run, primary, reach):
 @checks("4.P", "a deposed primary completes no new request, not even a read", points=4, invariants=LINEARIZABLE)
 def old_primary_is_silent(program):
     def play(run):
+        run.is_directed = True
         chance = Stream(run.seed, "old primary")
         run.run(250 + chance.below(100))
         if run.violation:
@@ -1425,6 +1426,7 @@ def linear_through_faults(program):
 @checks("4.P", "a backup that crashes during its state transfer is replaced", points=2, invariants=LINEARIZABLE)
 def dead_newcomers_are_replaced(program):
     def play(run):
+        run.is_directed = True
         chance = Stream(run.seed, "newcomers")
         run.run(400)
         for _ in range(3):
@@ -1477,6 +1479,7 @@ def few_messages_to_service(program):
 @checks("4.P", "the store survives a restart of the view service", points=2, invariants=LINEARIZABLE)
 def service_comes_back(program):
     def play(run):
+        run.is_directed = True
         chance = Stream(run.seed, "service")
         run.run(300 + chance.below(200))
         run.crash(VIEW_SERVICE)

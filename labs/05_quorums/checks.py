@@ -80,7 +80,7 @@ def expect_result(node, operation, result, situation, look_at="", rule=None):
     got, wanted = node.outcome(operation), ("ok", result)
     what = f"{situation}; the outcome of the {operation.f} is {got or 'pending'}, expected {wanted}"
     expect(got is not None, what, look_at=look_at, rule=rule)
-    expect(got == wanted, what, rule=outcome_rule(got, wanted))
+    expect_equal(got, wanted, f"{situation}; the outcome of the {operation.f} is wrong", rule=outcome_rule(got, wanted))
 
 
 def choice_advice(pairs, value):
@@ -99,9 +99,10 @@ def expect_newest(node, operation, replies, situation):
     """The read has returned the newest value in `replies`, which maps replicas to (tag, value)."""
     got, pairs = node.outcome(operation), list(replies.values())
     wanted = "ok", max(pairs, key=lambda pair: pair[0])[1]
-    what = f"{situation}the replies were {pairs}; the outcome of the read is {got or 'pending'}, expected {wanted}"
-    expect(got in [("ok", value) for _, value in pairs], what, rule=outcome_rule(got, wanted))
-    expect(got == wanted, what, look_at=choice_advice(pairs, got[1]))
+    what = f"{situation}the replies were {pairs}; the outcome of the read is {'wrong' if got else 'pending'}"
+    if got not in [("ok", value) for _, value in pairs]:
+        expect_equal(got, wanted, what, rule=outcome_rule(got, wanted))
+    expect_equal(got, wanted, what, look_at=choice_advice(pairs, got[1]))
 
 
 class Calls:
@@ -674,10 +675,10 @@ def repair_of_latecomers(program):
         before = len(node.sent)
         tell(node, n3=late)
         got = repairs(node, before)
-        expect(
-            got == {lagging: NEW},
-            f"n1 replied {early}, and later n3 replied {late}; c1 sent these repairs: {got or 'none'}, "
-            f"expected {NEW} to {lagging}",
+        expect_equal(
+            got,
+            {lagging: NEW},
+            f"n1 replied {early}, and later n3 replied {late}; c1's repairs, by replica, are wrong",
             rule=repair_rule(got, [lagging], NEW),
         )
     node = store_of(program, "R1W2")
@@ -687,10 +688,10 @@ def repair_of_latecomers(program):
     before = len(node.sent)
     tell(node, n3=NEW)
     got = repairs(node, before)
-    expect(
-        got == {"n1": NEW, "n2": NEW},
-        f"n1 had no value, n2 replied {OLD}, and then n3 replied {NEW}; c1 sent these repairs: "
-        f"{got or 'none'}, expected {NEW} to n1 and n2",
+    expect_equal(
+        got,
+        {"n1": NEW, "n2": NEW},
+        f"n1 had no value, n2 replied {OLD}, and then n3 replied {NEW}; c1's repairs, by replica, are wrong",
         rule=repair_rule(got, ["n1", "n2"], NEW),
     )
     node = store_of(program, "R2W2")

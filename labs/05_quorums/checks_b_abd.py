@@ -25,13 +25,14 @@ from labkit import (
     by_hand,
     checks,
     expect,
+    expect_equal,
     linearizable,
     questions,
     scenarios,
     walks,
 )
 from labkit.consistency.models import Register
-from labkit.judging.verdict import Broken
+from labkit.judging.verdict import Broken, monitored
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
@@ -119,19 +120,21 @@ def replica_keeps_the_newest(program):
         before, is_newer = newest, tag > newest[0]
         newest = max(newest, (tag, value))
         got = asked(node)
-        expect(
-            got == newest,
-            f"n1 had {before} and received an update with {(tag, value)}; it now has {got}, expected {newest}",
+        expect_equal(
+            got,
+            newest,
+            f"n1 had {before} and received an update with {(tag, value)}; its (tag, value) is now wrong",
             look_at="the condition under which you apply an update, and what you assign" if is_newer else "",
             rule=APPLIES_NEWER if is_newer else None,
         )
     for client, phase, tag in (("c2", 1, (14, "c10")), ("c2", 0, (14, "c9")), ("c1", 50, (14, "c10"))):
         node.deliver(client, Update(phase, tag, f"by {tag[1]}"))
         before, newest, got = newest, max(newest, (tag, f"by {tag[1]}")), asked(node)
-        expect(
-            got == newest,
-            f"n1 had {before} and received an update from {client} in phase {phase} with tag {tag}; it now has "
-            f"{got}, expected {newest}",
+        expect_equal(
+            got,
+            newest,
+            f"n1 had {before} and received an update from {client} in phase {phase} with tag {tag}; "
+            "its (tag, value) is now wrong",
             rule=replica_compares_writers if tag[0] == before[0][0] else APPLIES_NEWER,
         )
 
@@ -413,7 +416,7 @@ def copies_count_once(program):
         answer(node, sender)
         expect(
             node.outcome(operation) is None,
-            f"c1 treated the replies from {', '.join(senders[:count])} as a majority of 5 replicas",
+            f"c1 ended the write after replies from {', '.join(senders[:count])}, which is no majority of 5 replicas",
         )
     expect(node.timers, "c1 cancelled its timer after replies from only 2 of 5 replicas", rule=KEEPS_TIMER)
     answer(node, "n1")
@@ -463,11 +466,11 @@ def stale_replies_do_not_count(program):
     node.invoke("write", None, "first")
     answer(node, "n1", "n2")
     second = node.invoke("write", None, "second")
-    for replica in ("n3", "n1", "n2"):
+    for replica in monitored(lambda: node.outcome(second) is None, ("n3", "n1", "n2")):
         node.deliver(replica, UpdateReply(1))
     expect(
         node.outcome(second) is None,
-        "c1 counted delayed replies to phase 1 towards the majority of phase 2",
+        "c1 ended the operation of phase 2 on a delayed reply to phase 1",
     )
     expect(node.timers, "delayed replies to phase 1 made c1 cancel its timer in phase 2", rule=KEEPS_TIMER)
     answer(node, "n3")
@@ -802,9 +805,10 @@ class RegisterCalls(Shared):
 
     def _expect_write_back(self, sent, newest):
         got = {to: (message.tag, message.value) for to, message in sent if isinstance(message, Update)}
-        expect(
-            got == dict.fromkeys(signs(3), newest),
-            f"{self._said()}; c1 wrote back {got or 'nothing'}, expected {newest} to all",
+        expect_equal(
+            got,
+            dict.fromkeys(signs(3), newest),
+            f"{self._said()}; c1's write-backs, by replica, are wrong",
             rule=read_writes_back,
         )
         self._ask()
@@ -1324,6 +1328,7 @@ def majority_is_enough(program):
     calls = sum(len(calls) for _, calls in system.workload)
 
     def play(run):
+        run.is_directed = True
         chance = Stream(run.seed, "the minority")
         first, second = chance.choice(system.node_ids[:3]), chance.choice(system.node_ids[3:])
         run.at(20, run.crash, first).at(90, run.isolate, second)
@@ -1392,6 +1397,7 @@ def apart(program, system, *sides, without):
     """Cut the system in two for a while; the clients `without` reach no majority then."""
 
     def play(run):
+        run.is_directed = True
         begin_ms = Stream(run.seed, "when").between(10, 60)
         end_ms = begin_ms + 3 * PATIENCE_MS
         run.at(begin_ms, run.partition, *sides).at(end_ms, run.heal).run(end_ms)

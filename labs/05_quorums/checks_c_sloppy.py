@@ -130,19 +130,19 @@ def stand_ins_in_order(program):
         (7, ("n2", "n3", "n4", "n5"), {"n1": None, "n6": "n2", "n7": "n3"}),
     ):
         got = chosen(program, count, down)
-        expect(
-            got == wanted,
-            f"with {', '.join(down)} down out of {count} replicas, c1 wrote to {got} (replica: owner), "
-            f"expected {wanted}",
+        expect_equal(
+            got,
+            wanted,
+            f"with {', '.join(down)} down out of {count} replicas, c1's writes (replica: owner) are wrong",
             rule=targets_rule(got, wanted),
         )
     node = by_hand(program, "SafeStore", "c1", peers=shelves(6))
     for down, wanted in ((("n1", "n4"), {"n2": None, "n3": None, "n5": "n1"}), (("n2",), {"n1": None, "n3": None, "n4": "n2"})):
         got = chosen(program, 6, down, node)
-        expect(
-            got == wanted,
-            f"during this write, {', '.join(down)} did not reply; c1 wrote to {got} (replica: owner), "
-            f"expected {wanted}",
+        expect_equal(
+            got,
+            wanted,
+            f"during this write, {', '.join(down)} did not reply; c1's writes (replica: owner) are wrong",
             rule=targets_rule(got, wanted),
         )
     peers = ("n10", "n11", "n2", "n30", "n4", "n5", "n7")
@@ -154,10 +154,11 @@ def stand_ins_in_order(program):
         (("n11", "n2"), {"n10": None, "n30": "n11", "n4": "n2"}),
     ):
         got = chosen(program, len(peers), down, node)
-        expect(
-            got == wanted,
-            f"the preference list is {peers}, and {', '.join(down) or 'no replica'} timed out; c1 wrote to "
-            f"{got} (replica: owner), expected {wanted}",
+        expect_equal(
+            got,
+            wanted,
+            f"the preference list is {peers}, and {', '.join(down) or 'no replica'} timed out; "
+            "c1's writes (replica: owner) are wrong",
             look_at="the order of self.peers, which need not be the numeric order of the ids",
             rule=targets_rule(got, wanted),
         )
@@ -172,10 +173,10 @@ def stand_ins_in_order(program):
         node.fire()
     got = {to: getattr(message, "owner", None) for to, message in node.sent[before:]}
     wanted = {"n5": "n1", "n6": "n2"}
-    expect(
-        got == wanted,
-        f"n2 and n3 timed out, and later n1 and n4 did too; c1 then wrote to {got} (replica: owner), "
-        f"expected {wanted}",
+    expect_equal(
+        got,
+        wanted,
+        "n2 and n3 timed out, and later n1 and n4 did too; c1's writes (replica: owner) are wrong",
         look_at="the pairs: they follow the preference list, not the order in which replicas were suspected",
         rule=PAIRS,
     )
@@ -196,10 +197,10 @@ def stand_ins_run_out(program):
         (4, ("n3", "n4"), {"n1": None, "n2": None}),
     ):
         got = chosen(program, count, down)
-        expect(
-            got == wanted,
-            f"with {', '.join(down)} down out of {count} replicas, c1 wrote to {got} (replica: owner), "
-            f"expected {wanted}",
+        expect_equal(
+            got,
+            wanted,
+            f"with {', '.join(down)} down out of {count} replicas, c1's writes (replica: owner) are wrong",
             rule=targets_rule(got, wanted),
         )
 
@@ -667,10 +668,10 @@ def answers_with_the_newest(program):
         node.deliver("c2", Query(7))
         reply = node.sent_to("c2", QueryReply)
         got = reply.tag, reply.value
-        expect(
-            got == wanted,
-            f"n4 holds {own or 'no value'} and {hints or 'no hints'}; it replied to a query with {got}, "
-            f"expected {wanted}",
+        expect_equal(
+            got,
+            wanted,
+            f"n4 holds {own or 'no value'} and {hints or 'no hints'}; its reply to a query is wrong",
             look_at=choice_advice([own or (NO_TAG, None), *hints.values()], reply.value)
             if reply.value != wanted[1]
             else "",
@@ -707,7 +708,7 @@ def answers_with_the_newest(program):
         node.deliver("c1", message)
         node.deliver("c2", Query(9))
         got, wanted = node.sent_to("c2", QueryReply), QueryReply(9, message.tag, message.value)
-        expect(got == wanted, f"after {message}, n4 replied to a query with {got}, expected {wanted}")
+        expect_equal(got, wanted, f"after {message}, n4's reply to a query is wrong")
     questions(program, Holding)
 
 
@@ -767,6 +768,7 @@ def away(run, begin_ms, end_ms, homes):
 )
 def available_without_homes(program):
     def play(run):
+        run.is_directed = True
         chance = Stream(run.seed, "away")
         homes = shelves(HOMES)[chance.below(2) :]
         away(run, 0, 9_000, homes)
@@ -792,6 +794,7 @@ def available_without_homes(program):
 )
 def reads_its_writes(program):
     def play(run):
+        run.is_directed = True
         away(run, 0, 9_000, shelves(2 + Stream(run.seed, "away").below(2)))
         run.run(8_000)
         last = None

@@ -632,6 +632,7 @@ def repair_stays_cheap(program):
         system = System.of(2, "MerkleStore", client="Caller", workload=works, gap_ms=5)
 
         def play(run):
+            run.is_directed = True
             chance = Stream(run.seed, "cut")
             run.partition(["n1", "c1"], ["n2", "c2"])
             run.at(60 + chance.below(20), run.heal).run(260)

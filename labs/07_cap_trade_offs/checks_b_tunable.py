@@ -252,7 +252,7 @@ def expect_needed(program, level, kind, count, needed, node=None):
         )
         found(node, **{replica: NEW})
         expect(
-            node.outcome(operation) is None, f"at {level}, a duplicate reply from {replica} was counted as a second replica"
+            node.outcome(operation) is None, f"at {level}, the operation ended on a duplicate reply from {replica}"
         )
     expect(
         node.outcome(operation) is not None,
@@ -1104,6 +1104,7 @@ def sides_of_a_partition(program):
         system = till(5, "TunableClient", "wr" * 20, "wr" * 20, read=level, write=level)
 
         def play(run, level=level):
+            run.is_directed = True
             run.at(1, run.partition, *sides).run(4 * PATIENCE_MS)
             if run.violation:
                 return
@@ -1145,6 +1146,7 @@ def travellers_are_refused(program):
     west, east = ["n1", "n2", "n3"], ["n4", "n5"]
 
     def play(run):
+        run.is_directed = True
         travels(run, "c1", [(0, "n1"), (20, "n4")])
         run.at(0, run.partition, [*west, "c1"], east).at(20, run.heal).at(20, run.partition, west, [*east, "c1"])
         run.at(1_500, run.heal).run(4_000)

@@ -133,11 +133,12 @@ def answer_to(node, source, request):
 def expect_answer(node, source, request, wanted, why, look_at="", rule=None):
     """Expect the reply `wanted`. `look_at` and `rule` explain a reply of another class."""
     got = answer_to(node, source, request)
-    what = f"{why}; it replied to {request} with {got}"
-    expect(type(got) is type(wanted), f"{what}, expected {wanted}", look_at, rule=rule)
+    what = f"{why}; its reply to {request} is wrong"
+    if type(got) is not type(wanted):
+        expect_equal(got, wanted, what, look_at, rule=rule)
     misreports = isinstance(got, Promise) and got.ballot == wanted.ballot
     rule = LAST_ACCEPTED if misreports else REPLY_FIELDS
-    expect_equal(got, wanted, f"{why}; its reply to {request} is wrong", rule=rule)
+    expect_equal(got, wanted, what, rule=rule)
 
 
 def rule_for(request):
@@ -416,10 +417,10 @@ def expect_all_triples(program, owner):
             wanted, state = answer_of(state, request)
             expect_answer(node, source, request, wanted, why, rule=rule_for(request))
             stored = tuple(node.storage.get(name) for name in ("promised", "accepted_ballot", "accepted_value"))
-            expect(
-                stored == state,
-                f"{why}; after {request}, its disk has promised, accepted_ballot, accepted_value = "
-                f"{stored}, expected {state}",
+            expect_equal(
+                stored,
+                state,
+                f"{why}; after {request}, the (promised, accepted_ballot, accepted_value) on its disk is wrong",
                 rule=STATE_ON_DISK,
             )
 
@@ -730,11 +731,11 @@ def counts_present_promises(program):
     node = proposer_of(program, 5)
     old = ballot_of(node)
     node.fire("retry")
-    for acceptor in ("a1", "a2", "a3", "a4"):
+    for acceptor in monitored(lambda: not proposals(node, 5), ("a1", "a2", "a3", "a4")):
         node.deliver(acceptor, Promise(old, (1, "p2"), "Ben"))
     expect(
         not proposals(node, 5),
-        f"four promises for {old} arrived late, and p1 counted them for {ballot_of(node)}",
+        f"p1 sent an Accept for {ballot_of(node)}, although it had received promises only for {old}",
         look_at="promise.ballot",
     )
     expect(
@@ -746,7 +747,7 @@ def counts_present_promises(program):
         promises_from(node, **{acceptor: None})
     expect(
         not proposals(node, 5),
-        "p1 counted promises from at most two acceptors as a majority of 5",
+        "p1 started phase 2, although at most two of 5 acceptors had promised its ballot",
         look_at="whether you count messages or acceptors",
     )
     node.deliver("a3", Promise(old, (1, "p2"), "Ben"))
@@ -957,7 +958,7 @@ def counts_one_ballot(program):
         accepted_by(node, first, "Ana", acceptor)
     expect(
         node.outcome(node.operation) is None,
-        "p1 counted Accepted messages from at most two acceptors as a majority of 5",
+        "p1 ended its operation after Accepted messages from at most two of 5 acceptors",
         look_at="whether you count messages or acceptors",
     )
     node.fire("retry")
@@ -1480,6 +1481,7 @@ def decides_with_the_majority(program):
     system = office(5, "Ana", "Ben", "Cem")
 
     def play(run):
+        run.is_directed = True
         run.partition(("p1", "a1", "a2"), ("p2", "p3", "a3", "a4"), ("a5",))
         run.run(700)
         expect(
@@ -1509,6 +1511,7 @@ def decides_with_the_majority(program):
 def minority_gives_way(program):
     for reached, wanted in ((("a1",), "Ben"), (("a1", "a2"), "Ana")):
         def play(run, reached=reached, wanted=wanted):
+            run.is_directed = True
             run.isolate("p2")
             for acceptor in ("a1", "a2", "a3"):
                 run.at(12, run.cut, acceptor, "p1")
@@ -1539,6 +1542,7 @@ def deaf_and_switching(program):
     system = office(5, "Ana", "Ben", "Cem")
 
     def play(run):
+        run.is_directed = True
         chance = Stream(run.seed, "sides")
         for acceptor in system.node_ids:
             run.cut(acceptor, "p1")

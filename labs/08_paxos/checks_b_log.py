@@ -163,9 +163,10 @@ def expect_recovered(node, wanted, next_slot, why, look_at="", rule=None):
             what = f"{why}; for slot {slot}, n1 asked {peer} to accept {commands.get(slot, 'nothing')}"
             is_gap = command == NO_OP and rule is None
             expect(slot in commands, f"{what}, expected {command}", rule=recovers_holes if is_gap else REPROPOSES)
-            expect(
-                commands[slot] == command,
-                f"{what}, expected {command}",
+            expect_equal(
+                commands[slot],
+                command,
+                f"{why}; for slot {slot}, n1 asked {peer} to accept the wrong command",
                 look_at,
                 rule=recovers_holes if is_gap else rule or recovers_votes,
             )
@@ -521,9 +522,22 @@ def applies_in_order(program):
 def applies_once(program):
     commands, texts = history_of(4)
     node = replica_of(program)
-    for slot in (1, 1, 3, 1, 3, 2, 2, 3, 1):
+    slots = (1, 1, 3, 1, 3, 2, 2, 3, 1)
+    wrong = None
+    for count, slot in enumerate(slots, 1):
         node.deliver("n2", Chosen(slot, commands[slot - 1]))
-    expect_applied(node, 3, texts, "Chosen messages for slots 1 to 3 arrived, each more than once", rule=applies_once)
+        seen = node.observe()
+        due = 3 if 2 in slots[:count] else 1
+        got = seen["applied"], dict(seen["data"]).get("k", "")
+        if got == (due, texts[due]):
+            wrong = None
+        elif wrong is None:
+            wrong = len(trial().taken), list(slots[:count]), got, (due, texts[due])
+    if wrong:
+        steps, arrived, got, wanted = wrong
+        trial().end_steps_at(steps)
+        what = f"Chosen messages arrived for the slots {arrived}; n1's (self.applied, value of 'k') is wrong"
+        expect_equal(got, wanted, what, rule=applies_once)
     node.restart()
     node.deliver("n3", Chosen(2, commands[1]))
     node.deliver("n3", Chosen(4, commands[3]))
@@ -1667,6 +1681,7 @@ def singleton(program):
     )
 
     def play(run):
+        run.is_directed = True
         run.at(500, run.crash, "n1").at(700, run.restart, "n1")
         expect_all_answered(run, "the only replica crashed once and restarted", 6_000)
 
@@ -1689,7 +1704,7 @@ def leaders_die(program):
                     run.isolate(leader)
             run.at(run.now_ms + 450, run.restart, leader).at(run.now_ms + 450, run.heal)
         run.run(3_500)
-        expect_all_answered(run, "the leader crashed or was isolated every 600 ms, and then the faults ended")
+        expect_all_answered(run, "the faults ended")
 
     system = board(5, "ag" * 10, "aag" * 7, "g" * 20, gap_ms=60)
     scenarios(program, system, play, runs=12, link=CALM, needs=("crash", "restart", "partition", "crash within a handler"), **LOG_SAFETY)
@@ -1705,6 +1720,7 @@ def progress_in_the_majority(program):
     system = board(5, "ag" * 12, "ga" * 12, gap_ms=20)
 
     def play(run):
+        run.is_directed = True
         run.run(600)
         leader = leader_in(run) or "n1"
         friend, *rest = [id for id in system.node_ids if id != leader]
@@ -1743,7 +1759,7 @@ def seen_through_majorities(program):
             run.heal()
             run.partition((gone,), [id for id, _ in system.members if id != gone])
             run.run(500 * turn)
-        expect_all_answered(run, "a random replica was isolated every 500 ms, and then the faults ended")
+        expect_all_answered(run, "the faults ended")
         last = next(reversed(answered(run)), None)  # None where an exercise is not written
         got = [op.result for op in answered(run) if op.f == "get"]
         expect((got and got[-1]), f"the last completed operation is {last}, and the last get saw no append")
@@ -1759,7 +1775,7 @@ def once_on_unreliable_links(program):
             run.at(at_ms, run.crash, id).at(at_ms + 150, run.restart, id)
         run.run(2_500)
         expect_all_answered(
-            run, "messages were lost, duplicated and delayed, replicas crashed, and then the faults ended"
+            run, "the faults ended"
         )
 
     system = board(3, "aag" * 4, "aga" * 4, "gaa" * 3)
@@ -1780,7 +1796,7 @@ def holes_are_filled(program):
             run.network.set_link(loss=0)
             run.run(500 * turn + 520)
             run.restart(leader)
-        expect_all_answered(run, "leaders lost messages and crashed, and then the faults ended")
+        expect_all_answered(run, "the faults ended")
         filled = sum(isinstance(e.data, Chosen) and e.data.command == NO_OP for e in run.trace.of_kind("send"))
         trial().evidence.append(f"{filled} no-ops") if filled else None
 
@@ -1793,6 +1809,7 @@ def disks_do_not_fill(program):
     system = board(3, *["a" * 20] * 4)
 
     def play(run):
+        run.is_directed = True
         run.at(600, run.crash, "n3").at(1_500, run.restart, "n3")
         run.run(1_450)
         expect_all_answered(run, "n3 was down for a while", 6_000)

@@ -455,6 +455,7 @@ def mend(run):
 )
 def persist_1(program):
     def play(run):
+        run.is_directed = True
         nodes = run.system.node_ids
         expect_sold(run, 3, "three nodes started")
         for id in nodes:
@@ -482,6 +483,7 @@ def persist_1(program):
 )
 def persist_2(program):
     def play(run):
+        run.is_directed = True
         nodes = list(run.system.node_ids)
         for turn in range(3):
             leader = expect_leader(run, f"round {turn}: all five nodes were running")
@@ -510,6 +512,7 @@ def persist_2(program):
 )
 def persist_3(program):
     def play(run):
+        run.is_directed = True
         expect_sold(run, 2, "three nodes started")
         leader = leader_in(run)
         alone, other = [id for id in run.system.node_ids if id != leader]
@@ -552,8 +555,8 @@ def figure_8_in_time(program):
     def play(run):
         crash_leaders(run, 15, Stream(run.seed, "figure 8"))
         mend(run)
-        expect_sold(run, len(sold(run)) + 1, "all five nodes restarted and the faults ended")
-        expect_same_books(run, run.system.node_ids, "all five nodes restarted and the faults ended")
+        expect_sold(run, len(sold(run)) + 1, "the faults ended and all five nodes were running")
+        expect_same_books(run, run.system.node_ids, "the faults ended and all five nodes were running")
 
     needs = ("crash", "restart", "crash within a handler")
     play_all(program, shop(ROLE, 5, 99, 99, gap_ms=60), play, runs=6, needs=needs)
@@ -567,6 +570,7 @@ def figure_8_in_time(program):
 )
 def unreliable_agree(program):
     def play(run):
+        run.is_directed = True
         expect_sold(run, 20, "five nodes served five clients, with 10% message loss")
         for id in run.system.node_ids:
             run.crash(id)

@@ -1294,6 +1294,7 @@ def snapshot_install_un_crash(program):
 )
 def snapshot_all_crash(program):
     def play(run):
+        run.is_directed = True
         nodes, chance = run.system.node_ids, Stream(run.seed, "how many")
         for turn in range(5):
             expect_more_sold(run, FULL // 2 + chance.below(FULL), f"round {turn}: three nodes were running")
@@ -1320,6 +1321,7 @@ def snapshot_all_crash(program):
 )
 def snapshot_init(program):
     def play(run):
+        run.is_directed = True
         expect_more_sold(run, FULL + 2, "three nodes started")
         run.run(run.now_ms + 200)
         for turn in range(3):
@@ -1376,8 +1378,8 @@ def crashes_while_logs_are_cut(program):
     def play(run):
         crash_leaders(run, 20, Stream(run.seed, "figure 8"))
         mend(run)
-        expect_more_sold(run, 1, "all five nodes restarted and the faults ended")
-        expect_same_books(run, "all five nodes restarted and the faults ended")
+        expect_more_sold(run, 1, "the faults ended and all five nodes were running")
+        expect_same_books(run, "the faults ended and all five nodes were running")
 
     needs = ("crash", "restart", "crash within a handler")
     play_all(program, shop(5, 200, 200, 200), play, runs=6, needs=needs)

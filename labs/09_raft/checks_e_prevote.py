@@ -610,6 +610,7 @@ def safe_with_faults(program):
 )
 def disruptive_follower(program):
     def play(run):
+        run.is_directed = True
         expect_settled(run, run.system.node_ids, "the nodes started")
         for _ in range(3):
             away, term = a_follower(run), term_of(run, "n1")
@@ -652,6 +653,7 @@ def deaf_follower(program):
 )
 def cut_from_the_leader(program):
     def play(run):
+        run.is_directed = True
         expect_settled(run, run.system.node_ids, "the nodes started")
         leader, far = leader_in(run), a_follower(run)
         run.cut(leader, far)

@@ -806,6 +806,7 @@ def adds_nodes(program):
     four, five = (*THREE, "s1"), (*THREE, "s1", "s2")
 
     def play(run):
+        run.is_directed = True
         expect_changed(run, 2, "an administrator asked a cluster of three to add s1 and then s2")
         expect_books(run, five, "s1 and s2 were added")
         leader = leader_in(run)
@@ -827,6 +828,7 @@ def removes_nodes(program):
     lists = (("n1", "n2", "n3", "n4"), ("n1", "n2", "n3"))
 
     def play(run):
+        run.is_directed = True
         expect_changed(run, 2, "an administrator asked a cluster of five to remove n5 and then n4")
         for id in ("n4", "n5"):
             run.crash(id)
@@ -876,6 +878,7 @@ def commits_after_removal(program):
 )
 def removes_the_leader(program):
     def play(run):
+        run.is_directed = True
         close_offices(run)
         old = expect_leader(run, "four nodes started")
         expect_more(run, 3, "four nodes started")

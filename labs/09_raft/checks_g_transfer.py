@@ -531,7 +531,7 @@ def stands_at_once(program):
             look_at="the condition under which you ignore the request" if not node.effects else "",
         )
         wanted = [RequestVote(5, "n1", len(terms), terms[-1] if terms else 0)] * 4
-        expect(sent == wanted, f"{story}; it sent {sent}, expected {wanted[0]} to each of four peers")
+        expect_equal(sent, wanted, f"{story}; the list of messages that it sent is wrong")
         least, most = (limit / 1000 for limit in node.timers.get("election", (0, 0)))
         within = ELECTION_MS[0] <= least <= most <= ELECTION_MS[1]
         expect(
@@ -575,7 +575,7 @@ def stands_at_once(program):
             wanted = {"role": Role.CANDIDATE, "current_term": term + 1, "voted_for": "n1", "leader_id": None}
             expect_fields({**seen, "votes": set(seen["votes"])}, wanted | {"votes": {"n1"}}, story)
             request = RequestVote(term + 1, "n1", 2, 2)
-            expect(sent == [request] * (nodes - 1), f"{story}; it sent {sent}, expected {request} to every peer")
+            expect_equal(sent, [request] * (nodes - 1), f"{story}; the list of messages that it sent is wrong")
             restarted = any(effect[:2] == ("set_timer", "election") for effect in node.effects)
             expect(restarted, f"{story}; it did not reset its election timer, expected a new timeout")
             if nodes > 2:
@@ -810,6 +810,7 @@ def there_and_back(program):
 )
 def to_slow_follower(program):
     def play(run):
+        run.is_directed = True
         close_offices(run)
         expect_leader(run, "three nodes started")
         away = another(run)
@@ -832,6 +833,7 @@ def to_slow_follower(program):
 )
 def to_a_dead_node(program):
     def play(run):
+        run.is_directed = True
         close_offices(run)
         expect_leader(run, "three nodes started")
         expect_more(run, 3, "three nodes started")
@@ -888,6 +890,7 @@ def to_self_or_nobody(program):
 )
 def names_another(program):
     def play(run):
+        run.is_directed = True
         close_offices(run)
         expect_leader(run, "five nodes started")
         expect_more(run, 2, "five nodes started")
@@ -913,6 +916,7 @@ def names_another(program):
 )
 def higher_term_vote(program):
     def play(run):
+        run.is_directed = True
         close_offices(run)
         expect_leader(run, "three nodes started")
         expect_more(run, 2, "three nodes started")

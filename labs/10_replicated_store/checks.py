@@ -38,7 +38,7 @@ from labkit import (
     walks,
 )
 from labkit.consistency.models import KeyValue
-from labkit.judging.verdict import CheckViolation
+from labkit.judging.verdict import CheckViolation, trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
@@ -110,10 +110,27 @@ def holds(node, data, story, look_at="", rule=None):
     expect_equal(got, data, f"{story}: n1's data is wrong", look_at, rule=rule)
 
 
+def expect_appended(node, commands):
+    """Commit appends to x. If the data ends up wrong, report the command since which it has been wrong."""
+    wrong = None
+    for count, command in enumerate(commands, 1):
+        commit(node, command)
+        got = dict(node.observe()["data"])
+        wanted = {"x": "".join(value for *_, value in dict.fromkeys(commands[:count]))}
+        if got == wanted:
+            wrong = None
+        elif wrong is None:
+            wrong = len(trial().taken), commands[:count], got, wanted
+    if wrong:
+        steps, log, got, wanted = wrong
+        trial().end_steps_at(steps)
+        expect_equal(got, wanted, f"the log contains {told(log)}: n1's data is wrong")
+
+
 def expect_received(got, wanted, story, client="c1", look_at="", rule=None):
     """Compare the list of a client's replies with `wanted`, and name the first fields that differ."""
-    what = f"{story}; {client} received {got or 'nothing'}"
-    expect(len(got) == len(wanted), f"{what}, expected {wanted or 'nothing'}", look_at, rule=rule)
+    if len(got) != len(wanted):
+        expect_equal(got, wanted, f"{story}; {client} received the wrong number of replies", look_at, rule=rule)
     for reply, expected in zip(got, wanted, strict=True):
         if replace(reply, leader_id=expected.leader_id) != expected:
             expect_equal(reply, expected, f"{story}; {client} received a wrong reply", look_at, rule=rule)
@@ -323,11 +340,9 @@ def older_copies_change_nothing(program):
 def clients_count_for_themselves(program):
     node = replica(program)
     commands = (("c1", 7, "append", "x", "a"), ("c2", 3, "append", "x", "b"), ("c2", 7, "append", "x", "c"))
-    commit(node, *commands, ("c1", 8, "append", "x", "d"))
-    holds(node, {"x": "abcd"}, f"the log contains {told(commands)}; c1 #8 append x d")
+    expect_appended(node, (*commands, ("c1", 8, "append", "x", "d")))
     node, commands = replica(program), [(f"c{n}", 1, "append", "x", "a") for n in range(1, 13)]
-    commit(node, *commands, *commands)
-    holds(node, {"x": 12 * "a"}, "twelve clients each appended a to x, and each command is in the log twice")
+    expect_appended(node, (*commands, *commands))
 
 
 @checks(
@@ -603,9 +618,10 @@ class Errands:
 
     def _expect(self, story, rule):
         (whom, got), wanted = asked(self.node)[-1], Request(self.number, "append", "x", "a")
-        expect(
-            (whom, got) == (self.whom, wanted),
-            f"{story}; the client sent {got} to {whom}, expected {wanted} to {self.whom}",
+        expect_equal(
+            (whom, got),
+            (self.whom, wanted),
+            f"{story}; the client's (recipient, request) is wrong",
             rule=rule if got == wanted else SAME_REQUEST,
         )
 
@@ -1138,6 +1154,7 @@ def one_wins(program, role="Store"):
 @checks("10.S", "clients make progress after the leader fails (LeaderFailure)", points=1, invariants=INVARIANTS)
 def leader_failure(program, role="Store"):
     def play(run):
+        run.is_directed = True
         expect_done(run, 4, "three nodes started")
         old = leads(run)
         split(run, old)
@@ -1160,6 +1177,7 @@ def leader_partition(program, role="Store"):
     calls = {"c1": [("append", "x", f"c1.{n};") for n in range(6)], **{m: [("append", m[:2], f"{m};")] for m in many}}
 
     def play(run):
+        run.is_directed = True
         split(run, *many)  # they reach the leader alone, and only once it is cut off
         expect_done(run, 2, "three nodes started", "c1")
         old = leads(run)
@@ -1186,6 +1204,7 @@ def leader_partition(program, role="Store"):
 )
 def restart_replay(program, role="Store"):
     def play(run):
+        run.is_directed = True
         expect_done(run, 8, "three nodes started")
         crash_all(run)
         expect_all_done(run, "all three nodes crashed and restarted")
@@ -1202,6 +1221,7 @@ def restart_replay(program, role="Store"):
 )
 def shutdown(program, role="Store"):
     def play(run):
+        run.is_directed = True
         expect_done(run, 2, "three nodes started")
         for id in run.system.node_ids:
             run.crash(id)
@@ -1238,8 +1258,8 @@ def restart_submit(program, role="Store"):
             run.run(run.now_ms + 40)
             crash_all(run)
         mend(run)
-        expect_all_done(run, "all nodes restarted for the last time")
-        expect_same_data(run, "all nodes restarted for the last time")
+        expect_all_done(run, "the faults ended and all nodes were running")
+        expect_same_data(run, "the faults ended and all nodes were running")
 
     play_all(program, store(role, 3, 4, 8, f=("append",)), play, runs=5, needs=("crash", "restart"))
 
@@ -1300,6 +1320,7 @@ def one_partition(program, role="Store"):
     calls = {c: [("append", "x", f"{c}.{n};") if n % 2 else ("get", "x") for n in range(5)] for c in ("c1", "c2", "c3")}
 
     def play(run):
+        run.is_directed = True
         few = run.system.node_ids[:2]
         leader = None
         while leader not in few:

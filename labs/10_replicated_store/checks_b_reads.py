@@ -791,10 +791,10 @@ def asks_without_a_lease(program):
         f"had expired; n1 sent {replies(node)}, expected no reply yet",
     )
     node.deliver("n3", Pong(2, number))
-    expect(
-        replies(node) == [Reply(1, True, "a", "n1")],
-        f"n3 then confirmed the read's round; the client received {replies(node)}, expected "
-        f"{Reply(1, True, 'a', 'n1')}",
+    expect_equal(
+        replies(node),
+        [Reply(1, True, "a", "n1")],
+        "n3 then confirmed the read's round; the list of replies to the client is wrong",
     )
     node = ready(program, "LeaseStore")
     expect_recorded(
@@ -835,10 +835,10 @@ def lease_needs_its_own_term(program):
     agree(node, 2)
     count = len(replies(node))
     node.deliver("c1", Request(1, "get", "x"))
-    expect(
-        replies(node)[count:] == [Reply(1, True, "a", "n1")],
-        f"the no-op was then committed; the client received {replies(node)[count:]}, expected "
-        f"{Reply(1, True, 'a', 'n1')}",
+    expect_equal(
+        replies(node)[count:],
+        [Reply(1, True, "a", "n1")],
+        "the no-op was then committed; the list of replies to the client is wrong",
         rule=reads_on_the_lease,
     )
     elected_again(node).deliver("n2", Pong(4, node.sent_to("n2", Ping).round))
@@ -905,6 +905,7 @@ def lease_on_drifting_clocks(program):
 @checks("10.R", "a new leader serves reads even if no client writes", points=2, invariants=INVARIANTS)
 def answers_without_writes(program):
     def play(run):
+        run.is_directed = True
         expect_done(run, 1, "five nodes started", "writer")
         old = leads(run)
         split(run, old)
@@ -946,6 +947,7 @@ def split_crash_and_loss(program):
 )
 def no_reads_in_minority(program):
     def play(run):
+        run.is_directed = True
         expect_done(run, 3, "five nodes started", "r0")
         old = leads(run)
         split(run, old, "r0")

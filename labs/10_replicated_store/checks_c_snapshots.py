@@ -784,6 +784,7 @@ def through(program, *, each, runs=8, rounds=4, link=None, cuts=False, crashes=F
 )
 def snapshot_rpc(program):
     def script(run):
+        run.is_directed = True
         away = next(id for id in run.system.node_ids if id != expect_leader(run, "three nodes started"))
         split(run, away)
         expect_done(run, len(done(run)) + 16, f"{away} was partitioned away")
@@ -868,6 +869,7 @@ def speed_with_snapshots(program):
 )
 def snapshot_recover(program):
     def script(run):
+        run.is_directed = True
         for count in (10, 18, 26):
             expect_done(run, count, "three nodes were up")
             crash_all(run)
@@ -927,6 +929,7 @@ def old_leader_with_clients(program):
     calls |= {c: [("get", LONG) if n % 2 else ("append", "x", f"{c}.{n};") for n in range(24)] for c in ("c4", "c5")}
 
     def script(run):
+        run.is_directed = True
         expect_done(run, 8, "five nodes started", "c4", "c5")
         old = leads(run)
         split(run, old, "c1", "c2", "c3")

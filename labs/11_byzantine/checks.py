@@ -279,9 +279,12 @@ def forgets_the_last_view(program):
     node.deliver("n2", NewView(1, (), ()))
     node.deliver("n2", PrePrepare(1, 1, X))
     votes, wanted = node.all_sent_to("n3", Prepare)[1:], prepare("n4", X, view=1)
-    expect(votes == [wanted],
-           "y had sequence number 1 in view 0, and the primary of view 1 pre-prepared x there; n4 sent "
-           f"{votes or 'no Prepare'}, expected {wanted}")  # fmt: skip
+    expect_equal(
+        votes,
+        [wanted],
+        "y had sequence number 1 in view 0, and the primary of view 1 pre-prepared x there; "
+        "the list of n4's Prepares is wrong",
+    )
     node = replica(program, "Veteran", "n4")
     node.deliver("n2", PrePrepare(1, 11, X))
     for number, is_taken in ((10, False), (51, False), (50, True)):
@@ -643,7 +646,7 @@ def counts_equal_votes(program):
                 node.deliver("n3", prepare("n3", X))
             expect(not book(node),
                    "only n2 and n3 have sent Commits for x at sequence number 1 in view 0; n2 executed x "
-                   f"after counting the Commits {what} from n1 and n4")  # fmt: skip
+                   f"after receiving the Commits {what} from n1 and n4")  # fmt: skip
 
 
 def executes_at_the_quorum(program, count, id, view):
@@ -680,7 +683,7 @@ def counts_anew(program):
         next_view(node, PrePrepare(1, 1, X))
         before = len(node.all_sent_to("n1", Commit))
         if not is_executed:
-            for voter in ("n1", "n2", "n3"):
+            for voter in monitored(lambda node=node: not book(node), ("n1", "n2", "n3")):
                 commit(node, voter, view=1)
             expect(not book(node),
                    "x was prepared in view 0 and proposed again in view 1; n4 executed it on the Commits "
@@ -720,7 +723,7 @@ def next_view(node, *orders):
 )
 def takes_early_votes(program):
     node = replica(program)
-    for voter in ("n3", "n4"):
+    for voter in monitored(lambda: not committed(node) and not book(node), ("n3", "n4")):
         node.deliver(voter, prepare(voter, X))
         commit(node, voter)
     expect(
@@ -854,7 +857,7 @@ def believes_the_present(program):
         rule=Requirement("a completed request leaves no timer set", "whether you complete it with self.believe"),
     )
     node = asker(program)
-    for name in ("n1", "n2"):
+    for name in monitored(lambda: node.outcome(node.operation) is None, ("n1", "n2")):
         node.deliver(name, Reply(2, 9))
     got = node.outcome(node.operation)
     expect(got is None, f"replies to request 2 made request 1 end as {got}")

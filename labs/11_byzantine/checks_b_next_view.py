@@ -51,6 +51,7 @@ from labkit import (
     scenarios,
     walks,
 )
+from labkit.judging.verdict import monitored
 from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.byzantine import Byzantine
@@ -219,7 +220,7 @@ def stops_voting(program):
     node = waiting(program)
     order(node)
     node.fire("patience")
-    for voter in ("n2", "n4"):
+    for voter in monitored(lambda: not committed(node), ("n2", "n4")):
         node.deliver(voter, prepare(voter, X))
     expect(not committed(node),
            "n3 had left view 0, but it sent a Commit when late Prepares for that view arrived")  # fmt: skip
@@ -477,10 +478,10 @@ def counts_these_calls(program):
     for by in ("n1", "n3", "n4"):
         node.deliver(by, change(by, proof(X)))
     got = node.sent_to("n1", NewView).orders
-    expect(
-        got == (PrePrepare(1, 1, X),),
-        "n2 has executed x at sequence number 1, but the others may not have; in view 1 it proposed "
-        f"{got}, expected {PrePrepare(1, 1, X)}",
+    expect_equal(
+        got,
+        (PrePrepare(1, 1, X),),
+        "n2 has executed x at sequence number 1, but the others may not have; its proposals in view 1 are wrong",
     )
     starts_its_own_view(program)
 

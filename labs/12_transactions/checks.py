@@ -531,7 +531,7 @@ def taken_in_whole(program):
             after.deliver("s1", full(0, plan=2))
             expect(served(after, 0) == "abc",
                    "s2 crashed while installing shard 0, and did not have it after the restart; s1 resent the "
-                   "shard, but s2 took it for a duplicate")  # fmt: skip
+                   "shard, but s2 does not serve its value 'abc'")  # fmt: skip
 
 
 # -- Part M: moving --------------------------------------------------------------------------------

@@ -21,7 +21,7 @@ from labkit import (
     scenarios,
     walks,
 )
-from labkit.judging.verdict import trial
+from labkit.judging.verdict import monitored, trial
 from labkit.nodes.facts import Violation
 from labkit.runs.nemesis import calm
 from labkit.runs.search import Bounds
@@ -150,10 +150,13 @@ def locks_all_or_none(program):
         node.deliver("k2", prepare)
         name, sent = prepare.transaction, node.sent[before:]
         is_opposite = sent == [("k2", Vote(name, not wanted))]
-        expect(sent == [("k2", Vote(name, wanted))],
-               f"the locks were {dict(known['locks'])} when k2 sent {prepare}; s1 sent {sent}, expected "
-               f"{Vote(name, wanted)} to k2",
-               rule=(JUSTIFIED_NO if wanted else ISOLATION) if is_opposite else ONE_VOTE)  # fmt: skip
+        expect_equal(
+            sent,
+            [("k2", Vote(name, wanted))],
+            f"the locks were {dict(known['locks'])} when k2 sent {prepare}; "
+            "the (recipient, message) pairs that s1 sent are wrong",
+            rule=(JUSTIFIED_NO if wanted else ISOLATION) if is_opposite else ONE_VOTE,
+        )
         locks = dict(known["locks"]) | {key: name for key, _ in prepare.writes if wanted}
         expect_state(node, f"s1 voted {spelled(wanted)} on {prepare}", rules=(ACCURATE, keeps_its_word), locks=locks,
                      prepared=dict(known["prepared"]) | ({name: prepare} if wanted else {}))  # fmt: skip
@@ -372,10 +375,10 @@ def needs_every_vote(program, size):
         for is_yes in (True, False):
             name, others = f"k1/c1.{last}.{spelled(is_yes)}", [shard for shard in involved if shard != last]
             node.deliver("c1", Submit(name, 0, (), tuple((key[shard], 5) for shard in involved)))
-            for shard in (*others, *others[:1]):
+            for shard in monitored(lambda name=name: not decisions(node, name), (*others, *others[:1])):
                 votes(node, name, **{shard: True})
             story = f"the participants of {name} are {', '.join(involved)}, and only {last} had yet to vote"
-            expect(not decisions(node, name), f"{story}; k1 sent the decisions {decisions(node, name)} without waiting for {last}")
+            expect(not decisions(node, name), f"k1 sent a decision for {name} before the participant {last} had voted")
             votes(node, name, **{last: is_yes})
             for member in ("c1", *involved):
                 got = decisions(node, name, member)

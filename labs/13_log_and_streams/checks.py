@@ -19,7 +19,7 @@ from given import (
 )
 
 from labkit import Link, Requirement, System, all_orders, by_hand, checks, dice, expect, questions, scenarios
-from labkit.judging.verdict import monitored
+from labkit.judging.verdict import monitored, trial
 from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.nemesis import calm
@@ -107,11 +107,19 @@ def some(names):
 def waits_for_all(program):
     for isr, least in ((BROKERS, 2), (frozenset({"b1", "b3"}), 1)):
         node, have = broker(program, role="TrustingBroker", isr=isr, min_isr=least), {"b2": 0, "b3": 0}
-        produce(node, 5)
+        early = None
+        for _ in range(5):
+            produce(node)
+            if safe(node) != 0 and early is None:
+                early = len(trial().taken), safe(node)
         for follower, offset in (("b3", 2), ("b2", 1), ("b3", 4), ("b2", 3), ("b3", 5), ("b2", 5)):
             fetches(node, follower, offset)
             have[follower] = offset
             wanted = min(have[name] for name in isr - {"b1"})
+            if early and safe(node) != wanted:
+                steps, got = early
+                trial().end_steps_at(steps)
+                expect(False, f"the ISR is {some(isr)} and no follower has fetched; the high watermark is {got}, expected 0")
             expect(
                 safe(node) == wanted,
                 f"the ISR is {some(isr)} and the log end offsets are b1: 5, b2: {have['b2']}, b3: "
@@ -1191,7 +1199,7 @@ def refuses_alone(program):
         run.run(5_000)
         kept(run, BROKERS)
         expect(all(op.outcome == "ok" for op in run.history),
-               "all brokers have restarted, but a producer is still waiting for a response",
+               "all brokers are running, but a producer is still waiting for a response",
                rule=COMPLETES)  # fmt: skip
 
     scenarios(program, office(each=20), play, runs=2, link=Link(delay_ms=(1, 8)), needs=("restart",))

@@ -919,9 +919,12 @@ def charged_once(run):
             odd is None,
             f"2.5 s after the last fault, {odd} is on the bill {got.count(odd)} times, expected once",
         )
-        expect(got == wanted,
-               f"the bill for {town} is {got}, expected {wanted}",
-               rule=Requirement("a bill lists exactly the parcels that were produced, in order"))  # fmt: skip
+        expect_equal(
+            got,
+            wanted,
+            f"the bill for {town} is wrong",
+            rule=Requirement("a bill lists exactly the parcels that were produced, in order"),
+        )
 
 
 @checks("13.G", "each parcel is billed exactly once despite leader crashes and paused consumers", points=4,

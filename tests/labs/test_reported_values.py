@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from grading.content.course import open_lab
 from labkit.judging.verdict import run_check
 from labkit.loading.bundle import Section
@@ -30,3 +32,34 @@ def test_an_outdated_configuration_is_shown_with_one_shard():
     report = say(verdict_after_edit("12.2", "sends_copies", "shard.plan < plan.number and ", ""))
     assert "Shard 1 (plan 9, 'abc', c1#7)" in report
     assert "Shard 0" not in report
+
+
+def test_the_steps_end_at_the_stale_promise_that_starts_phase_2():
+    verdict = verdict_after_edit("8.3", "counts_present_promises", " or promise.ballot != self.ballot", "")
+    assert verdict.counterexample.events == 5
+
+
+def test_the_steps_end_at_the_first_command_that_is_not_applied():
+    verdict = verdict_after_edit(
+        "10.1", "clients_count_for_themselves", "if number > last:", "if number > 5:"
+    )
+    assert verdict.what.startswith("the log contains c1 #7 append x a; c2 #3 append x b: ")
+    assert "'x', 'b'" in str(verdict.counterexample.steps[-1])
+
+
+def test_the_steps_end_where_the_high_watermark_advances_before_any_fetch():
+    verdict = verdict_after_edit("13.1", "waits_for_all", "min(ends)", "max(ends)")
+    assert verdict.what.endswith("no follower has fetched; the high watermark is 1, expected 0")
+
+
+def test_a_reply_of_the_wrong_class_is_shown_below_the_expected_one():
+    verdict = verdict_after_edit("8.1", "promises_rise", "ballot < self.promised", "ballot <= self.promised")
+    assert "\nexpected: Promise(" in verdict.what
+    assert "\nactual:   Nack(" in verdict.what
+
+
+@pytest.mark.slow
+def test_minimization_keeps_the_faults_that_the_message_names():
+    verdict = verdict_after_edit("4.2", "unheard_is_unanswered", " and self.silent[member] < DEAD_TICKS", "")
+    assert "lost its link to the backup and then crashed" in verdict.what
+    assert len(verdict.counterexample.setup["summary"]["faults"]) == 2

@@ -212,6 +212,7 @@ def merge_is_a_join(program):
 @checks("3.G", "all nodes converge after a three-way partition that heals gradually", points=2)
 def three_camps_heal(program):
     def play(run):
+        run.is_directed = True
         chance = Stream(run.seed, "camps")
         camps = [[], [], []]
         for id, _ in run.system.members:
@@ -333,6 +334,7 @@ def counts_join(program):
 @checks("3.G", "a node that loses its disk catches up", points=1)
 def new_disks_are_filled(program):
     def play(run):
+        run.is_directed = True
         run.run(2_000)
         before = books(run) if run.violation is None else {}
         run.crash("n2", disk="wiped")

@@ -173,6 +173,7 @@ def beliefs_are_a_maximum(program):
 )
 def large_groups_work(program):
     def play(run):
+        run.is_directed = True
         dead = [Stream(run.seed, "who").choice(run.system.node_ids[:12]), "n20", "n25"]
         alive = [id for id in run.system.node_ids if id not in dead]
         missing = watch(run, alive, 13_000, every_ms=500)
@@ -192,6 +193,7 @@ def large_groups_work(program):
 )
 def one_way_pairs_stay(program):
     def play(run):
+        run.is_directed = True
         missing = watch(run, run.system.node_ids, 15_000)
         run.at(0, run.cut, "n2", "n4").at(0, run.cut, "n3", "n1").run(15_000)
         expect_none_evicted(missing, "two links are down, each in one direction")
@@ -202,6 +204,7 @@ def one_way_pairs_stay(program):
 @checks("3.M", "a crash is detected while another member is slow", points=2)
 def slow_and_crash(program):
     def play(run):
+        run.is_directed = True
         slow, dead = "n2", Stream(run.seed, "who").choice(run.system.node_ids[2:])
         missing = watch(run, [id for id in run.system.node_ids if id != dead], 15_000)
         run.at(0, run.slow, slow, (50, 200)).at(3_000, run.crash, dead).run(15_000)
@@ -218,6 +221,7 @@ def slow_and_crash(program):
 )
 def losses_and_crash(program):
     def play(run):
+        run.is_directed = True
         dead = Stream(run.seed, "who").choice(run.system.node_ids)
         alive = [id for id in run.system.node_ids if id != dead]
         missing = watch(run, alive, 13_000)
@@ -237,6 +241,7 @@ def losses_and_crash(program):
 )
 def pauses_are_forgiven(program):
     def play(run):
+        run.is_directed = True
         id = Stream(run.seed, "who").choice(run.system.node_ids)
         missing = watch(run, run.system.node_ids, 12_000, by=[i for i in run.system.node_ids if i != id])
         run.at(2_000, run.pause, id).at(3_000, run.resume, id).run(12_000)
@@ -252,6 +257,7 @@ def pauses_are_forgiven(program):
 )
 def quick_restarts(program):
     def play(run):
+        run.is_directed = True
         ids = Stream(run.seed, "who").some(run.system.node_ids)[:3]
         for place, id in enumerate(ids):
             run.at(1_000 + 2_000 * place, run.crash, id).at(1_300 + 2_000 * place, run.restart, id)
@@ -268,6 +274,7 @@ def quick_restarts(program):
 )
 def first_member_crashes(program):
     def play(run):
+        run.is_directed = True
         run.at(100, run.crash, "n1").at(8_000, run.crash, "n3").run(16_000)
         expect_lists(
             run,
@@ -281,6 +288,7 @@ def first_member_crashes(program):
 @checks("3.M", "the group reunites after two successive partitions", points=2)
 def partitions_heal_twice(program):
     def play(run):
+        run.is_directed = True
         chance, at_ms = Stream(run.seed, "sides"), 500
         for _ in range(2):
             side = chance.some(run.system.node_ids)[:4]
@@ -307,6 +315,7 @@ def partitions_heal_twice(program):
 )
 def offline_members(program):
     def play(run):
+        run.is_directed = True
         id = Stream(run.seed, "who").choice(run.system.node_ids)
         run.at(1_000, run.isolate, id).run(11_000)
         expect_lists(run, [id], f"10 s after {id} was cut off", of=[id])

@@ -210,6 +210,7 @@ def swarmed_stores(program):
 @checks("4.P", "the store survives one-way link failures at the primary", points=3)
 def deaf_primaries(program):
     def play(run):
+        run.is_directed = True
         chance, ids = Stream(run.seed, "deaf"), [id for id, _ in run.system.members]
         run.run(300)
         for _ in range(5):

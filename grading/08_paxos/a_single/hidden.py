@@ -211,7 +211,7 @@ def power_cuts(program):
                 run.at(at_ms, run.crash_within, acceptor, chance.below(3)).at(at_ms + 12, run.crash, acceptor)
                 run.at(at_ms + 20, run.restart, acceptor)
         run.run(600)
-        expect_all_decide(run, "all acceptors restarted for the last time")
+        expect_all_decide(run, "the faults ended and all acceptors were running")
 
     needs = ("crash", "crash within a handler", "restart")
     link = Link(delay_ms=(1, 15), duplication=0.1, tail=0.1, tail_ms=200)

@@ -262,7 +262,7 @@ def power_cuts_of_the_log(program):
                 run.at(at_ms, run.crash_within, id, chance.below(4)).at(at_ms + 15, run.crash, id)
                 run.at(at_ms + 40, run.restart, id)
         run.run(3_600)
-        expect_all_answered(run, "all replicas restarted for the last time")
+        expect_all_answered(run, "the faults ended and all replicas were running")
 
     scenarios(program, system, play, runs=15, link=CALM, needs=("crash", "crash within a handler", "restart"), **LOG_SAFETY)
 
@@ -291,6 +291,7 @@ def swarm_of_faults(program):
 )
 def any_minority_of_the_log(program):
     def play(run):
+        run.is_directed = True
         chance, ids = Stream(run.seed, "minority"), list(run.system.node_ids)
         gone = [ids.pop(chance.below(len(ids))) for _ in range((len(ids) - 1) // 2)]
         for id in gone:

@@ -285,6 +285,7 @@ def dies_while_elected(program):
 )
 def many_elections(program):
     def play(run):
+        run.is_directed = True
         draw, nodes = random.Random(f"{run.seed} faults"), run.system.node_ids
         for _ in range(4):
             away = [leader_in(run), *draw.sample([id for id in nodes if id != leader_in(run)], 2)]

@@ -139,6 +139,7 @@ def any_snapshot(program):
 )
 def two_of_five(program):
     def play(run):
+        run.is_directed = True
         chance = Stream(run.seed, "who is away")
         for turn in range(4):
             leader = expect_leader(run, f"round {turn}: five nodes were running")
@@ -163,6 +164,7 @@ def two_of_five(program):
 )
 def snapshot_over_stale_entries(program):
     def play(run):
+        run.is_directed = True
         old = expect_leader(run, "three nodes started")
         cut_off(run, old)
         for till in ("c1", "c2", "c3", "c4"):

@@ -122,6 +122,7 @@ def prevote_in_other_sizes(program):
 @checks("9.V", "flapping links cause no election", points=2, source="section 9.6", invariants=PRE_VOTE_INVARIANTS)
 def flapping_cables(program):
     def play(run):
+        run.is_directed = True
         expect_settled(run, run.system.node_ids, "seven nodes started")
         term, chance = term_of(run, "n1"), Stream(run.seed, "cables")
         for _ in range(8):
@@ -145,6 +146,7 @@ def flapping_cables(program):
 )
 def comes_back_behind(program):
     def play(run):
+        run.is_directed = True
         expect_settled(run, run.system.node_ids, "five nodes started")
         away = a_follower(run)
         run.crash(away)

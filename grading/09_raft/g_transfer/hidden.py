@@ -148,6 +148,7 @@ def round_they_go(program):
 )
 def away_on_bad_links(program):
     def play(run):
+        run.is_directed = True
         close_offices(run)
         expect_leader(run, "five nodes started")
         gone = []

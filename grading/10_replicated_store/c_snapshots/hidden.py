@@ -163,6 +163,7 @@ def complete_store(program):
     work = {"writer": [("append", "x", f"v{n};") for n in range(120)], "reader": [("get", "x")] * 200}
 
     def script(run):
+        run.is_directed = True
         for friends in (0, 1, 0):
             expect_leader(run, "the network is connected")
             old = leads(run)
