@@ -364,6 +364,29 @@ def expect_applied(node, applied, texts, why, rule=None):
     )
 
 
+def expect_learned(node, slots, rule=None):
+    """Deliver Chosen for `slots`. If the state ends up wrong, report the message since which it has been wrong."""
+    commands, texts = history_of(max(slots))
+    due = 0
+    wrong = None
+    for count, slot in enumerate(slots, 1):
+        node.deliver("n2", Chosen(slot, commands[slot - 1]))
+        while due + 1 in slots[:count]:
+            due += 1
+        seen = node.observe()
+        got = seen["applied"], dict(seen["data"]).get("k", "")
+        if got == (due, texts[due]):
+            wrong = None
+        elif wrong is None:
+            wrong = len(trial().taken), list(slots[:count]), got, due
+    if wrong:
+        steps, arrived, (applied, text), due = wrong
+        trial().end_steps_at(steps)
+        why = f"Chosen messages arrived for the slots {arrived}"
+        expect(applied == due, f"{why}; n1's self.applied is {applied}, expected {due}", rule=rule or applies_in_order)
+        expect_equal(text, texts[due], f"{why}; the value of the key 'k' is wrong", rule=rule or APPLIED_STATE)
+
+
 class Follower:
     """A follower and a model of its log. Messages arrive in any order, and it can crash between two saves."""
 
@@ -481,9 +504,7 @@ def applies_in_order(program):
                 )
     commands, texts = history_of(30)
     node = replica_of(program)
-    for slot in range(30, 0, -1):
-        node.deliver("n2", Chosen(slot, commands[slot - 1]))
-    expect_applied(node, 30, texts, "Chosen messages arrived for slots 30 down to 1")
+    expect_learned(node, range(30, 0, -1))
     kept = sorted(dict(node.observe()["chosen"]))
     expect(
         kept == [*range(1, 31)],
@@ -522,22 +543,7 @@ def applies_in_order(program):
 def applies_once(program):
     commands, texts = history_of(4)
     node = replica_of(program)
-    slots = (1, 1, 3, 1, 3, 2, 2, 3, 1)
-    wrong = None
-    for count, slot in enumerate(slots, 1):
-        node.deliver("n2", Chosen(slot, commands[slot - 1]))
-        seen = node.observe()
-        due = 3 if 2 in slots[:count] else 1
-        got = seen["applied"], dict(seen["data"]).get("k", "")
-        if got == (due, texts[due]):
-            wrong = None
-        elif wrong is None:
-            wrong = len(trial().taken), list(slots[:count]), got, (due, texts[due])
-    if wrong:
-        steps, arrived, got, wanted = wrong
-        trial().end_steps_at(steps)
-        what = f"Chosen messages arrived for the slots {arrived}; n1's (self.applied, value of 'k') is wrong"
-        expect_equal(got, wanted, what, rule=applies_once)
+    expect_learned(node, (1, 1, 3, 1, 3, 2, 2, 3, 1), rule=applies_once)
     node.restart()
     node.deliver("n3", Chosen(2, commands[1]))
     node.deliver("n3", Chosen(4, commands[3]))

@@ -44,7 +44,7 @@ def test_the_steps_end_at_the_first_command_that_is_not_applied():
         "10.1", "clients_count_for_themselves", "if number > last:", "if number > 5:"
     )
     assert verdict.what.startswith("the log contains c1 #7 append x a; c2 #3 append x b: ")
-    assert "'x', 'b'" in str(verdict.counterexample.steps[-1])
+    assert "leader_commit=2" in str(verdict.counterexample.steps[-1])
 
 
 def test_the_steps_end_where_the_high_watermark_advances_before_any_fetch():
@@ -53,7 +53,7 @@ def test_the_steps_end_where_the_high_watermark_advances_before_any_fetch():
 
 
 def test_a_reply_of_the_wrong_class_is_shown_below_the_expected_one():
-    verdict = verdict_after_edit("8.1", "promises_rise", "ballot < self.promised", "ballot <= self.promised")
+    verdict = verdict_after_edit("8.1", "promises_again", "ballot < self.promised", "ballot <= self.promised")
     assert "\nexpected: Promise(" in verdict.what
     assert "\nactual:   Nack(" in verdict.what
 
