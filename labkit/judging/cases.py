@@ -65,7 +65,7 @@ def last_case_steps(taken: Sequence[Taken]) -> list[HarnessStep]:
     return [step.record for step in taken[_case_start(taken) :]]
 
 
-def last_case_state(taken: Sequence[Taken]) -> Comparison | None:
+def last_case_state(taken: Sequence[Taken], about: str = "") -> Comparison | None:
     """Return the state of the nodes in the last test case, with the changes of its last step."""
     steps = last_case_steps(taken)
     latest = {one.step.node: one for one in steps}
@@ -73,7 +73,7 @@ def last_case_state(taken: Sequence[Taken]) -> Comparison | None:
     own = [one for one in steps if one.step.node == steps[-1].step.node]
     if len(own) > 1:
         replicas[own[-1].step.node] = Replica.of(own[-1].state, own[-1].storage_after, before=own[-2].state)
-    return comparison("State after the last step", replicas)
+    return comparison("State after the last step", replicas, about)
 
 
 def _case_start(taken: Sequence[Taken]) -> int:

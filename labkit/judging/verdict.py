@@ -480,7 +480,7 @@ def _counterexample(trial: Trial, violation: CheckViolation) -> Counterexample |
         events=len(steps),
         seed=trial.base_seed,
         setup={"kind": NODE_HARNESS, "name": trial.check.name},
-        replicas=last_case_state(trial.taken) if has_state else None,
+        replicas=last_case_state(trial.taken, violation.what) if has_state else None,
     )
 
 
