@@ -18,6 +18,7 @@ from tempfile import mkdtemp
 
 from grading.classroom.answer_cells import Repaired, repaired, syntax_errors
 from grading.classroom.local_results import save_manifest
+from grading.classroom.optional import is_ungraded
 from grading.classroom.project_files import copy_python_files, python_files, with_project_file
 from grading.classroom.unread_files import NAMES_SHOWN, other_files, unread_files, wrong_format
 from grading.content.course import CourseLab
@@ -105,19 +106,28 @@ def choose(lab: CourseLab, folder: Path, uncollected: str = "") -> tuple[list[No
     for _, found in sorted(copies.items()):
         best = max(found, key=lambda one: (len(one.content.written), one.path.name == names[one.number]))
         chosen.append(best)
-        flags += best.content.flags
-        flags += [
-            f"{best.path.name} was graded; {other.path.name} is the same notebook with different answers"
-            for other in found
-            if not other.content.written.items() <= best.content.written.items()
-            or (other.content.written and not own_work(lab, other) <= own_work(lab, best))
-            or (other.path.name == names[other.number] and _is_displaced(other, best))
-        ]
+        flags += _notebook_flags(lab, best, found)
     if not lab.project and not any(one.content.written for one in chosen):
         flags += _other_formats(lab, folder, only_scripts=True)  # the answers may be in an export
     if not lab.project:  # ``with_project_file`` flags a project that has only the starter code
         flags += _unanswered(lab, chosen)
     return chosen, flags
+
+
+def _notebook_flags(lab: CourseLab, best: Notebook, copies: Sequence[Notebook]) -> Iterator[str]:
+    """Yield the flags of the chosen copy of a notebook, and name the `copies` that have other answers."""
+    if all(is_ungraded(lab, copy.number, copy.content.cells) for copy in copies):
+        return
+    yield from best.content.flags
+    name = list(lab.cells_by_notebook)[best.number]
+    for other in copies:
+        if (
+            not other.content.written.items() <= best.content.written.items()
+            or (other.content.written and not own_work(lab, other) <= own_work(lab, best))
+            or (other.path.name == name and _is_displaced(other, best))
+        ):
+            difference = f"{other.path.name} is the same notebook with different answers"
+            yield f"{best.path.name} was graded; {difference}"
 
 
 def _unanswered(lab: CourseLab, chosen: Sequence[Notebook]) -> Iterator[str]:

@@ -55,7 +55,7 @@ class Weights:
         return round(sum(points.values()) * scale, DIGITS)
 
     def apply(self, lab: CourseLab) -> CourseLab:
-        """Return the lab with these weights in its `points` and `public_points`."""
+        """Return the lab with these weights in its `optional`, `points` and `public_points`."""
         return WeightedLab(lab.lab, lab.own, self) if self else lab
 
 
@@ -64,6 +64,10 @@ class WeightedLab(CourseLab):
     """A lab whose questions have the instructor's points. Its checks keep their original points."""
 
     weights: Weights = field(hash=False)
+
+    @cached_property
+    def optional(self) -> frozenset[int]:
+        return frozenset(map(self.number_of, self.weights.optional))
 
     @cached_property
     def points(self) -> dict[str, float]:

@@ -14,7 +14,7 @@ top-level code calls a reference solution, the solutions are also loaded before 
 
 An answer that is a whole node class runs with the cells of its own notebook only, because other notebooks may
 define message classes with the same names. A project runs with the student's program and no reference
-solution.
+solution. An optional notebook's code is left out, unless graded work builds on it.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 
 from grading.classroom.answer_cells import answers_in
+from grading.classroom.optional import ignored_notebooks
 from grading.content.course import CourseLab
 from grading.content.roles import roles_in
 from grading.content.source import SourceCell, exercise_functions
@@ -48,6 +49,7 @@ class Work:
         self.modules = self.code.modules if self.code else ()
         notebooks = {0: self.code.ordered(vars(lab.given))} if self.code else notebooks
         self._own = {number: self._sections(number, cells) for number, cells in notebooks.items()}
+        self._ignored = ignored_notebooks(lab, notebooks)
         milestones = lab.project.milestones if lab.project else ()
         self._orders = {n: RunOrder(cells, vars(lab.given), milestones) for n, cells in notebooks.items()}
         self.flags: list[str] = []
@@ -131,7 +133,8 @@ class Work:
         returned.
         """
         first = number if self.lab.are_classes(mine) else 0
-        sections = [section for n in sorted(notebooks) if first <= n <= number for section in notebooks[n]]
+        earlier = [n for n in range(first, number) if n not in self._ignored]
+        sections = [section for n in (*earlier, number) for section in notebooks.get(n, ())]
         return self.sections if (_attempted(self.sections) & mine) - _attempted(sections) else sections
 
     def _called(self, sections: Sequence[Section], mine: set[str], later: Collection[str]) -> set[str]:

@@ -153,6 +153,11 @@ class CourseLab:
         return total
 
     @cached_property
+    def optional(self) -> frozenset[int]:
+        """The zero-based indices of the notebooks that the instructor has made optional."""
+        return frozenset()
+
+    @cached_property
     def public_points(self) -> dict[str, float]:
         """The points of each exercise and part, counting only the public checks."""
         total: dict[str, float] = {}

@@ -152,9 +152,8 @@ class Collectors:
             yield unreadable
 
     def _of_lab(self, work: LabWork) -> Iterator[pytest.Collector]:
-        optional = self._plan.adaptation.weights(work.lab.id).optional
         for submitted in work.submission.notebooks:
-            if submitted.number in map(work.lab.number_of, optional):
+            if submitted.number in work.lab.optional:
                 continue
             path = work.path_of(submitted)
             notebook = lab_notebook(work.lab, submitted, self._session, path, self._id(path))
