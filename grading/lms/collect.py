@@ -200,7 +200,7 @@ class Collection:
     def _write_metadata(self, folder: Path, choice: Choice, listing: Listed) -> None:
         """Write the timestamp and metadata files of the submission in `folder`."""
         latest, uploads = choice.latest, [*choice.used, *choice.programs] or [choice.latest]
-        changes = [one.file.changed for one in uploads if one.file.changed]
+        changes = [upload.file.changed for upload in choice.graded() or uploads if upload.file.changed]
         time = listing.time or (max(changes).isoformat() if changes else latest.time)
         doubts = [listing.doubt, "" if listing.time else latest.file.doubt]
         if self.times and listing.time and latest.time and contradict(listing.time, latest.time, self.zone):

@@ -7,14 +7,14 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
-from datetime import tzinfo
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
+from grading.classroom.adaptation import Adaptation
 from grading.classroom.identity import read_origin
 from grading.classroom.report import printable
-from grading.classroom.settings import read_settings
+from grading.classroom.settings import Settings, read_adaptation, read_settings
 from grading.content.course import all_labs, open_lab
 from grading.lms.authors import ClassList
 from grading.lms.collect import Collection
@@ -63,13 +63,14 @@ def add_to(commands: Any) -> None:
 
 
 def _collect(given: argparse.Namespace) -> int:
-    labs = {id: open_lab(id, given.root) for id in all_labs(given.root)}
+    settings = _settings(given.root)
+    labs = {id: settings.weights(id).apply(open_lab(id, given.root)) for id in all_labs(given.root)}
     only = open_lab(given.lab, given.root).id if given.lab else ""
     times = read_times(given.times) if given.times else None
     roster = ClassList(Roster(given.roster)) if given.roster else None
     pattern = Pattern(given.pattern) if given.pattern else None
     names = {path.stem for lab in labs.values() for path in (lab.lab.folder, *lab.lab.folder.glob("*.ipynb"))}
-    collection = Collection(given.to, labs, only, times, given.student, roster=roster, zone=_zone(given.root))
+    collection = Collection(given.to, labs, only, times, given.student, roster=roster, zone=settings.timezone)
     downloads = []
     with ExitStack() as stack:
         examiner = Examiner(Path(stack.enter_context(TemporaryDirectory())))
@@ -117,11 +118,12 @@ def _opened(
         yield source, stack.enter_context(open_download(source, without=target))
 
 
-def _zone(root: Path) -> tzinfo | None:
+def _settings(root: Path) -> Settings:
+    """Read the settings. An invalid file is left to ``grade``, unless it may name optional notebooks."""
     try:
-        return read_settings(root).timezone
-    except CourseError:  # the grade command reports invalid settings
-        return None
+        return read_settings(root)
+    except CourseError:
+        return Settings(adaptation=read_adaptation(root) or Adaptation())
 
 
 def _report(collection: Collection, given: argparse.Namespace) -> Iterator[str]:

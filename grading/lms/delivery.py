@@ -16,6 +16,7 @@ from grading.classroom.grade import answers_digest
 from grading.classroom.identity import Origin, origin_path, read_origin
 from grading.classroom.local_results import manifests_in, save_manifest
 from grading.classroom.notebooks import notebook_files, own_documents
+from grading.classroom.optional import ignored_notebooks
 from grading.classroom.submissions import Location, Submission, read_submission
 from grading.content.course import CourseLab
 from grading.lms.uploads import joined, listed
@@ -34,8 +35,8 @@ class Delivery:
     is_home: bool = False
     """True if the submission comes from a home directory.
 
-    The submission time is then the time of the last save. If no answer has changed, the previous submission
-    time is kept.
+    The submission time is then the time of the last save. If no graded answer has changed, the previous
+    submission time is kept.
     """
     is_correction: bool = False
     """True for ``collect --student``, which may replace even a newer submission.
@@ -56,8 +57,9 @@ class Delivery:
                 return self._leave_unchanged()
             old = self._read(self.folder)
             self._keep_other_notebooks(old)
-            is_same = answers_digest(old) == answers_digest(self._read(self.staged))
-            self._inherit(old, is_same)
+            new = self._read(self.staged)
+            is_same = answers_digest(old) == answers_digest(new)
+            self._inherit(old, self._graded_digest(old) == self._graded_digest(new))
             if _contents(self.folder) == _contents(self.staged):
                 return self._leave_unchanged()
             if not self.is_correction and self._is_outdated(old, is_same):
@@ -96,6 +98,13 @@ class Delivery:
 
     def _read(self, folder: Path) -> Submission:
         return read_submission(Location("", self.lab.name, self.lab.id, folder), self.lab)
+
+    def _graded_digest(self, submission: Submission) -> str:
+        """Return a digest of the answers that can affect the grade."""
+        cells = {notebook.number: notebook.content.cells for notebook in submission.notebooks}
+        ignored = ignored_notebooks(self.lab, cells)
+        graded = tuple(notebook for notebook in submission.notebooks if notebook.number not in ignored)
+        return answers_digest(replace(submission, notebooks=graded))
 
     def _keep_other_notebooks(self, old: Submission) -> None:
         """Copy each notebook from the `old` submission, unless the student has resubmitted that notebook."""

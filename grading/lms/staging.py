@@ -17,6 +17,7 @@ from pathlib import Path
 from grading.classroom import notebooks
 from grading.classroom.local_results import save_manifest
 from grading.classroom.notebooks import NOTEBOOKS_MAX
+from grading.classroom.optional import ignored_notebooks
 from grading.classroom.timestamps import parse_time
 from grading.classroom.unread_files import wrong_format
 from grading.content.course import CourseLab
@@ -26,7 +27,7 @@ from grading.lms.strays import is_in_course_copy, place, without_strays
 from grading.lms.student_folders import safe_name
 from grading.lms.times import moment
 from grading.lms.uploads import Upload, has_copies, joined, listed
-from labkit.notebook.course.cells import is_in_program, read_notebook
+from labkit.notebook.course.cells import Cell, is_in_program, read_notebook
 from labkit.notebook.program.hand_in_file import MANIFEST
 from labkit.notebook.program.imports import imports_in
 from labkit.notebook.program.project import Project
@@ -52,6 +53,19 @@ class Choice:
     """The manifests of the student's hand-in files, latest first. They hold the local results."""
     uncollected: str = ""
     """The names of the student's files and why each was not collected, if `used` is empty."""
+
+    def graded(self) -> list[Upload]:
+        """Return the notebooks and programs, without the optional notebooks that cannot affect the grade."""
+        numbers: dict[Path | None, int] = {}
+        cells: dict[int, list[Cell]] = {}
+        for upload in self.used if self.lab.optional else ():
+            with suppress(ValueError):
+                notebook = notebooks.read(self.lab, Path(str(content(upload).notebook)))
+                numbers[notebook.path] = notebook.number
+                cells.setdefault(notebook.number, []).extend(notebook.content.cells)
+        ignored = ignored_notebooks(self.lab, cells)
+        kept = [upload for upload in self.used if numbers.get(content(upload).notebook) not in ignored]
+        return [*kept, *self.programs]
 
     def write(self, folder: Path) -> None:
         """Copy the notebooks and programs to a new folder."""
