@@ -61,17 +61,36 @@ class Target:
 def targets_of(arguments: Sequence[str], *, needs_work: bool = True) -> list[Target]:
     """Return the targets that labs, exercise ids and files name. Raise CourseError if there are none.
 
-    Unless `needs_work` is true, the installed labs are used if the student has no folder here.
+    Unless `needs_work` is true, the installed labs are used if the student has no folder here, and a lab's
+    optional notebooks are included.
     """
     ids = [found for argument in arguments if (found := ID.fullmatch(argument))]
     paths = [Path(argument) for argument in arguments if not ID.fullmatch(argument)]
     work = _folder(_only_lab([found[1].zfill(2) for found in ids], paths), paths, needs_work=needs_work)
-    if files := [path for path in paths if not path.is_dir()]:
-        targets = [one for path in files for one in _targets_of_file(work.lab, path)]
-    else:
-        targets = _targets_of_lab(work, list(map(str, paths)))
     wanted = [f"{int(found[1])}.{found[2].upper()}" for found in ids if found[2]]
+    targets = _targets_at(work, paths, with_optional=bool(wanted) or not needs_work)
     return _only_exercises(targets, wanted) if wanted else targets
+
+
+def _targets_at(work: WorkFolder, paths: Sequence[Path], *, with_optional: bool) -> list[Target]:
+    """Return the targets in the files among `paths`, or else those of the whole lab."""
+    if files := [path for path in paths if not path.is_dir()]:
+        return [target for path in files for target in _targets_of_file(work.lab, path)]
+    notebooks = LabNotebooks(*work)
+    targets = _targets_of_lab(work, notebooks, list(map(str, paths)))
+    return targets if with_optional else _required(targets, notebooks.settings.optional_questions)
+
+
+def _required(targets: list[Target], optional: Collection[str]) -> list[Target]:
+    """Leave out the `optional` questions and say so, unless there are no others."""
+    required = [target for target in targets if target.exercise not in optional]
+    skipped = [target for target in targets if target.exercise in optional]
+    if not (required and skipped):
+        return targets
+    names = ", ".join(target.exercise for target in skipped)
+    command = shlex.join(["labkit", "check", *skipped[0].arguments])
+    note = f"Optional, so not checked: {names}. To check one, name it: {command}"
+    return [replace(target, warnings=(*target.warnings, note)) for target in required]
 
 
 def _folder(id: str, paths: Sequence[Path], *, needs_work: bool) -> WorkFolder:
@@ -93,9 +112,10 @@ def _only_exercises(targets: Sequence[Target], wanted: Sequence[str]) -> list[Ta
     return [target for target in targets if target.exercise in wanted]
 
 
-def _targets_of_lab(work: WorkFolder, arguments: Sequence[str]) -> list[Target]:
+def _targets_of_lab(work: WorkFolder, notebooks: LabNotebooks, arguments: Sequence[str]) -> list[Target]:
     """Return the targets in the notebooks that ``labkit hand-in`` would choose, or in a project's file."""
-    lab, notebooks, project = work.lab, LabNotebooks(*work), project_of(work.lab)
+    lab = work.lab
+    project = project_of(lab)
     found: list[Target] = []
     if copies := notebooks.choose([], None):
         for copy in copies:

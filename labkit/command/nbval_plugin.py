@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator
+import warnings
+from collections.abc import Generator, Iterable
 from pathlib import Path
 from typing import Any
 
@@ -10,8 +11,9 @@ import pytest
 from nbval.plugin import IPyNbFile
 
 from labkit.command.nbval_notebook import CourseNotebook, slowdown
-from labkit.notebook.course.cells import Cell, answered_in, kind_of, lab_in, read_notebook
-from labkit.notebook.course.lab import PACKED
+from labkit.notebook.course.cells import Cell, answered_in, exercise_of, kind_of, lab_in, read_notebook
+from labkit.notebook.course.lab import PACKED, CourseError, course_around
+from labkit.notebook.course.settings import read_course_settings
 from labkit.notebook.program.project_file import is_embedded
 
 CELL_TIMEOUT_S = 120
@@ -54,7 +56,22 @@ def _course_collector(path: Path, parent: pytest.Collector) -> CourseNotebook | 
     notebook.cells, notebook.checks = cells, checks
     if any(map(is_embedded, cells)):  # checks need the notebook's path to read the embedded project files
         notebook.first = [Cell("", f'__import__("os").environ["JPY_SESSION_NAME"] = {str(path)!r}')]
+    if _is_optional(path, checks) and not parent.session.isinitpath(path):
+        notebook.add_marker(pytest.mark.skip(reason="this notebook is optional; to run it, name its file"))
     return notebook
+
+
+def _is_optional(path: Path, check_ids: Iterable[str]) -> bool:
+    """Whether the handout around `path` makes these check cells optional."""
+    course = course_around(path.parent)
+    if course is None:
+        return False
+    try:
+        optional = read_course_settings(course).optional_questions
+    except CourseError as error:
+        warnings.warn(f"{error} Until then, every notebook is treated as required.", stacklevel=1)
+        return False
+    return optional.issuperset(map(exercise_of, check_ids))
 
 
 def _released_checks(cells: list[Cell]) -> dict[str, str]:
