@@ -23,6 +23,7 @@ SOURCE_FILE = Path(".labkit", "source.json")
 PUBLISHED = Path(__file__).with_name("published_files.txt")
 """The fingerprints of the course's files in the versions whose handouts record no source."""
 PUBLISHED_DIGITS = 8
+CLONE = "a clone"
 
 
 class HandoutConflict(CourseError):
@@ -45,7 +46,7 @@ PACKAGE_FILE = Source("a package installed from a wheel or archive", "")
 def source_of(root: Path) -> Source:
     """Identify the course in `root`. A clone differs from its installed package, which lacks later edits."""
     if not is_in_package(root):
-        return Source("a clone", mark(str(root.resolve())))
+        return Source(CLONE, mark(str(root.resolve())))
     origin = json.loads(metadata.distribution("labkit").read_text("direct_url.json") or "{}")
     url = urlsplit(origin.get("url", ""))
     path = Path(url2pathname(url.path))
@@ -85,12 +86,15 @@ def require_no_conflict(
         problem = f"was written by version {previous_version} of the grader, but this one is {version}"
         raise _conflict(folder, problem, changes, "To keep the labs, upgrade or reinstall this grader.")
     if edited := [change for change in changes if change.is_edited]:
-        advice = "To keep the edits, make them in a clone of the course, and run the command from there."
-        raise _conflict(folder, "has edits that this update would replace", edited, advice)
+        raise _conflict(folder, "has edits that this update would replace", edited, _keep_edits(source))
     replaced = [change for change in changes if change.action != "added"]
     if previous is None and (custom := _unpublished(folder, replaced)):
         problem = "has no record of its source, and has files that may have been customised"
-        raise _conflict(folder, problem, custom, same_source)
+        advice = (
+            "If this clone or package wrote the handout, and you edited nothing in the handout itself, "
+            "it is safe to replace these files. Otherwise, use the source that has your edits."
+        )
+        raise _conflict(folder, problem, custom, advice)
     if previous == PACKAGE_FILE:
         if replaced and previous_version == version:
             raise _conflict(folder, "came from another package of the same version", replaced, same_source)
@@ -98,6 +102,12 @@ def require_no_conflict(
         if custom:
             problem = "came from another source: it has text that this package's labs never had"
             raise _conflict(folder, problem, custom, same_source)
+
+
+def _keep_edits(source: Source) -> str:
+    if source.description == CLONE:
+        return "To keep the edits, make them in this clone before you replace the files."
+    return "To keep the edits, make them in a clone of the course, and run the command from there."
 
 
 def _conflict(folder: Path, problem: str, changes: Sequence[FileChange], advice: str) -> HandoutConflict:

@@ -188,3 +188,13 @@ def test_upgrading_a_released_handout_says_that_students_must_upgrade(has_record
     assert "changed labs/01_messages_and_failures/checks.py" in printed
     assert main(["handout", str(tmp_path), "--labs", "02"]) == 0
     assert "Changes" not in capsys.readouterr().out
+
+
+def test_an_instructor_in_the_right_clone_is_not_sent_to_another(instructor, root):
+    instructor.run("handout", HANDOUT)
+    append(HANDOUT / CHECKS, "# edited in the handout\n")
+    append(root / CHECKS)
+    assert "make them in this clone" in refusal(instructor)
+    (HANDOUT / SOURCE_FILE).unlink()
+    append(root / CHECKS)
+    assert "If this clone or package wrote the handout" in refusal(instructor)
