@@ -76,6 +76,7 @@ def hand_out(
     handout_needs.require_solvable(folder, chosen, adaptation, set[str]().union(*exercises.values()))
     if added := sorted(chosen.keys() - wanted - {FIRST_LAB}):
         yield f"Also handing out {', '.join(added)}, whose code a selected lab uses."
+    yield from handout_needs.absent_background(chosen, released)
     withheld = _withheld(root, chosen.values())
     found = {name: path for name, path in learners_files(root).items() if not name.startswith(withheld)}
     strays = _strays(root, found, chosen)

@@ -1,4 +1,4 @@
-"""Find required notebooks that cannot be solved without the answers to an optional one."""
+"""Find what a handout's labs need and lack: the answers to an optional notebook, or an absent lab."""
 
 from __future__ import annotations
 
@@ -13,11 +13,23 @@ from grading.content.course import CourseLab
 from grading.teaching.handout_source import HandoutConflict
 from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.lab import CourseError
+from labkit.notebook.course.prerequisites import read_listing
 from labkit.notebook.program.answers import earlier_labs
 from labkit.notebook.program.earlier import used_answers
 
 NEEDS_FILE = "needs.toml"
 """For each notebook of a lab, it lists the notebooks of earlier labs whose answers the checks run."""
+
+
+def absent_background(labs: Mapping[str, CourseLab], released: Collection[str]) -> Iterator[str]:
+    """Yield a notice for each prerequisite that is not among `labs`, except for labs already `released`."""
+    for id in sorted(labs.keys() - released):
+        for choice in read_listing(labs[id].lab.folder).choices:
+            if labs.keys().isdisjoint(choice):
+                yield (
+                    f"Lab {id} assumes the ideas of lab {' or '.join(choice)}, which is not in the handout. "
+                    'Teach those that its notebooks list under "You need", or add that lab.'
+                )
 
 
 def require_solvable(

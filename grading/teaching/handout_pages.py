@@ -13,7 +13,10 @@ from labkit.notebook.course.settings import read_course_settings
 
 MAP = "README.md"
 GLOSSARY = "GLOSSARY.md"
-NOTICE = "*This page lists the labs that your instructor has handed out so far.*"
+NOTICE = (
+    "*This page lists the labs that your instructor has handed out so far. If a notebook says that you need "
+    "another lab, you need only its ideas, and none of its answers.*"
+)
 PARTIAL_TEXT = "*Your instructor releases the labs week by week. Those without a link come later.*"
 """The notice in older handouts, which listed absent labs without their links."""
 

@@ -12,7 +12,7 @@ from grading.classroom.adaptation import parse_adaptation
 from grading.content.course import ROOT, open_lab
 from grading.hub.command import release_labs
 from grading.teaching import handout
-from grading.teaching.handout_needs import NEEDS_FILE, needed_exercises, unmet_needs
+from grading.teaching.handout_needs import NEEDS_FILE, absent_background, needed_exercises, unmet_needs
 from grading.teaching.handout_source import PACKAGE_FILE
 from grading.untrusted.judge import LabJudge
 from labkit.command.hand_in import write_and_check
@@ -182,3 +182,9 @@ def test_the_declared_needs_suffice_for_the_public_checks(labs, id):
                 with_only(program, (), labs), names, lambda _: "0", "small"
             )
             assert not all(verdict.passed for verdict in verdicts), f"{notebook} needs no earlier lab"
+
+
+def test_a_new_labs_absent_prerequisite_is_named(labs):
+    (notice,) = absent_background({"09": labs["09"], "10": labs["10"]}, ())
+    assert notice.startswith("Lab 09 assumes the ideas of lab 05,")
+    assert list(absent_background({"09": labs["09"]}, ["09"])) == []
