@@ -16,6 +16,7 @@ from labkit.nodes.atomic_file import open_atomic
 from labkit.notebook.course.folder import HOME_PAGE
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.study.home_page import write_home_page
+from labkit.notebook.study.overview import labs_in, read_overview
 
 ENVIRONMENT = {
     "PYTHONHASHSEED": "0",  # the same set iteration order in every kernel, so runs can be replayed
@@ -53,7 +54,7 @@ def start(labs: Path, options: Sequence[str], page: str = FIRST_PAGE) -> int:
     given = {_option_name(option) for option in options}
     defaults = [argument for argument in arguments(labs, page) if _option_name(argument) not in given]
     if page == HOME_PAGE.name and given.isdisjoint([ROOT_DIR, DEFAULT_URL]):
-        add_to_workspace(page)
+        add_to_workspace(page, without=continued_notebook(labs, labs))
     LabApp.launch_instance([*defaults, *options])
     return 0
 
@@ -71,19 +72,31 @@ def prepare_start_page(labs: Path) -> str:
     return HOME_PAGE.name
 
 
-def add_to_workspace(page: str) -> None:
+def continued_notebook(labs: Path, root: Path) -> str:
+    """Return the notebook that Continue opens, relative to the server's `root`, or "" if there is none."""
+    with suppress(Exception):  # `prepare_start_page` reports a damaged folder
+        if suggested := read_overview(labs_in(labs.parent)).suggested:
+            return suggested[0].entry.relative_to(root).as_posix()
+    return ""
+
+
+def add_to_workspace(page: str, without: str = "") -> None:
     """Add a Markdown page to the tabs that JupyterLab restores, as it would itself on opening the page.
 
     A newly opened file scrolls the file list down to its name, past the first labs. A restored one does not.
+
+    The tab of the notebook `without` is removed. A link to a cell scrolls there only in a newly opened
+    notebook, because a restored tab in the background has no layout yet.
     """
     from jupyterlab.commands import get_workspaces_dir
 
     path = Path(get_workspaces_dir(), DEFAULT_WORKSPACE)
     tab = f"markdownviewer-widget:{page}"
-    with suppress(OSError, ValueError, LookupError, TypeError):
+    with suppress(OSError, ValueError, LookupError, TypeError, AttributeError):
         empty = {"data": {}, "metadata": {"id": "default"}}
         workspace: dict[str, Any] = json.loads(path.read_bytes()) if path.exists() else empty
-        if tab not in workspace["data"]:
+        removed = workspace["data"].pop(f"notebook:{without}", None)
+        if removed or tab not in workspace["data"]:
             workspace["data"][tab] = {"data": {"path": page, "factory": "Markdown Preview"}}
             with open_atomic(path, "w", encoding="utf-8") as file:
                 json.dump(workspace, file)

@@ -17,7 +17,13 @@ from pathlib import Path
 from urllib.parse import quote
 
 from labkit.command.open import checked_update, course_source
-from labkit.command.server import ENVIRONMENT, SETTINGS, add_to_workspace, prepare_start_page
+from labkit.command.server import (
+    ENVIRONMENT,
+    SETTINGS,
+    add_to_workspace,
+    continued_notebook,
+    prepare_start_page,
+)
 from labkit.command.update import files
 from labkit.command.update.notices import Notice
 from labkit.notebook.course.folder import has_record
@@ -44,7 +50,7 @@ def main() -> int:
     os.environ["JUPYTERHUB_DEFAULT_URL"] = f"/lab/tree/{quote(page.relative_to(root).as_posix())}"
     os.environ["PATH"] = os.pathsep.join([str(Path(sys.executable).parent), *os.get_exec_path()])
     shorten_runtime_folder()
-    add_to_workspace(page.relative_to(root).as_posix())
+    add_to_workspace(page.relative_to(root).as_posix(), without=continued_notebook(page.parent, root))
 
     from jupyter_core.paths import SYSTEM_CONFIG_PATH
     from jupyterhub.singleuser import main as serve

@@ -82,7 +82,8 @@ class OverviewHtml:
         status = _status(lab) if lab.progress.latest else self._introduction(lab)
         lines = [_div("font-size:18px;font-weight:600", _text(title)), _div("", _text(status))]
         if _cell_fragment(lab):
-            lines.append(_div(MUTED, "After a restart, first choose Run &gt; Run All Above Selected Cell."))
+            advice = "After a restart, click your exercise and choose Run &gt; Run All Above Selected Cell."
+            lines.append(_div(MUTED, advice))
         notebooks = self._notebooks(lab) if lab.progress.latest and not self._is_detailed else ""
         has_begun = any(other.progress.latest for other in self.overview.labs)
         label = "Continue" if has_begun else "Start"

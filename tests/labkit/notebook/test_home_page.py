@@ -11,7 +11,7 @@ import pytest
 
 from labkit import load_lab, progress
 from labkit.__main__ import main
-from labkit.command.server import add_to_workspace, prepare_start_page
+from labkit.command.server import DEFAULT_WORKSPACE, add_to_workspace, continued_notebook, prepare_start_page
 from labkit.command.update.folder import learners_files
 from labkit.notebook.course.folder import HOME_PAGE
 from labkit.notebook.course.lab import lab_of
@@ -217,3 +217,16 @@ def test_the_workspace_keeps_its_tabs(tmp_path, monkeypatch):
     path.write_text("{")
     add_to_workspace("HOME.md")
     assert path.read_text() == "{"
+
+
+@pytest.mark.slow
+def test_the_notebook_to_continue_is_not_restored_in_the_background(root, monkeypatch):
+    monkeypatch.setenv("JUPYTERLAB_WORKSPACES_DIR", str(root))
+    others = {"markdownviewer-widget:labs/HOME.md": {}, "notebook:labs/05_quorums/05b_abd.ipynb": {}}
+    tabs = others | {"notebook:labs/05_quorums/05a_nrw.ipynb": {"data": {}}}
+    (root / DEFAULT_WORKSPACE).write_text(json.dumps({"data": tabs}))
+    work("+5.1 -5.2")
+    add_to_workspace("labs/HOME.md", without=continued_notebook(root / "labs", root))
+    assert json.loads((root / DEFAULT_WORKSPACE).read_text())["data"].keys() == others.keys()
+    SETTINGS_FILE.write_text("{")
+    assert continued_notebook(root / "labs", root) == ""
