@@ -9,7 +9,7 @@ Run ``python -m grading.authoring.excerpt_quality 24``.
   excerpt under the public seed. A shrunk schedule or a unit test is not an excerpt, and is left out.
 - The first, third, ... bug are reported apart from the others, so that the weights in
   ``labkit/diagnosis/suspicion.py`` can be tuned on one half. Adding a bug moves others between the halves.
-- Any faulty step counts, even if a different one caused the failure.
+- Any faulty step counts, even if a different one caused the failure. So does one that is listed as ignored.
 """
 
 from __future__ import annotations
@@ -28,6 +28,7 @@ from grading.authoring.project_command import LAB_HELP, positive
 from grading.content.course import CourseLab
 from labkit.judging.reproduce import reproduce
 from labkit.judging.verdict import run_check
+from labkit.nodes.counterexample import IGNORED
 from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.course.lab import CourseError
@@ -64,13 +65,15 @@ def measure(lab: CourseLab, bug: Bug) -> Measured | None:
         return None
 
     excerpt = {step.number for step in example.steps if step.number}
+    ignored = set(map(int, re.findall(r"last in step (\d+)", dict(example.evidence).get(IGNORED, ""))))
+    excerpt |= ignored
     compared = ComparedProgram(wrong, right, excerpt, added_attributes(*(one.source for one in sources)))
     rerun = reproduce(None if "script" in example.setup else check, wrong, example).rerun
     assert rerun is not None
     rerun(compared)
 
     text = str(Report(check.exercise, (verdict,)))
-    printed = {int(number) for number in re.findall(r" ms \(step (\d+)\)", text)}
+    printed = ignored | set(map(int, re.findall(r"ms\s+\(step\s+(\d+)\)", text)))
     drawn = {step.number for _, step in example.numbered(SHOWN)}
     return Measured(
         *(any(number in shown for number in compared.faulty) for shown in (excerpt, printed, drawn))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from statistics import median_low
 from typing import Any, NamedTuple
@@ -24,7 +24,7 @@ from labkit.nodes.trace import Trace
 from labkit.runs.explorer import Judge
 from labkit.runs.runtime import Ends, Runtime
 from labkit.state.text import UNLIMITED, text
-from labkit.state.values import is_same
+from labkit.state.values import LastChange, is_same
 
 READ_ONLY = "This trace is read-only. It records messages, storage and output, but not the nodes' attributes."
 NOT_REPEATABLE = (
@@ -91,12 +91,19 @@ def _with_states(run: Runtime, setup: Setup, steps: list[Step]) -> tuple[list[St
         if not step.printed:
             step.effects += [event for event in taken.effects if event.kind == "print"]
     for id, state in stepper.states.items():
-        if run.is_up(id) and not _same(snapshot_of(run.handle(id)).attributes, state.attributes):
+        if run.is_up(id) and not _same(
+            dict(snapshot_of(run.handle(id)).attributes), _own(state.snapshot.attributes)
+        ):
             return steps, (
                 f"Replaying the run left {id} in a different state than the original run, so the attributes "
                 "shown may be wrong. If you have changed the code, run the simulation again."
             )
     return steps, ""
+
+
+def _own(attributes: Mapping[str, Any]) -> dict[str, Any]:
+    """Leave out the changes to a class's containers, which a single snapshot does not have."""
+    return {name: value for name, value in attributes.items() if not isinstance(value, LastChange)}
 
 
 def _same(one: Any, other: Any) -> bool:

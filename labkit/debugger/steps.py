@@ -46,7 +46,7 @@ class NodeState(NamedTuple):
     @property
     def snapshot(self) -> Snapshot:
         """The node's attributes and its declaration."""
-        return Snapshot(self.attributes or {}, self.display)
+        return Snapshot({} if self.attributes is None else self.attributes, self.display)
 
     @property
     def leads(self) -> bool:

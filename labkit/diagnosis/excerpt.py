@@ -68,6 +68,7 @@ class Excerpt:
         self._symptom = self._find_symptom()
         after_boot = [step for step in self._decisive[:1] if step.previous]  # a first boot shows nothing
         self.focus = next(iter(self.cycle), self.violating or next(iter(after_boot), self._symptom))
+        self._snapshots = _restored_snapshots(steps)
         self.has_stalled = self._has_stalled()
         suspicion = Suspicion(self.all, self.servers, self._suspects(), self.subjects, self._horizon())
         self.ranked = list(self.cycle)
@@ -153,6 +154,7 @@ class Excerpt:
         self._add(suspicious, 3)
         self._add(self._path_steps(), 1)
         self._add(self._restarts(), 1)
+        self._add(reversed(self._snapshots), 1)
         self._add(self._final_loop(suspicion), 2)
         causes = (step for step in self._symptom.causes() if step.previous or step.deliveries)
         self._add(causes if self.violating else (), 3)
@@ -176,7 +178,7 @@ class Excerpt:
 
     def _fits(self, step: RunStep) -> bool:
         """Whether `step` is new and, if the diagram would show it, leaves the diagram readable."""
-        if step.is_background and step is not self.focus:
+        if step.is_background and step is not self.focus and step not in self._snapshots:
             return False
         if step.only_counts and not self._needs_tick(step):
             return False
@@ -380,6 +382,18 @@ def _changes_about_peer(delivery: RunStep) -> Iterator[RunStep]:
         if paths - seen:
             yield from islice(step.causes(), 2 if step.event.kind == "deliver" else 1)
         step, seen = step.previous, seen | paths
+
+
+def _restored_snapshots(steps: Iterable[RunStep]) -> list[RunStep]:
+    """Return the steps that saved a snapshot, from which a node restarted in another state."""
+    latest: dict[str, RunStep] = {}
+    restored = []
+    for step in steps:
+        if step.is_restart and step.node in latest and not step.keeps_state:
+            restored.append(latest[step.node])
+        if step.snapshot:
+            latest[step.node] = step
+    return restored
 
 
 def _around_crash(node: str, earlier: Sequence[RunStep], later: Sequence[RunStep]) -> list[RunStep]:

@@ -14,6 +14,7 @@ from labkit.nodes.effect_lines import BRIEF, Describer, EffectLine, effect_lines
 from labkit.nodes.formatting import Change, StateChanges, attribute_of, first_state, state_changes
 from labkit.nodes.plain import counted
 from labkit.nodes.printing import printed_by
+from labkit.nodes.wording import STORES_SNAPSHOT
 from labkit.state import diff
 from labkit.state.text import brief, listed
 from labkit.state.values import Text
@@ -39,10 +40,13 @@ def described(
 ) -> FormattedStep:
     """Describe a step's input, effects and time, and add these changes of its `state`."""
     effects = own_effects(step.input, step.effects)
+    application = BRIEF.effect(step.input) if step.input.kind == "apply" else ""
+    if step.is_background and step.snapshot:
+        effects = [step.snapshot]
+        application = STORES_SNAPSHOT
     lines = effect_lines(effects, Describer(attributes=step.after), is_wanted=is_wanted)
     formatted = FormattedStep.of(step.call, shortened(lines, EFFECTS_SHOWN), state, step.message_id)
     assert formatted.results
-    application = BRIEF.effect(step.input) if step.input.kind == "apply" else ""
     results = replace(formatted.results, application=application, background=step.hidden_effects)
     return replace(formatted, results=results, at_ms=step.at_ms, number=step.number)
 

@@ -47,8 +47,11 @@ class _Entries:
 
     def add_saves(self, step: RunStep) -> None:
         for effect in step.effects:
-            if effect.kind == "save":
-                self._storage[step.node].update(effect.data)
+            if effect.kind != "save":
+                continue
+            self._storage[step.node].update(effect.data)
+            if saved := effect.data.get(self._background.snapshot):
+                step.snapshot = effect._replace(data={"snapshot": getattr(saved, "state", saved)})
 
     def link(self, step: RunStep) -> None:
         group, last_index = self._background.position(step.node, self._storage[step.node])

@@ -68,6 +68,8 @@ class RunStep:
     entry_states: Sequence[Snapshot] = ()
     hidden_effects: int = 0
     is_background: bool = False
+    snapshot: Event | None = None
+    """The save of the student's state, if the log takes or adopts a snapshot."""
 
     def __post_init__(self) -> None:
         self.input = self.event

@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any
 
 from labkit.judging.cases import HarnessStep, Taken
-from labkit.judging.verdict import CheckViolation, trial
+from labkit.judging.verdict import CheckViolation, Requirement, trial
 from labkit.nodes.counterexample import FormattedStep, Step
 from labkit.nodes.effect_lines import Describer, effect_lines
 from labkit.nodes.formatting import StateChanges, as_words, changes, first_state, state_changes
@@ -109,10 +109,10 @@ class NodeHarness:
         if timer is None and len(self.timers) == 1:
             timer = next(iter(self.timers))
         if timer not in self.timers:
-            named = "any timer" if timer is None else f"the timer {timer!r}"
-            raise CheckViolation(
-                f"{self.id} has not set {named}; pending timers: {', '.join(map(str, self.timers)) or 'none'}"
-            )
+            named = "timer" if timer is None else f"timer {timer!r}"
+            pending = ", ".join(map(str, self.timers)) or "none"
+            what = f"the check cannot fire {self.id}'s {named}; pending timers: {pending}"
+            raise CheckViolation(what, rule=Requirement(f"the {named} is pending when it is needed"))
         del self.timers[timer]
         step = Step("timer", self.id, None, timer)
         return self._run_step(step, lambda: self._handle.fire(timer, self.now_us))

@@ -26,6 +26,7 @@ class Background:
     - `report` is the class, with an ``index`` and an ``entry``, that it traces before an entry's effects.
     - `prefix` begins the names of its timers and its saved values.
     - `entries` names the saved tuple of entries. To submit an entry, it saves only that.
+    - `snapshot` names the saved snapshot, whose ``state`` comes from the student's code.
     - ``position(node, storage)`` identifies the last saved entry, as (group, index).
     """
 
@@ -34,6 +35,7 @@ class Background:
     report: type[Any]
     prefix: str
     entries: str
+    snapshot: str
     position: Callable[[NodeId, Mapping[str, Any]], tuple[str, int]]
 
     def declare(self) -> None:

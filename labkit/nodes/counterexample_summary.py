@@ -104,7 +104,8 @@ def _folded(rows: list[_Row], length: int) -> list[_Row]:
             continue
         more = sum(row.times for row in rows[place + length : end])
         *first, last = rows[place : place + length]
-        note = f"{more:,} more steps like {'this one' if length == 1 else f'these {length}'}"
+        kinds = "this kind" if length == 1 else f"these {length} kinds"
+        note = f"then {more:,} more steps of {kinds}, not shown"
         found += [*first, _Row(_with_note(last.formatted, note), last.form, last.times + more)]
         place = end
     return found

@@ -197,8 +197,6 @@ def as_words(change: Change) -> str:
     name, before, after = change
     if not before:
         return f"{name} {after}"
-    if after == REMOVED:
-        return f"{name} is removed" if len(before) > SHORT_MAX else f"{name} {before}→{after}"
     is_short = before != "None" and len(before) + len(after) <= SHORT_MAX
     return f"{name} {before}→{after}" if is_short else f"{name} = {after}"
 

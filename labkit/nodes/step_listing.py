@@ -72,6 +72,23 @@ def listing(steps: Numbered, details: int, focus: FormattedStep | None) -> list[
     return lines
 
 
+def index(steps: Numbered) -> list[str]:
+    """Like ``listing``, in about two lines for each step: its main effect shares a line with its state."""
+    lines = []
+    for number, formatted in steps:
+        head = formatted.text(brief(formatted.step.message, VALUE_MAX))
+        effects = [_by_class(line) for line in shortened(formatted.effects, 1)]
+        results = [formatted.preface, *effects, formatted.state_text(1), formatted.note]
+        lines += _arranged(f"  {number:>3}  {head}", ["; ".join(filter(None, results))], 0)
+        lines += [f"{MARGIN}printed: {line}" for line in formatted.printed]
+    return lines
+
+
+def _by_class(line: EffectLine) -> str:
+    is_long_message = len(line.message) > VALUE_MAX // 2
+    return wording.sends(line.peers, f"{line.message_class}(…)") if is_long_message else line.text
+
+
 def _effects(formatted: FormattedStep, later: Numbered, details: int) -> list[str]:
     """Return a line for each effect that fits. A gap shares the line of the effect beside it."""
     is_excerpt = formatted.number is not None  # otherwise the steps are few, and any effect may matter

@@ -135,7 +135,11 @@ class _Differ:
                 return self._parts(path, name, old, new, replaced)
         first = _common_prefix(old, new)
         last = _common_prefix(old[first:][::-1], new[first:][::-1])
-        return [Change(path, name, old[first : len(old) - last], new[first : len(new) - last], is_items=True)]
+        removed = old[first : len(old) - last]
+        added = new[first : len(new) - last]
+        if added and last and not removed:  # an insertion must not look like an append
+            name += f"[{first}:{first}]"
+        return [Change(path, name, removed, added, is_items=True)]
 
 
 def _is_clearer_whole(old: Any, new: Any) -> bool:

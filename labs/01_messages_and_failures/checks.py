@@ -293,9 +293,9 @@ def get_reads_the_latest(program):
 def append_adds_to_the_end(program):
     node, orders = server_of(program, "KeyValueServer"), (*ORDERS, ORDERS[-1])
     ask(node, 1, "get", "table 4")  # looking at a tab does not open it
-    texts = [ask(node, number, "append", "table 4", order) for number, order in enumerate(orders, 2)]
     wanted = ["".join(orders[:n]) for n in range(1, len(orders) + 1)]
-    for count, (got, due) in enumerate(zip(texts, wanted, strict=True), 1):
+    for count, (order, due) in enumerate(zip(orders, wanted, strict=True), 1):
+        got = ask(node, count + 1, "append", "table 4", order)
         appended = ", then ".join(map(repr, orders[:count]))
         expect(got == due, f"c1 appended {appended} to a new key; the last result was {got!r}, expected {due!r}")
     got = ask(node, 9, "get", "table 4")

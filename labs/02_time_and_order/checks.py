@@ -91,13 +91,13 @@ def lamport_counts_by_one(program):
         now = works(node) if received is None else gets(node, "n2", received)
         before, time = time, max(time, received or 0) + 1
         said = "a local event" if received is None else f"the receipt of a message with timestamp {received}"
-        expect(now == time, f"n1's clock was {before}, and {said} was timestamped {now}, expected {time}")
+        expect(now == time, f"n1's previous timestamp was {before}, and {said} was timestamped {now}, expected {time}")
     for ahead in (0, -1, 1, 0, 0, 2, -2, 100_000, -100_000, 0):
         received, before = time + ahead, time
         now, time = gets(node, "n3", received), max(time, received) + 1
         expect(
             now == time,
-            f"n1's clock was {before} when a message with timestamp {received} arrived; the receive was "
+            f"n1's previous timestamp was {before} when a message with timestamp {received} arrived; the receive was "
             f"timestamped {now}, expected {time}",
         )
 
@@ -111,7 +111,7 @@ def expect_vector(node, source, received, before, wanted):
     place = seen["place"]
     got = works(node) if received is None else gets(node, source, received)
     event = "had a local event" if received is None else f"received the vector {received}"
-    what = f"{node.id}'s clock was {before}, with self.place {place}, and it {event}; the new vector is {got}"
+    what = f"{node.id}'s previous timestamp was {before}, with self.place {place}, and it {event}; the new vector is {got}"
     is_vector = isinstance(got, tuple) and len(got) == len(wanted)
     expect(is_vector, f"{what}, expected {wanted}", rule=Requirement("the result is a tuple with one entry per node"))
     wrong = [at for at in range(len(wanted)) if got[at] != wanted[at]]

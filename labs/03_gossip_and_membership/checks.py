@@ -484,7 +484,7 @@ def a_round(node):
     """Who is told what in the next round."""
     expect(
         "round" in node.timers,
-        f"{node.id} has a hot rumour but has not set the timer 'round', so there will be no next round",
+        f"{node.id} has a hot rumour but no pending timer 'round', so there will be no next round",
         look_at="whether every round that sends something also sets the timer",
         rule=rounds_end,
     )
@@ -697,7 +697,7 @@ def flush(node):
     """Fire the timer "flush", and return the batches that each receiver gets."""
     expect(
         "flush" in node.timers,
-        f"{node.id} has queued updates, but has not set the timer 'flush'; its timers are {list(node.timers)}",
+        f"{node.id} has queued updates, but no pending timer 'flush'; its timers are {list(node.timers)}",
         look_at="the condition for setting the timer, and whether you test it before adding to the outbox",
         rule=flush_is_not_put_off,
     )

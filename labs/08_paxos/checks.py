@@ -663,7 +663,9 @@ class Contention(Office):
             )
             if backs_off:
                 self.refused, self.refusals = reply.ballot, self.refusals + 1
-                least, most = (limit / 1000 for limit in self.node.timers.get("retry", (0, 0)))
+                what = f"{self._said(acceptor, reply)} and p1 has no pending timer 'retry'"
+                expect("retry" in self.node.timers, what, rule=BACKS_OFF)
+                least, most = (limit / 1000 for limit in self.node.timers["retry"])
                 limit = BACKOFF_MS * 2 ** min(self.refusals, DOUBLINGS_MAX)
                 expect(
                     BACKOFF_MS <= least <= most <= limit and (least == most or most > limit / 2),

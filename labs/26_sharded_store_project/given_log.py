@@ -439,5 +439,6 @@ Background(
     report=ApplyReport,
     prefix="vr_",
     entries="vr_entries",
+    snapshot="vr_snapshot",
     position=_last_position,
 ).declare()

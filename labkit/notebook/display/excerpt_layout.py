@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from labkit.nodes.counterexample import Counterexample
-from labkit.nodes.step_listing import DETAILS_MAX, Numbered, listing
+from labkit.nodes.step_listing import DETAILS_MAX, Numbered, index, listing
 
 FIRST_LINES = 30
 """The key steps end within this many lines of a report, if two of them can."""
@@ -27,8 +27,8 @@ def other_steps(example: Counterexample, key_steps: Numbered, room: int) -> list
     """List as many of the remaining steps as fit in `room` lines, with the most relevant ones preferred."""
     for last in range(len(example.steps), 0, -1):
         others = [numbered for numbered in example.numbered(last) if numbered not in key_steps]
-        for details in DETAILS_MAX, 1:
-            lines = [_heading(example, len(key_steps), len(others)), *listing(others, details, None)]
+        for body in listing(others, DETAILS_MAX, None), listing(others, 1, None), index(others):
+            lines = [_heading(example, len(key_steps), len(others)), *body]
             if len(lines) <= room:
                 return lines
     return [_heading(example, len(key_steps), 0)]

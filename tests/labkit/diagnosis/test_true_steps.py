@@ -14,7 +14,7 @@ import pytest
 
 from grading.classroom.explanation import counterexample_of
 from grading.oral.results import results_of
-from labkit import Node, Simulation, System, checks, expect, message, node_harness, scenarios
+from labkit import Node, Simulation, System, checks, debug, expect, message, node_harness, scenarios
 from labkit.debugger.steps import split
 from labkit.diagnosis.step_recorder import Watched, steps_of
 from labkit.figures.failure import failure_html
@@ -22,7 +22,7 @@ from labkit.figures.reading import scene_of
 from labkit.judging.verdict import run_check
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
 from labkit.nodes.program import LocalProgram
-from labkit.nodes.step_listing import listing
+from labkit.nodes.step_listing import index, listing
 from labkit.runs.explorer import Experiment
 from labkit.runs.shrink import replay_steps
 
@@ -30,7 +30,7 @@ SYSTEM = System.of(2, "Scripted")
 GO = Step("timer", "n1", None, "go")
 EFFECTS = "send", "save", "set", "cancel"
 CHANGES = "count", "create", "clear", "print"
-TOKEN = re.compile(r"\bx(\d+)\b|sends (\d+) other|\((\d+) (?:save|timer|effect)s? not shown")
+TOKEN = re.compile(r"\bx(\d+)\b|sends (\d+) other|\((\d+) (?:message|save|timer|effect)s? not shown")
 
 
 @message
@@ -108,6 +108,7 @@ def views_of(example):
     last = example.numbered()[-1:]
     return {
         **{f"terminal, {room}": "\n".join(listing(last, room, None)) for room in (1, 2, 3)},
+        "terminal, index": "\n".join(index(last)),
         "notebook": last_row(failure_html(example, None)),
         "feedback": last_row(failure_html(counterexample_of({"counterexample": saved}), None)),
         "diagram": "\n".join(scene_of(example).moments[-1].effects),
@@ -117,7 +118,7 @@ def views_of(example):
 def assert_lists_effects(text, script):
     serials = [serial for serial, action in enumerate(script) if action in EFFECTS]
     found = []
-    for serial, messages, others in TOKEN.findall(text):
+    for serial, messages, others in TOKEN.findall(" ".join(text.split())):
         found += [int(serial)] if serial else [None] * int(messages or others)
     assert len(found) == len(serials), text
     assert all(shown in (None, serial) for shown, serial in zip(found, serials, strict=True)), text
@@ -230,3 +231,18 @@ def test_a_step_says_that_it_stores_its_message_and_that_the_check_changed_the_d
     restart, delivery = failure(LocalProgram.of(Scripted, Note), test).steps
     assert restart.note == "before this step, the check changed its disk: term = 3"
     assert delivery.details == ["last = the received Note"]
+
+
+def test_the_debugger_shows_a_change_to_a_list_of_the_class_and_where_it_was_inserted():
+    class Scripted(Node):
+        shared = ["last"]  # noqa: RUF012 - the mistake under test
+
+        def on_start(self):
+            self.set_timer("go", 1)
+
+        def on_timer(self, _):
+            self.shared.insert(0, len(self.shared))
+
+    debugger = debug(Simulation(Scripted, System.of(1, "Scripted")).run(2))
+    assert debugger.timeline.note == ""
+    assert [change.name for change in debugger.steps[-1].changes] == ["Scripted.shared[0:0]"]

@@ -154,7 +154,7 @@ def test_repeated_steps_are_collapsed():
     found = counterexample_of(add_up)
     assert (len(found.steps), found.events) == (2, 1_000)
     first, last = found.steps
-    assert first.details == ["total 0→1", "sends c1 Total(1)", "998 more steps like this one"]
+    assert first.details == ["total 0→1", "sends c1 Total(1)", "then 998 more steps of this kind, not shown"]
     assert last.details == ["total 999→1000", "sends c1 Total(1000)"]
 
 
@@ -206,7 +206,7 @@ def test_an_operation_that_ends_twice_fails_the_check():
 
 def test_the_harness_lists_the_pending_timers():
     assert (
-        "n1 has not set the timer 'x'; pending timers: none"
+        "the check cannot fire n1's timer 'x'; pending timers: none"
         in verdict_of(lambda p: node_harness(p, "Adder").fire("x")).what
     )
 
