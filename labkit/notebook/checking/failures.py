@@ -135,7 +135,7 @@ def read_counterexample(path: Path, program: LocalProgram) -> Counterexample:
         if not (isinstance(raw, dict) and _is_timed(raw.get("setup"))):
             raise
         # A message class has changed. Drop the stored steps: a simulation can be rerun from its seed alone.
-        example = Counterexample.from_encoded(raw | {"steps": []}, program.classes)
+        example = Counterexample.from_encoded(raw | {"steps": [], "results": []}, program.classes)
     if not isinstance(example.setup, dict) or not isinstance(example.seed, str):
         raise CourseError(f"{path} is damaged; download it again, or run the check to get a new one")
     return example
