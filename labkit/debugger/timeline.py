@@ -61,8 +61,7 @@ class Timeline:
             self._by_node = {id: list(indexes) for id, indexes in prefix._by_node.items()}
             self._by_number = dict(prefix._by_number)
             self.sends, self.arrivals = dict(prefix.sends), dict(prefix.arrivals)
-        events = chain.from_iterable(step.events for step in self.steps[first:])
-        self.background: Background | None = (prefix.background if prefix else None) or background_of(events)
+        self.background: Background | None = _background(prefix, self.steps[first:])
         for index, step in enumerate(self.steps[first:], first):
             step.background = self.background
             self._by_number[str(step.number)] = index
@@ -178,3 +177,9 @@ class Timeline:
 def numbered_sends(steps: Iterable[Step]) -> dict[int, Any]:
     """Return the ``send`` events of a simulated run, keyed by message number."""
     return {event.id: event for step in steps for event in step.sent}
+
+
+def _background(prefix: Timeline | None, new_steps: Sequence[Step]) -> Background | None:
+    if prefix and prefix.background:
+        return prefix.background
+    return background_of(chain.from_iterable(step.events for step in new_steps))

@@ -86,6 +86,12 @@ def _described(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
         for one in group:
             alike.setdefault(_outage(run, one), []).append(run.trace[one.row].node)
         return "; ".join(f"{kind} of {', '.join(ids)}{how}" for how, ids in alike.items())
+    return _network_fault(run, group)
+
+
+def _network_fault(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
+    kind = group[0].kind
+    row = group[0].row
     texts = cut(", ".join(run.trace[one.row].data for one in group), 90)
     if kind == "clock":
         return texts

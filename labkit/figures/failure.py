@@ -1,7 +1,8 @@
 """Draw a counterexample for a report or a feedback page: one picture, with the other views folded below it.
 
 The picture is the table of inputs for a test of one node, the replicas' state if it holds the values that
-violate the rule, and otherwise the space-time diagram. The markup needs no script; report.css styles it.
+violate the rule, and otherwise the space-time diagram. In a timed run, the evidence on a stall and the key
+steps come before it. The markup needs no script; report.css styles it.
 """
 
 from __future__ import annotations
@@ -49,29 +50,34 @@ def _of_one_node(example: Counterexample, show_steps: bool) -> Iterator[str]:
 
 
 def _of_run(example: Counterexample, last: int | None, show_steps: bool) -> Iterator[str]:
-    essentials = example.replicas.essentials() if example.replicas else None
-    origins = example.replicas.origins if example.replicas else ()
-    state = _state(essentials) + "".join(_origin(example, one) for one in origins) if essentials else ""
-    picture = counterexample_picture(example, last=last or len(example.steps))
-    diagram = (
-        picture and f'<div class="lk-scrolls" tabindex="0" role="group" aria-label="Diagram">{picture}</div>'
-    )
     yield from (_fact(label, text) for label, text in example.evidence)
     if key_steps := example.key_steps(KEY_STEPS_SHOWN):
         yield f'<div class="lk-caption">{escape(example.key_heading.capitalize())}</div>'
         yield _table(_step_rows(key_steps))
-    is_state_first = essentials is not None and (_has_conflict(essentials) or not diagram)
-    yield state if is_state_first else diagram
-    yield from (
-        _fact(label, text) for label, text in example.summary if label not in (MINIMIZED, FINAL_STATE)
-    )
-    if is_state_first and diagram:
-        yield folded("Space-time diagram", diagram)
-    elif state and diagram:
-        yield folded(f"State of the nodes: {', '.join(essentials.field_names if essentials else ())}", state)
-    minimized = "".join(_fact(label, text) for label, text in example.summary if label == MINIMIZED)
+    picture, folded_picture = _pictures(example, last)
+    facts = {label: _fact(label, text) for label, text in example.summary if label != FINAL_STATE}
+    minimized = facts.pop(MINIMIZED, "")
+    yield picture
+    yield from facts.values()
+    yield folded_picture
     steps = minimized + _table(_step_rows(example.numbered()))
     yield folded(example.heading().capitalize(), steps, is_open=show_steps)
+
+
+def _pictures(example: Counterexample, last: int | None) -> tuple[str, str]:
+    """Return the picture to show, and the folded one: the diagram and the replicas' state, in some order."""
+    diagram = counterexample_picture(example, last=last or len(example.steps))
+    if diagram:
+        diagram = f'<div class="lk-scrolls" tabindex="0" role="group" aria-label="Diagram">{diagram}</div>'
+    replicas = example.replicas
+    if replicas is None or (essentials := replicas.essentials()) is None:
+        return diagram, ""
+    state = _state(essentials) + "".join(_origin(example, origin) for origin in replicas.origins)
+    if not diagram:
+        return state, ""
+    if _has_conflict(essentials):
+        return state, folded("Space-time diagram", diagram)
+    return diagram, folded(f"State of the nodes: {', '.join(essentials.field_names)}", state)
 
 
 def _has_conflict(comparison: Comparison) -> bool:

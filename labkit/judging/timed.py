@@ -299,16 +299,7 @@ def _described(
     evidence = _evidence(scenario, outcome, excerpt)
     setup = {key: value for key, value in found.setup.items() if key != "script"}
     setup["broke"] = excerpt.steps[-1:] == [excerpt.violating]
-    setup["summary"] = {
-        "minimized": _reduction(setup.get("original", {}), run),
-        "faults": fault_lines(run, excerpt),
-        AT_THE_END: "" if cycle else whereabouts(run, excerpt, watched.final),
-        "key steps": [step.number for step in excerpt.key_steps],
-        "focus": excerpt.focus.number,
-        "ranking": [step.number for step in excerpt.ranked],
-    }
-    if cycle:
-        setup["summary"][STATE_THEN] = storm_state_lines(excerpt, watched.final)
+    setup["summary"] = _summary(run, excerpt, watched, setup.get("original", {}))
     if outcome.omitted:
         setup["omitted"] = [list(omission) for omission in outcome.omitted]
     # A script cannot recreate a wrapper around the program, such as Byzantine.
@@ -329,6 +320,22 @@ def _described(
     if replicas and cycle:
         replicas = replicas._replace(title="Replicas after the first round of the cycle")
     return replace(found, replicas=replicas, evidence=evidence)
+
+
+def _summary(
+    run: ScriptedSimulation, excerpt: Excerpt, watched: Watched, original: dict[str, int]
+) -> dict[str, Any]:
+    summary = {
+        "minimized": _reduction(original, run),
+        "faults": fault_lines(run, excerpt),
+        AT_THE_END: "" if excerpt.cycle else whereabouts(run, excerpt, watched.final),
+        "key steps": [step.number for step in excerpt.key_steps],
+        "focus": excerpt.focus.number,
+        "ranking": [step.number for step in excerpt.ranked],
+    }
+    if excerpt.cycle:
+        summary[STATE_THEN] = storm_state_lines(excerpt, watched.final)
+    return summary
 
 
 def _evidence(scenario: _Scenario, outcome: Outcome, excerpt: Excerpt) -> tuple[tuple[str, str], ...]:
