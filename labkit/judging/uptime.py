@@ -70,12 +70,12 @@ class Uptime:
         arrivals: dict[int, list[int]] = defaultdict(list)
         for time_us, kind, _, _, _, number in rows:
             if kind == "deliver":
-                arrivals[number].append(time_us or 0)
+                arrivals[number].append(time_us)
         for time_us, kind, source, destination, message, number in rows:
             if kind != "send" or (source, destination, message) in exempt:
                 continue
             if arrivals[number]:
                 self.used.add((source, destination))
-            times = arrivals[number] or [end_us or 0]  # a message in flight can be late already
-            if len(times) > 1 or times[0] > (time_us or 0) + limit_us:
+            times = arrivals[number] or [end_us]  # a message that is still in flight can be late already
+            if len(times) > 1 or times[0] > time_us + limit_us:
                 self.faulty.add((source, destination))

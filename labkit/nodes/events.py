@@ -20,8 +20,11 @@ LogKind = Literal["submit", "apply"]
 """The kinds of event that ``background.py`` derives for a view. No trace has them."""
 Kind = Literal[HandlerKind, EffectKind, "drop", FaultKind, "note", LogKind]
 
-Row = tuple[int | None, Kind, NodeId, Any, Any, int]
-"""An event as (time_us, kind, node, peer, data, id). ``trace.Event`` gives these fields names."""
+Row = tuple[int | Any, Kind, NodeId, Any, Any, int]
+"""An event as (time_us, kind, node, peer, data, id). ``trace.Event`` gives these fields names.
+
+The time is None in an untimed run. Its type does not make the readers of a timed run test for that.
+"""
 
 Send = tuple[Literal["send"], NodeId, Any]
 """The effect that sends a message: its destination, and the message."""

@@ -44,8 +44,7 @@ def pace_of(trace: Trace, channels: Mapping[tuple[str, str], Channel] | None = N
     due: dict[tuple[str, Any], tuple[int, int]] = {}
     delays, early, late = list[int](), 0, 0
     ended, gaps = dict[str, int](), list[int]()
-    for time_us, kind, node, peer, data, number in trace.rows:
-        now = time_us or 0
+    for now, kind, node, peer, data, number in trace.rows:
         if kind == "send":
             sent[node, number] = now
         elif kind == "deliver" and (peer, number) in sent:

@@ -139,6 +139,7 @@ class RaftLog:
         handler(*arguments)
         of_machine = take_effects(node, first)
         stored = dict(node.storage.get("raft", ()))
+        details: list[Any]
         for kind, *details in take_effects(raft):
             if kind == "save":
                 stored.update(details[0])

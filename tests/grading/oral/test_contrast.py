@@ -84,7 +84,7 @@ def test_repeated_saves_do_not_crowd_out_a_message():
 
 
 def test_a_given_logs_save_is_shown_only_if_nothing_else_differs():
-    log = Background(object, (), Ack, "vr_", "vr_entries", lambda node, _: (node, 0))
+    log = Background(object, (), Ack, "vr_", "vr_entries", "vr_snapshot", lambda node, _: (node, 0))
     on_log = Comparison(background=log).contrast
     full = ("save", {"vr_snapshot": (1, 2), "vr_entries": ()})
     partial = ("save", {"vr_snapshot": (1,), "vr_entries": ()})

@@ -59,7 +59,7 @@ def test_a_large_message_is_shown_as_a_difference_from_an_earlier_one():
 
     report = Report("1.1", (run_check(Check("1.1", "title", check), LocalProgram.of(Listener)),))
     for text in report._repr_mimebundle_().values():
-        assert "Snapshot as in 2, but pods + " in text
+        assert "Snapshot as in 2, but pods[15:15] + " in text
     assert "Snapshot as in 1 nothing 3 " in " ".join(str(report).split())
 
 
