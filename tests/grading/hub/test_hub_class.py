@@ -245,7 +245,8 @@ def deliver_an_update(machine, grader, student):
     """The instructor corrects the notebook and releases lab 02, while the hub runs."""
     source = min(grader.parents[1].glob(f"lib/*/site-packages/grading/{LAB.name}/**/source.py"))
     source.write_text(source.read_text().replace("\n# > ", f"\n# > {CORRECTION} ", 1))
-    machine.run(grader, "handout", f"{PREFIX}/course", "--labs", "02")
+    # The package has changed without a new version, which the instructor has to confirm.
+    machine.run(grader, "handout", f"{PREFIX}/course", "--labs", "02", "--replace")
     student.start_server()
     student.first_page()
     labs = machine.path(f"{HOMES}/{student.name}/distributed-systems/labs")
