@@ -587,13 +587,14 @@ except AssertionError as failure:
 # %% claim
 assert output.startswith("there is one decision: failed")
 assert "commit according to g1a, but abort according to" in output
-assert "VRCommit" in output
+assert output.index("submits 'yes' to the log") < output.index("g1a applies 'yes'")
+assert "VR" not in output
 
 # %% [markdown]
 # The first lines name the violated property. Below them is a **counterexample**: the steps that lead to the violation.
-# Each step shows an event at one server, the attributes that changed, and the messages that it sent.
-# Messages whose names begin with `VR` are the log's. Your `apply` runs inside the step that commits an entry: a `VRPrepareOk` at the leader, and a later `VRCommit` or `VRPrepare` at a backup.
-# Many checks use groups of one replica, where that step is the timer `vr_timeout`. A report writes command number 4 of client c1 as `c1#4`.
+# Each step shows an event at one server, its effects in order, and the attributes that changed.
+# The log's own messages, timers and state are left out: you see where a server *submits* an entry, and where each replica *applies* it.
+# A report writes command number 4 of client c1 as `c1#4`.
 #
 # The report of a long run shows only an excerpt. The debugger, which [lab 00b](../00_start_here/00b_debugging.ipynb) teaches, has every step, with each server's attributes and storage.
 

@@ -305,7 +305,8 @@ def test_a_page_has_the_students_cells_and_real_outputs_and_is_executed_once(lab
     assert "What is twice 21?</p><ul><li>42</li><li>43</li></ul>" in question
     assert re.search(r"<details[^>]*>.*doubled: 42.*</details>", experiment)
     assert re.search(r"<details[^>]*>.*Outcome: +42.*</details>", outcome, re.DOTALL)
-    assert page.cells[-1].metadata.tags == ["hide-input"]  # its code names the outcome
+    last_code = [cell for cell in page.cells if cell.cell_type == "code"][-1]
+    assert last_code.metadata.tags == ["hide-input"]  # its code names the outcome
 
     monkeypatch.setattr(execution, "execute", None)
     again = published(notebook_of(edited(lab, "# A prediction.", "# Reworded.")), tmp_path)
