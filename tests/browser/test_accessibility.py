@@ -11,7 +11,7 @@ from labkit.figures.assets import stylesheet
 from labkit.figures.spacetime import counterexample_picture
 from tests.browser.accessibility import needs_axe, violations
 from tests.browser.harness import chromium
-from tests.labkit.figures.test_figures import two_leaders
+from tests.labkit.figures.sample_runs import two_leaders
 
 pytestmark = pytest.mark.browser
 

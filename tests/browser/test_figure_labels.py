@@ -20,7 +20,7 @@ from labkit.nodes.history import History
 from labkit.nodes.trace import Trace
 from tests.browser.elections import Done, Put, cluster
 from tests.browser.harness import chromium
-from tests.labkit.figures.test_figures import lost_reply, stale_read
+from tests.labkit.figures.sample_runs import lost_reply, stale_read
 
 pytestmark = pytest.mark.browser
 

@@ -12,7 +12,7 @@ from playwright.sync_api import Page
 
 from labkit.figures import history_figure, spacetime
 from tests.browser.harness import chromium
-from tests.labkit.figures.test_figures import lost_reply, stale_read
+from tests.labkit.figures.sample_runs import lost_reply, stale_read
 
 pytestmark = pytest.mark.browser
 

@@ -8,16 +8,16 @@ import pytest
 
 pytest.importorskip("playwright.sync_api", reason="needs Playwright, which is not installed")
 
-from playwright.sync_api import Locator, expect
+from playwright.sync_api import expect
 
 from tests.browser.accessibility import needs_axe, violations_in
 from tests.browser.acts import evaluate, output_of, press, write_notebook
 from tests.browser.course import copy_course
 from tests.browser.harness import WHOLE, Notebook, chromium, jupyterlab, open_notebook
+from tests.browser.tour_controls import WAIT_MS, advance
 
 pytestmark = [pytest.mark.browser, pytest.mark.lab("00")]
 
-WAIT_MS = 180_000
 CELLS = (
     "from labkit import check\nfrom tours import naive_election\nawait naive_election.start(recorded=True)",
     "tour = await naive_election.start()\ntour",
@@ -37,15 +37,6 @@ def notebook(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Notebook]:
             yield opened
             assert opened.console_errors == []
             opened.close()
-
-
-def advance(tour: Locator) -> str:
-    """Press the tour's button, and return the narration that follows."""
-    stage = tour.get_attribute("data-stage") or ""
-    press(tour.locator(".lk-next"), "Enter")
-    expect(tour).not_to_have_attribute("data-stage", stage, timeout=WAIT_MS)
-    expect(tour.locator(".lk-next")).to_be_focused()
-    return tour.locator(".lk-guide-words").inner_text()
 
 
 def test_a_recorded_tour_says_so_and_shows_the_state_of_each_step(notebook: Notebook) -> None:

@@ -14,7 +14,7 @@ from playwright.sync_api import Browser, Expect, Locator
 from tests.browser.acts import evaluate, output_of, wait_for, write_notebook
 from tests.browser.course import copy_course
 from tests.browser.harness import WHOLE, Lab, Notebook, _call, chromium, jupyterlab, open_notebook
-from tests.browser.test_tour_page import advance
+from tests.browser.tour_controls import advance
 
 pytestmark = [pytest.mark.browser, pytest.mark.lab("00")]
 

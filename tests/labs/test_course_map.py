@@ -17,7 +17,7 @@ from labkit.notebook.course.cells import read_notebook
 from labkit.notebook.course.lab import CourseError, load_lab
 from labkit.notebook.course.prerequisites import ancestors, read_listing
 from labkit.notebook.program.answers import earlier_labs
-from tests.labs.test_routes import PAGE, ROOT, description
+from tests.labs.routes import PAGE, ROOT, description
 
 FOLDERS = {path.name[:2]: path for path in sorted(ROOT.glob("labs/[0-9][0-9]_*"))}
 LISTINGS = {id: read_listing(folder) for id, folder in FOLDERS.items()}

@@ -16,7 +16,7 @@ from labkit.judging.explanation import broken_rule, look_at
 from labkit.judging.verdict import Trial, Verdict, run_trial
 from labkit.loading.bundle import Section
 from labkit.nodes.program import LocalProgram
-from tests.labs.test_wrong_answers import lab_of, unloading_programs
+from tests.labs.loaded_labs import lab_of, unloading_programs
 
 ELECTIVES = [str(number) for number in range(14, 24)]
 WITH_SEVERAL_FUNCTIONS = [str(number) for number in range(14, 22)]

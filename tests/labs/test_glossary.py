@@ -10,17 +10,9 @@ from pathlib import Path
 import pytest
 
 from labkit.command.update.folder import lay
+from tests.labs.glossary import LABS, ROOT, TERMS, TEXT, words
 
-ROOT = Path(__file__).resolve().parents[2]
-LABS = ROOT / "labs"
-TEXT = (LABS / "GLOSSARY.md").read_text(encoding="utf-8")
-TERMS = re.findall(r"(?m)^\| ([^|]+) \| [^|]+ \| \[(\w+)\]\(([^)]+)\) \|$", TEXT)
 IDENTIFIERS = re.findall(r"(?m)^\| (\d\d) \| ([^|]+) \| [^|]+ \|$", TEXT)
-
-
-def words(text: str) -> str:
-    """Normalise case, hyphens and Markdown emphasis."""
-    return " ".join(re.findall(r"[a-z0-9]+", text.casefold()))
 
 
 @cache

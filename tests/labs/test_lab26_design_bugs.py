@@ -5,7 +5,7 @@ import pytest
 from grading.authoring.bugs import bugs_in
 from grading.authoring.programs import public_checks
 from grading.content.course import ROOT
-from tests.labs.test_projects import not_rejected, project_of
+from tests.labs.projects import not_rejected, project_of
 
 FOLDER = ROOT / "grading" / "26_sharded_store_project"
 

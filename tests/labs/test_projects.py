@@ -9,11 +9,10 @@ from __future__ import annotations
 import json
 import re
 from collections import defaultdict
-from functools import cache
 
 import pytest
 
-from grading.authoring.bugs import outcome, read_bugs
+from grading.authoring.bugs import read_bugs
 from grading.authoring.programs import (
     Runner,
     all_checks,
@@ -21,7 +20,6 @@ from grading.authoring.programs import (
     goals_in,
     is_project,
     milestones,
-    open_project,
     open_unbuilt,
     public_checks,
     read_program,
@@ -31,18 +29,12 @@ from grading.content.course import ROOT, all_labs
 from labkit.judging.verdict import Verdict
 from labkit.notebook.display.report import Report
 from tests.counter_project import GOALS, CounterProject
+from tests.labs.projects import not_rejected, project_of
 
 PROJECTS = [id for id in all_labs() if is_project(open_unbuilt(id))]
 PROGRAMS = [(id, design) for id in PROJECTS for design in designs(open_unbuilt(id))]
 MILESTONES = [milestone for id in PROJECTS for milestone in milestones(open_unbuilt(id))]
 LINES_MAX, GOALS_MIN = 60, 0.9
-project_of = cache(open_project)
-
-
-def not_rejected(lab, bugs):
-    """Run only the named checks. The public budget costs little, since a check stops at its first failure."""
-    results = [(one, one.runner(lab).run(one.rejected_by)) for one in bugs]
-    return [f"{one}: {outcome(one, r)}: {r.summary}" for one, r in results if outcome(one, r) != "rejected"]
 
 
 def in_one_design(lab):

@@ -6,7 +6,7 @@ from grading.authoring.bugs import read_bugs
 from grading.authoring.programs import bundle_of, designs, read_program
 from grading.untrusted.programs import TrustedProgram
 from labkit import Simulation
-from tests.labs.test_projects import project_of
+from tests.labs.projects import project_of
 
 pytestmark = pytest.mark.slow
 

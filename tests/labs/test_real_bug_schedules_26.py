@@ -7,7 +7,7 @@ from grading.authoring.programs import bundle_of, designs, read_program
 from labkit import Simulation
 from labkit.judging.verdict import CheckViolation
 from labkit.nodes.program import LocalProgram
-from tests.labs.test_projects import project_of
+from tests.labs.projects import project_of
 
 pytestmark = pytest.mark.slow
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
@@ -14,15 +13,9 @@ from labkit.loading.bundle import Bundle
 from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.program.answers import earlier_labs
 from tests.course_files import NOTEBOOKS
+from tests.labs.routes import PAGE, description
 
-ROOT = Path(__file__).resolve().parents[2]
-PAGE = (ROOT / "labs" / "README.md").read_text(encoding="utf-8")
 ROUTES = ("15 minutes", "An evening", "The essentials", "Projects", "Everything")
-
-
-def description(route: str) -> str:
-    (text,) = re.findall(rf"^\*\*{route}\b.*?(?=^\*\*|^## )", PAGE, flags=re.MULTILINE | re.DOTALL)
-    return text
 
 
 def steps(route: str) -> Iterator[tuple[CourseLab, Part, list[str], list[str]]]:

@@ -3,7 +3,7 @@
 import pytest
 
 from grading.authoring.bugs import read_bugs
-from tests.labs.test_projects import project_of
+from tests.labs.projects import project_of
 
 
 @pytest.mark.slow

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 import json
 import re
-import sys
-from contextlib import contextmanager
 from dataclasses import replace
 from functools import cache
 
@@ -19,7 +17,7 @@ from grading.authoring.answers import Answer, read_answers
 from grading.authoring.programs import is_project
 from grading.classroom.examiner import Examiner
 from grading.classroom.work import Work
-from grading.content.course import CourseLab, all_labs, open_lab
+from grading.content.course import CourseLab, all_labs
 from grading.untrusted.judge import LabJudge
 from grading.untrusted.programs import TrustedProgram
 from labkit.figures import spacetime
@@ -30,11 +28,11 @@ from labkit.nodes.program import LocalProgram
 from labkit.notebook.course.cells import Cell
 from labkit.notebook.display.report import Report
 from tests.course_files import ROOT
+from tests.labs.loaded_labs import lab_of, unloading_programs
 
 LINES_MAX, HEIGHT_MAX = 60, 480
 OTHER_CHECK_FIRST = json.loads((ROOT / "tests/data/other_check_first.json").read_text(encoding="utf-8"))
 """The electives' wrong answers for which another check fails first, which reordering does not fix."""
-lab_of = cache(open_lab)
 FILES = [
     (lab.id, str(path.relative_to(lab.own)))
     for lab in map(lab_of, all_labs())
@@ -98,16 +96,6 @@ def problems_in_grading(examiner: Examiner, lab: CourseLab, answer: Answer):
     for verdict in examiner.verdicts(StatusJudge(lab, None), work, checks) if checks else ():
         if not verdict.rejects:
             yield f"not rejected by {verdict.check.name} in grading: {verdict.status} {verdict.what}"
-
-
-@contextmanager
-def unloading_programs():
-    """Drop the modules of the programs and checks that the block loads. Thousands of them take gigabytes."""
-    before = set(sys.modules)
-    yield
-    for name in sys.modules.keys() - before:
-        if re.fullmatch(r"labkit_(program|given|checks|hidden)\w*_\d+", name):
-            del sys.modules[name]
 
 
 def problems(lab: CourseLab, answers: list[Answer]) -> list[str]:

@@ -3,33 +3,20 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 import subprocess
-import sys
 import zipfile
 
 import pytest
 
 from grading.content.course import open_lab
 from grading.untrusted import sandbox
-from tests.browser.installation import ROOT, install
+from tests.browser.installation import install
+from tests.project.installed_grader import grader, grader_wheel, run  # noqa: F401
 from tests.sample_class import checks_edited, prefixed, save, with_answers
 
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("installed grader")]
 LAB = open_lab("01")
-
-
-def grader_wheel(folder):
-    build = [sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", str(folder / "grader")]
-    subprocess.run(build, cwd=ROOT / "grading" / "package", check=True, capture_output=True)
-    return next((folder / "grader").glob("*.whl"))
-
-
-def run(environment, folder, *command, **variables):
-    inherited = {name: value for name, value in os.environ.items() if not name.startswith(("PYT", "LABKIT"))}
-    program = [str(environment / "bin" / command[0]), *command[1:]]
-    return subprocess.run(program, cwd=folder, env=inherited | variables, capture_output=True, text=True)
 
 
 def solved(count):
@@ -40,15 +27,6 @@ def solved(count):
 @pytest.fixture(scope="module")
 def kit(tmp_path_factory):
     return install(tmp_path_factory.mktemp("kit"))
-
-
-@pytest.fixture(scope="module")
-def grader(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("grader")
-    environment = install(folder)
-    pip = [sys.executable, "-m", "pip", "--python", str(environment / "bin" / "python"), "install", "--quiet"]
-    subprocess.run([*pip, "--no-deps", "--no-index", str(grader_wheel(folder))], check=True)
-    return environment
 
 
 def checks_under_nbval(environment, folder, notebooks, *options, **variables):

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.labs.test_glossary import TERMS, words
+from tests.labs.glossary import TERMS, words
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGE = (ROOT / "docs" / "making_a_lab.md").read_text(encoding="utf-8")

@@ -5,13 +5,13 @@ from __future__ import annotations
 import importlib.util
 import re
 from pathlib import Path
-from urllib.parse import unquote, urlsplit
 
 import pytest
 
 import labkit
 from grading.authoring.reference import GROUPS, OLD_NAMES, reference
 from grading.content.course import all_labs, open_lab
+from tests.project.links import is_valid_link
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", *sorted([*ROOT.glob("labs/*.md"), *ROOT.glob("docs/*.md")])]
@@ -30,19 +30,6 @@ def test_the_readme_picture_is_up_to_date():
     make = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(make)
     assert (ROOT / "labs" / "figures" / "two_espressos.svg").read_text() == make.picture() + "\n"
-
-
-def is_valid_link(page, link):
-    """A web address is accepted without fetching it. An anchor must name a heading, as on GitHub."""
-    url = urlsplit(link)
-    if url.scheme:
-        return url.scheme in ("http", "https") and bool(url.netloc)
-    target = page.parent / unquote(url.path) if url.path else page
-    if not (url.fragment and target.is_file()):
-        return target.is_file()
-    headings = re.findall(r'(?m)^(?:\s*")?#+ (.+?)(?:(?:\\n)?",?)?$', target.read_text())  # also in notebooks
-    anchors = {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
-    return re.sub(r"[^\w-]", "", unquote(url.fragment).lower()) in anchors
 
 
 @pytest.mark.parametrize(("page", "link"), LINKS, ids=lambda part: getattr(part, "name", part))

@@ -12,7 +12,7 @@ import pytest
 
 from grading.authoring.build import outputs
 from grading.content.course import ROOT, open_lab
-from tests.project.test_readme import is_valid_link
+from tests.project.links import is_valid_link
 
 ARCHITECTURE = (ROOT / "docs" / "architecture.md").read_text(encoding="utf-8")
 README = ROOT / "grading" / "README.md"

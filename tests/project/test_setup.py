@@ -12,11 +12,9 @@ import shutil
 import subprocess
 import sys
 import sysconfig
-import tomllib
 from importlib.metadata import distribution, distributions
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any
 
 import pytest
 import yaml
@@ -24,9 +22,8 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 from labkit.command.server import SETTINGS
+from tests.project.project_metadata import PROJECT, ROOT
 
-ROOT = Path(__file__).resolve().parents[2]
-PROJECT: dict[str, Any] = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 CONSTRAINTS = (ROOT / "constraints.txt").read_text()
 PACKAGE_NAME = "labkit"
 HAS_SITE_EXTRA = find_spec("myst_nb") is not None

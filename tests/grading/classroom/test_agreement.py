@@ -11,7 +11,7 @@ from grading.classroom.grade import Grading
 from grading.classroom.settings import Settings
 from grading.classroom.submissions import find_submissions
 from grading.content.course import all_labs, open_lab
-from tests.grading.classroom.test_grade import FULL, grade, lab, points  # noqa: F401
+from tests.grading.classroom.graded_records import FULL, grade, lab, points  # noqa: F401
 from tests.sample_class import save, with_answers
 from tests.tiny import ADD, DOUBLE, hand_in
 

@@ -16,7 +16,7 @@ from grading.classroom.work import Work
 from grading.content.course import open_lab
 from grading.untrusted.judge import judging
 from labkit.notebook.course.cells import Cell
-from tests.grading.classroom.test_grade import FULL, grade, lab, points, what  # noqa: F401
+from tests.grading.classroom.graded_records import FULL, grade, lab, points, what  # noqa: F401
 from tests.sample_class import prefixed, save, with_answers
 from tests.tiny import ADD, DOUBLE, hand_in
 

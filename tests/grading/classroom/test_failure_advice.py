@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from grading.classroom.record import checks_of
-from tests.grading.classroom.test_project_submissions import NOTEBOOK, submit, teacher  # noqa: F401
+from tests.grading.classroom.project_submissions import NOTEBOOK, submit, teacher  # noqa: F401
 from tests.mirror import FILE, FORGETFUL, RAISING, REFERENCE, line_of, notebook
 
 pytestmark = pytest.mark.slow

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.grading.classroom.test_grade import grade, lab  # noqa: F401
+from tests.grading.classroom.graded_records import grade, lab  # noqa: F401
 from tests.tiny import ADD, DOUBLE, hand_in
 
 AT_LOAD = DOUBLE.replace("2 *", "LIMIT *")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from grading.classroom.flags import EDITED_GIVEN
-from tests.grading.classroom.test_grade import grade
+from tests.grading.classroom.graded_records import grade
 from tests.instructor import write_files
 from tests.mirror import FILE, NAME, REFERENCE, copy_project, notebook
 from tests.tiny import ADD, DOUBLE, copy_course, hand_in

@@ -11,7 +11,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-import psutil
 import pytest
 
 from grading.__main__ import main
@@ -22,30 +21,8 @@ from grading.content.course import CourseLab
 from labkit.loading.bundle import Bundle
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.message import classes_of
-from tests.tiny import ADD, DOUBLE, copy_course, hand_in
-
-FULL = {"90.1": 3.0, "90.2": 1.0, "90.E": 2.0}
-
-
-@pytest.fixture
-def lab(tmp_path: Path) -> CourseLab:
-    return copy_course(tmp_path)
-
-
-def grade(lab: CourseLab, folder: Path, *options: str, status: int = 0) -> dict[str, Any]:
-    """Grade everything under `folder`, in plain processes by default. Return the records by student."""
-    out = folder / "out"
-    course = ["--root", str(lab.lab.root)]
-    assert main([*course, "grade", str(folder), "--out", str(out), "--host", "process", *options]) == status
-    return {record["student"]: record for record in json.loads((out / "grades.json").read_text())}
-
-
-def points(record: dict[str, Any]) -> dict[str, float]:
-    return {question: about["points"] for question, about in record["questions"].items()}
-
-
-def what(record: dict[str, Any], question: str) -> str:
-    return " ".join(check["what"] for check in record["questions"][question]["checks"])
+from tests.grading.classroom.graded_records import FULL, OURS, grade, lab, points, still_running, what  # noqa: F401
+from tests.tiny import ADD, DOUBLE, hand_in
 
 
 @pytest.mark.slow
@@ -171,15 +148,6 @@ def test_a_node_that_keeps_killing_its_process_is_not_restarted_forever(
     graded = grade(lab, tmp_path, "--force")["mallory"]
     assert points(graded) == {"90.1": 3, "90.2": 1, "90.E": 0}, "90.1 needs only one process"
     assert "program killed its parent process" in what(graded, "90.E")
-
-
-OURS = f"LABKIT_SUBMISSION_OF_{os.getpid()}"
-
-
-def still_running() -> list[str]:
-    """Processes of this test's submissions that are alive."""
-    processes = psutil.process_iter(["environ"], ad_value={})
-    return [str(process) for process in processes if OURS in process.info["environ"]]
 
 
 def test_the_table_has_nbgraders_columns_first_and_no_formulas(lab: CourseLab, tmp_path: Path) -> None:

@@ -10,24 +10,9 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from grading.classroom.timestamps import CLOCKS, DATES, parse_time
+from tests.grading.classroom.late_settings import settings
 from tests.instructor import SOLVED, instructor, write_files  # noqa: F401
 from tests.tiny import ADD
-
-POLICY = """
-[grading]
-timezone = "Europe/Berlin"
-[late]
-percent_per_day = 10
-grace_minutes = 15
-max_percent = 25
-[labs.90]
-due = 2027-02-01T23:59:00
-scale = 10
-"""
-
-
-def settings(more=""):
-    Path("course.toml").write_text(POLICY + more, encoding="utf-8")
 
 
 def test_the_penalty_grows_with_each_started_day_up_to_the_cap(instructor):

@@ -11,7 +11,7 @@ import pytest
 
 from labkit.__main__ import main as labkit
 from tests.course_files import ROOT
-from tests.grading.classroom.test_project_module_submissions import (  # noqa: F401
+from tests.grading.classroom.module_submissions import (  # noqa: F401
     ARCHIVE,
     NOTEBOOK,
     graded,

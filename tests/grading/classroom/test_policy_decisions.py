@@ -17,7 +17,7 @@ from grading.classroom.results import students_of
 from grading.classroom.settings import Settings, read_settings
 from grading.content.course import ROOT
 from grading.teaching.class_folder import default_settings
-from tests.grading.classroom.test_late_policy import POLICY, settings
+from tests.grading.classroom.late_settings import POLICY, settings
 from tests.instructor import SOLVED, instructor, lines, write_files  # noqa: F401
 from tests.tiny import ADD
 

@@ -13,30 +13,23 @@ import pytest
 from grading.classroom.identity import read_origin
 from grading.untrusted.leftover_state import LeftoverState
 from grading.untrusted.sandbox import require
-from labkit.__main__ import main as labkit
 from labkit.command.update.folder import learners_files
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.program.exercise import recorder
 from labkit.notebook.program.imports import PROGRAM_BYTES_MAX
 from labkit.notebook.program.project_file import with_embedded
-from tests.instructor import Instructor, write_files, write_zip
-from tests.mirror import FILE, NAME, copy_project, line_of, notebook
+from tests.grading.classroom.module_submissions import (  # noqa: F401
+    ARCHIVE,
+    NOTEBOOK,
+    WRONG,
+    graded,
+    hand_in,
+    results,
+    teacher,
+)
+from tests.instructor import write_files, write_zip
+from tests.mirror import FILE, NAME, line_of, notebook
 from tests.mirror_modules import ACCOUNTS, FROM_ACCOUNTS, MODULES, NODES, PROGRAM, STYLES, with_addition
-
-NOTEBOOK, ARCHIVE = f"{NAME}.ipynb", "lab91-hand-in.zip"
-WRONG = with_addition("amount += 1")
-
-
-@pytest.fixture
-def teacher(tmp_path, capsys, monkeypatch):
-    (tmp_path / "class").mkdir()
-    monkeypatch.chdir(tmp_path / "class")
-    monkeypatch.delenv("LABKIT_ROOT", raising=False)
-    recorder.__init__()
-    teacher = Instructor(tmp_path / "other", capsys)
-    teacher.lab = copy_project(tmp_path)
-    return teacher
 
 
 def embedded(lab, files, answer=None):
@@ -46,23 +39,6 @@ def embedded(lab, files, answer=None):
 
 def submit(student, files):
     write_files(Path("submitted", student, NAME), files)
-
-
-def results(teacher):
-    return {name: (one["score"], "; ".join(one["flags"])) for name, one in teacher.records().items()}
-
-
-def graded(teacher):
-    """Grade the class, and return each student's score and flags."""
-    teacher.grade()
-    return results(teacher)
-
-
-def hand_in(lab, capsys, files):
-    """Run ``labkit hand-in`` with these files in the lab's folder. Return its status and output."""
-    write_files(lab.lab.folder, files)
-    status = labkit(["hand-in", str(lab.lab.folder), "--budget", "small"])
-    return status, "".join(capsys.readouterr())
 
 
 def require_sandbox():

@@ -16,9 +16,9 @@ from grading.classroom.identity import read_origin
 from grading.untrusted.sandbox import require
 from labkit.__main__ import main as labkit
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.program.exercise import recorder
-from labkit.notebook.program.project_file import FILE_BYTES_MAX, with_embedded
-from tests.instructor import Instructor, write_files, write_zip
+from labkit.notebook.program.project_file import FILE_BYTES_MAX
+from tests.grading.classroom.project_submissions import ARCHIVE, NOTEBOOK, embedded, submit, teacher  # noqa: F401
+from tests.instructor import write_files, write_zip
 from tests.mirror import (
     BROKEN,
     FILE,
@@ -27,32 +27,11 @@ from tests.mirror import (
     NAME,
     RAISING,
     REFERENCE,
-    copy_project,
     line_of,
     notebook,
 )
 
-NOTEBOOK, ARCHIVE = f"{NAME}.ipynb", "lab91-hand-in.zip"
 ROOT = Path(__file__).resolve().parents[3]
-
-
-@pytest.fixture
-def teacher(tmp_path, capsys, monkeypatch):
-    (tmp_path / "class").mkdir()
-    monkeypatch.chdir(tmp_path / "class")
-    monkeypatch.delenv("LABKIT_ROOT", raising=False)
-    recorder.__init__()
-    teacher = Instructor(tmp_path / "other", capsys)
-    teacher.lab = copy_project(tmp_path)
-    return teacher
-
-
-def embedded(lab, text):
-    return with_embedded(lab.project, notebook(lab).encode(), text).decode()
-
-
-def submit(student, files):
-    write_files(Path("submitted", student, NAME), files)
 
 
 def graded(teacher):

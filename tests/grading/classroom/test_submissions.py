@@ -13,7 +13,7 @@ from grading.classroom.settings import read_settings
 from grading.classroom.submissions import find_submissions
 from grading.content.course import CourseLab, open_lab
 from labkit.notebook.course.lab import CourseError
-from tests.grading.classroom.test_grade import grade, lab, points  # noqa: F401
+from tests.grading.classroom.graded_records import grade, lab, points  # noqa: F401
 from tests.tiny import ADD, DOUBLE, hand_in
 
 pytestmark = pytest.mark.slow

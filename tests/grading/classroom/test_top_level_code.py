@@ -17,7 +17,7 @@ from grading.untrusted.pruning import pruned
 from labkit.command.saved import SavedNotebook
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.course.cells import Cell, read_notebook
-from tests.grading.classroom.test_grade import FULL, grade, points
+from tests.grading.classroom.graded_records import FULL, grade, points
 from tests.tiny import ADD, copy_course, hand_in
 from tests.top_level_cases import BELOW, CALLS, EXPERIMENTS, GRADED, INSIDE, NAMED, SPOILED, TIMES, TWICE
 

@@ -22,12 +22,12 @@ import pytest
 from grading.content.course import ROOT, open_lab
 from grading.untrusted import sandbox
 from tests.browser.installation import install
+from tests.grading.hub.certificates import certificate
 from tests.grading.hub.isolation import check_isolation
 from tests.grading.hub.private_machine import HOMES, lacking, private_machine, wait_for
 from tests.grading.hub.runaway import LIMIT, check_runaway, check_runaway_among_clusters
 from tests.grading.hub.student_browser import Student, chromium_on
-from tests.grading.hub.test_hub_command import certificate
-from tests.project.test_installed_grader import grader_wheel
+from tests.project.installed_grader import grader_wheel
 
 pytestmark = [
     *(pytest.mark.slow, pytest.mark.browser, pytest.mark.ray),

@@ -2,22 +2,19 @@
 
 from __future__ import annotations
 
-import datetime
 import os
 import shutil
 import sys
 import zipfile
 
 import pytest
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
 
 from grading.__main__ import _parser
 from grading.content.course import ROOT
 from grading.hub.command import listening_options, memory_limit
 from grading.hub.wheel import write_wheel
 from labkit.notebook.course.lab import CourseError
+from tests.grading.hub.certificates import certificate
 from tests.grading.hub.private_machine import HOMES, lacking, private_machine
 
 pytestmark = pytest.mark.slow
@@ -25,18 +22,6 @@ pytestmark = pytest.mark.slow
 
 def options(*words):
     return listening_options(_parser().parse_args(["hub", "start", *map(str, words)]))
-
-
-def certificate(folder):
-    """The options for a new self-signed certificate."""
-    key, now = ec.generate_private_key(ec.SECP256R1()), datetime.datetime.now(datetime.UTC)
-    name = x509.Name.from_rfc4514_string("CN=hub.example")
-    builder = x509.CertificateBuilder(name, name, key.public_key(), 1, now, now + datetime.timedelta(1))
-    pem = serialization.Encoding.PEM
-    (folder / "cert.pem").write_bytes(builder.sign(key, hashes.SHA256()).public_bytes(pem))
-    private = key.private_bytes(pem, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
-    (folder / "key.pem").write_bytes(private)
-    return ["--ssl-cert", folder / "cert.pem", "--ssl-key", folder / "key.pem"]
 
 
 def test_the_hub_listens_on_loopback_by_default(tmp_path):

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from grading.classroom.identity import read_origin
-from tests.grading.lms.test_untidy_downloads import Class, write
+from tests.grading.lms.untidy_class import Class, write
 from tests.instructor import LAB, instructor  # noqa: F401
 
 pytestmark = pytest.mark.slow

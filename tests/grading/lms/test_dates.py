@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from grading.classroom.timestamps import parse_time
-from tests.grading.lms.test_collect import SETTINGS, full  # noqa: F401
+from tests.grading.lms.collecting import SETTINGS, full  # noqa: F401
 from tests.instructor import instructor, write_files  # noqa: F401
 
 pytestmark = pytest.mark.slow

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import csv
-import io
 import json
 import os
 import random
@@ -17,20 +16,12 @@ import pytest
 
 from grading.classroom.tables import read_table
 from labkit.notebook.program.libraries import PACKAGES
+from tests.grading.lms.exporting import CANVAS, export, saved
 from tests.instructor import FORGETFUL, LAB, SOLVED, instructor, lines, write_files, write_zip  # noqa: F401
 from tests.tiny import ADD, DOUBLE
 
 pytestmark = pytest.mark.slow
 
-CANVAS = [
-    ["Student", "ID", "SIS User ID", "SIS Login ID", "Section", "Lab 9 (76)", "Lab 90 (77)", "Final Score"],
-    ["", "", "", "", "", "Manual Posting", "", ""],
-    ["    Points Possible", "", "", "", "", "5.00", "6.00", "(read only)"],
-    ["Müller, Zoë", "11", "U1", "zoe", "A", "1.00", "", "20"],
-    ["Lee, Ann", "12", "U2", "ann", "A", "", "1.00", "20"],
-    ["Lee, Ann", "13", "U3", "=cmd()", "A", "", "4.50", "20"],
-    ["Student, Test", "99", "", "", "A", "", "", ""],
-]
 IMPORT = [
     ["Student", "ID", "SIS User ID", "SIS Login ID", "Section", "Lab 90 (77)"],
     ["    Points Possible", "", "", "", "", "6"],
@@ -38,19 +29,6 @@ IMPORT = [
     ["Lee, Ann", "12", "U2", "ann", "A", "3"],
     ["Lee, Ann", "13", "U3", "'=cmd()", "A", "4.5"],
 ]
-
-
-def saved(rows, separator=",", encoding="utf-8", start="", **options):
-    text = io.StringIO()
-    csv.writer(text, delimiter=separator, **options).writerows(rows)
-    return (start + text.getvalue()).encode(encoding)
-
-
-def export(instructor, service, roster, *options, status=0):
-    Path("roster.csv").write_bytes(roster)
-    command = ["export", service, "grades", "--roster", "roster.csv", "--to", "out.csv", *options]
-    printed = instructor.run(*command, status=status)
-    return printed, list(csv.reader(lines("out.csv"))) if status < 2 else []
 
 
 def collect(instructor, first, second):

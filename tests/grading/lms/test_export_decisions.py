@@ -8,34 +8,17 @@ from pathlib import Path
 
 import pytest
 
-from tests.grading.lms.test_export import export
+from tests.grading.lms.exporting import export
+from tests.grading.lms.late_class import ADA, BEN, LATE, MOODLE, graded, grades
 from tests.instructor import SOLVED, instructor, lines, write_files, write_zip  # noqa: F401
 
 pytestmark = pytest.mark.slow
 
-LATE = '[grading]\ntimezone = "Europe/Berlin"\n[late]\npercent_per_day = 10\n[labs.90]\ndue = 2027-02-01\n'
 CANVAS = b"""Student,ID,SIS User ID,SIS Login ID,Section,Lab 90 (77)
     Points Possible,,,,,6.00
 "Okafor, Ada",48001,S1,aokafor,A,5.50
 "Berg, Ben",48002,S2,bberg,A,
 """
-MOODLE = b"""\
-Identifier,Full name,Grade,Maximum Grade,Grade can be changed,Last modified (submission),Feedback comments
-Participant 15,Ada Okafor,1.00,6.00,Yes,"Wednesday, 3 February 2027, 8:15 PM",Please see me about 1.7.
-Participant 16,Ben Berg,6.00,6.00,Yes,"Monday, 1 February 2027, 8:15 PM",- good start; -1 for style
-"""
-ADA, BEN = "okaforada_48001_9001_lab.ipynb", "bergben_48002_9002_lab"
-
-
-def graded(instructor, settings, *names, options=()):
-    write_files(".", {"course.toml": settings})
-    files = {name: "%PDF" if name.endswith(".pdf") else instructor.notebook(**SOLVED) for name in names}
-    instructor.run("collect", write_zip("d.zip", files), "--lab", "90", *options)
-    return instructor.grade()
-
-
-def grades(rows):
-    return [row[-1] for row in rows[2:]]
 
 
 @pytest.fixture

@@ -12,7 +12,7 @@ import yaml
 from grading.content import course
 from grading.lms import autograder
 from grading.untrusted.limits import Limits
-from tests.grading.lms.test_collect import METADATA, download, full, graded  # noqa: F401
+from tests.grading.lms.collecting import METADATA, download, full, graded  # noqa: F401
 from tests.instructor import SOLVED, instructor, write_files, write_zip  # noqa: F401
 from tests.tiny import ADD
 

@@ -14,9 +14,9 @@ import pytest
 
 from grading.classroom.class_run import ClassRun
 from grading.lms.delivery import Delivery
-from tests.grading.lms.test_collect import SETTINGS
-from tests.grading.lms.test_export import saved
-from tests.grading.lms.test_untidy_downloads import COURSE, snapshot, tarred, write, zipped
+from tests.grading.lms.collecting import SETTINGS
+from tests.grading.lms.exporting import saved
+from tests.grading.lms.untidy_class import COURSE, snapshot, tarred, write, zipped
 from tests.instructor import LAB, SOLVED, instructor, lines, write_zip  # noqa: F401
 from tests.tiny import ADD
 

@@ -10,8 +10,8 @@ import pytest
 from grading.__main__ import main
 from grading.classroom.submissions import find_submissions
 from grading.content.course import open_lab
-from tests.grading.lms.test_collect import SETTINGS, graded
-from tests.grading.lms.test_export import CANVAS, export, saved
+from tests.grading.lms.collecting import SETTINGS, graded
+from tests.grading.lms.exporting import CANVAS, export, saved
 from tests.instructor import SOLVED, instructor, write_files, write_zip  # noqa: F401
 from tests.tiny import ADD
 

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.grading.classroom.test_project_module_submissions import WRONG, graded, teacher  # noqa: F401
-from tests.grading.lms.test_untidy_downloads import COURSE, c, write, zipped  # noqa: F401
+from tests.grading.classroom.module_submissions import WRONG, graded, teacher  # noqa: F401
+from tests.grading.lms.untidy_class import COURSE, c, write, zipped  # noqa: F401
 from tests.instructor import FORGETFUL, LAB, SOLVED, instructor, write_files  # noqa: F401
 from tests.mirror import NAME, notebook
 from tests.mirror_modules import PROGRAM

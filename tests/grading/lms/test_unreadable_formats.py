@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from grading.classroom.notebooks import UNANSWERED
-from tests.grading.lms.test_untidy_downloads import c, write, zipped  # noqa: F401
+from tests.grading.lms.untidy_class import c, write, zipped  # noqa: F401
 from tests.instructor import LAB, instructor  # noqa: F401
 
 pytestmark = pytest.mark.slow

@@ -3,73 +3,18 @@
 from __future__ import annotations
 
 import gzip
-import io
 import json
-import tarfile
 from pathlib import Path
 
 import pytest
 
 from grading.classroom.identity import read_origin
 from grading.classroom.notebooks import UNANSWERED
-from tests.grading.lms.test_collect import SETTINGS, graded
+from tests.grading.lms.collecting import SETTINGS
+from tests.grading.lms.untidy_class import COURSE, c, tarred, write, zipped  # noqa: F401
 from tests.instructor import LAB, SOLVED, instructor, write_zip  # noqa: F401
-from tests.tiny import ADD
 
 pytestmark = pytest.mark.slow
-
-COURSE = f"course/labs/{LAB}/{LAB}.ipynb"
-
-
-def zipped(files):
-    return write_zip(io.BytesIO(), files).getvalue()
-
-
-def tarred(files):
-    with tarfile.open(fileobj=(data := io.BytesIO()), mode="w:gz") as archive:
-        for name, text in files.items():
-            entry = tarfile.TarInfo(name)
-            entry.size = len(text.encode())
-            archive.addfile(entry, io.BytesIO(text.encode()))
-    return data.getvalue()
-
-
-def write(files, folder="."):
-    for name, data in files.items():
-        Path(folder, name).parent.mkdir(parents=True, exist_ok=True)
-        Path(folder, name).write_bytes(data if isinstance(data, bytes) else data.encode())
-    return folder
-
-
-def snapshot():
-    return {path: path.read_bytes() for path in Path("submitted").rglob("*") if path.is_file()}
-
-
-class Class:
-    def __init__(self, instructor):
-        self.instructor = instructor
-        self.full, self.half = instructor.notebook(**SOLVED), instructor.notebook(ex1=ADD)
-        self.blank = instructor.notebook()
-
-    def collect(self, files, *options, source="in", status=0):
-        """Collect twice, which must change nothing, and return the first output."""
-        command = ["collect", write(files, source), "--lab", "90", *options]
-        printed, before = self.instructor.run(*command, status=status), snapshot()
-        self.instructor.run(*command, status=status)
-        assert snapshot() == before
-        return printed
-
-    def scores(self):
-        return graded(self.instructor)
-
-    def flags(self):
-        self.instructor.grade()
-        return {name: " ".join(r["flags"]) for name, r in self.instructor.records().items() if r["flags"]}
-
-
-@pytest.fixture
-def c(instructor):
-    return Class(instructor)
 
 
 def test_a_copy_of_the_course_hides_no_other_student(c):

@@ -17,11 +17,8 @@ from grading.content.course import ROOT, open_lab
 from grading.teaching.handout import hand_out
 from labkit.command.update.folder import lay
 from labkit.notebook.course.lab import CourseError
+from tests.grading.teaching.handout_folders import labs_in
 from tests.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
-
-
-def labs_in(folder):
-    return [path.name[:2] for path in sorted((folder / "labs").glob("[0-9]*"))]
 
 
 def solutions_in(folder):

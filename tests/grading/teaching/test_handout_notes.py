@@ -11,7 +11,7 @@ from grading.content.course import ROOT
 from grading.teaching.handout import hand_out
 from labkit.command.update.folder import lay
 from labkit.notebook.course.lab import CourseError
-from tests.grading.teaching.test_handout import labs_in
+from tests.grading.teaching.handout_folders import labs_in
 from tests.instructor import write_files
 from tests.tiny import copy_course
 

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from enum import IntEnum, StrEnum
-from typing import Any
-
 import msgpack
 import pytest
 from hypothesis import given
@@ -12,29 +9,10 @@ from hypothesis import strategies as st
 
 from grading.untrusted import codec, wire
 from grading.untrusted.codec import Codec, NodeCodec
-from labkit.nodes.message import NotPlainData, encode, message
+from labkit.nodes.message import NotPlainData, encode
 from labkit.nodes.plain import DECODED_NESTING_MAX, DEPTH_MAX
+from tests.grading.untrusted.codec_classes import CLASSES, Box, Count, Level, Role
 
-
-@message
-class Box:
-    content: Any
-
-
-@message
-class Count:
-    value: int
-
-
-class Role(StrEnum):
-    LEADER = "leader"
-
-
-class Level(IntEnum):
-    LOW = 1
-
-
-CLASSES = {cls.__name__: cls for cls in (Box, Count, Role, Level)}
 LEAVES = st.one_of(
     st.sampled_from([None, True, False, 0, 1, 1.0, -0.0, Role.LEADER, Level.LOW, "leader", 1 << 64]),
     st.integers(-(1 << 200), 1 << 200),

@@ -13,7 +13,7 @@ from grading.untrusted import channel, limits
 from grading.untrusted.limits import LimitExceeded, Limits, Meter, Usage
 from grading.untrusted.programs import remote_program
 from labkit.loading.bundle import Bundle, Section
-from tests.grading.classroom.test_grade import FULL, lab, points, what  # noqa: F401
+from tests.grading.classroom.graded_records import FULL, lab, points, what  # noqa: F401
 from tests.tiny import ADD, DOUBLE, hand_in
 
 

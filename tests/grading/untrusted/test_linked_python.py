@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from grading.untrusted import sandbox
-from tests.grading.untrusted.test_sandbox import needs_sandbox
+from tests.grading.untrusted.markers import needs_sandbox
 from tests.instructor import SOLVED, instructor, write_files  # noqa: F401
 
 pytestmark = [pytest.mark.slow, needs_sandbox]

@@ -10,7 +10,7 @@ from grading.untrusted import log_deltas, wire
 from grading.untrusted.codec import Codec, NodeCodec
 from grading.untrusted.log_deltas import compressed, expanded
 from labkit.nodes.message import encode
-from tests.grading.untrusted.test_codec import CLASSES, Box
+from tests.grading.untrusted.codec_classes import CLASSES, Box
 
 
 def received(effects, logs):

@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 import shutil
 import sys
-import textwrap
 import warnings
 from collections.abc import Iterator
 from pathlib import Path
@@ -19,33 +18,12 @@ from grading.untrusted.leftover_state import LeftoverState
 from labkit.judging.explanation import look_at
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.display.report import Report
 from labkit.notebook.program.project import program_bundle
 from tests.counter_project import COURSE
+from tests.grading.untrusted.counter_programs import case, checked
 
-PROGRAM = """
-from given import Sum
-from labkit import Node, message
-{top}
-
-class Counter(Node):
-    def on_start(self):
-        self.total = self.last = 0
-
-    def on_message(self, source, request):
-        {line}
-        if request.id > self.last:
-            self.total, self.last = self.total + request.amount, request.id
-        self.send(source, Sum(self.total))
-
-{members}
-"""
 BUG = "; self.total += 1"
 MEMO = "CACHE = {}\ndef f(n):\n if n not in CACHE:\n  CACHE[n] = n * 2\n return CACHE[n]"
-
-
-def case(line: str = "pass", top: str = "", members: str = "") -> str:
-    return PROGRAM.format(line=line, top=top, members=textwrap.indent(members, "    "))
 
 
 HARMLESS = {
@@ -144,10 +122,6 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> CourseLab:
 def judge(lab: CourseLab) -> Iterator[LabJudge]:
     with judging(lab, "process") as running:
         yield running
-
-
-def checked(lab: CourseLab, source: str) -> Report:
-    return check_bundle(lab.lab, program_bundle(lab.lab, source), "92.1")
 
 
 @pytest.mark.parametrize("name", HARMLESS)

@@ -8,12 +8,12 @@ from contextlib import closing
 import pytest
 
 from grading.untrusted.affinity import on_one_core
-from grading.untrusted.channel import Template
 from grading.untrusted.programs import remote_program
 from labkit.judging.evidence import Cause
 from labkit.judging.node_harness import node_harness
 from labkit.judging.verdict import Check, run_check
 from labkit.loading.bundle import Bundle, Section
+from tests.grading.untrusted.hosts import host  # noqa: F401
 
 pytestmark = pytest.mark.slow
 SOURCE = """
@@ -32,12 +32,6 @@ class Sharing(Server):
         STARTED.append(self.id)
         self.started = len(STARTED)
 """
-
-
-@pytest.fixture(scope="module")
-def host():
-    with Template() as template:
-        yield template
 
 
 @pytest.fixture

@@ -15,7 +15,7 @@ from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.facts import Violation
 from labkit.nodes.system import System
 from labkit.runs.explorer import Walk
-from tests.grading.untrusted.test_process_reuse import host  # noqa: F401
+from tests.grading.untrusted.hosts import host  # noqa: F401
 
 pytestmark = pytest.mark.slow
 SOURCE = """

@@ -11,10 +11,9 @@ from grading.content.course import CourseLab
 from grading.untrusted import sandbox
 from grading.untrusted.sandbox_advice import APPARMOR, CLONE, MAXIMUM, UNREADABLE, System, advice, read_system
 from labkit.notebook.course.lab import CourseError
-from tests.grading.classroom.test_grade import OURS, grade, points, still_running, what
+from tests.grading.classroom.graded_records import OURS, grade, points, still_running, what
+from tests.grading.untrusted.markers import needs_sandbox
 from tests.tiny import ADD, DOUBLE, copy_course, hand_in
-
-needs_sandbox = pytest.mark.skipif(bool(sandbox.lacking()), reason=f"no sandbox: {sandbox.lacking()}")
 
 
 @pytest.fixture

@@ -16,8 +16,8 @@ from labkit.notebook.checking.runner import check_bundle
 from labkit.notebook.program.libraries import PACKAGES
 from labkit.notebook.program.project import program_bundle
 from tests.counter_project import COURSE
-from tests.grading.untrusted.test_ordinary_python import case, checked
-from tests.grading.untrusted.test_sandbox import needs_sandbox
+from tests.grading.untrusted.counter_programs import case, checked
+from tests.grading.untrusted.markers import needs_sandbox
 
 ALLOWED = {
     "the null device": case("print(1, file=OUT)", "import os\nOUT = open(os.devnull, 'w')"),

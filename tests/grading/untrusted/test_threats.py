@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from grading.untrusted import sandbox, wire
-from tests.grading.classroom.test_grade import FULL, OURS, grade, lab, points, still_running, what  # noqa: F401
+from tests.grading.classroom.graded_records import FULL, OURS, grade, lab, points, still_running, what  # noqa: F401
 from tests.network_namespace import has_namespaces, isolated
 from tests.tiny import ADD, DOUBLE, hand_in
 
@@ -143,7 +143,7 @@ def test_a_node_can_neither_read_nor_write_the_instructors_files(lab, tmp_path):
 NETWORK = """
 import json, socket, sys
 from pathlib import Path
-from tests.grading.classroom.test_grade import grade
+from tests.grading.classroom.graded_records import grade
 from tests.grading.untrusted.test_threats import answer
 from tests.tiny import copy_course, hand_in
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -19,21 +18,11 @@ from labkit.cluster.members import LiveMember
 from labkit.cluster.recording import Decoder, client_events_in, history_of
 from labkit.judging.verdict import Verdict, checks, expect, run_check
 from labkit.loading.bundle import Bundle, Section
-from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.runs.explorer import Experiment, schedule_of
 from tests import cluster_programs as p
 from tests.cluster_runs import heard, make, wait
-
-PROGRAM = LocalProgram(vars(p))
-
-
-@pytest.fixture
-def beats() -> Iterator[Cluster]:
-    """A cluster of three nodes that send heartbeats."""
-    with make(p.Beat, 3) as cluster:
-        yield cluster
-
+from tests.labkit.cluster.heartbeats import PROGRAM, beats  # noqa: F401
 
 # -- fault injection ------------------------------------------------------------------------------
 

@@ -12,7 +12,7 @@ from labkit.cluster import Cluster, fleet, process
 from labkit.nodes.system import System
 from tests import cluster_programs as p
 from tests.cluster_runs import heard, make, wait
-from tests.labkit.cluster.test_cluster import beats  # noqa: F401
+from tests.labkit.cluster.heartbeats import beats  # noqa: F401
 
 pytestmark = pytest.mark.slow
 

@@ -21,15 +21,15 @@ from labkit.cluster.tasks import measure
 from labkit.nodes.system import System
 from tests import cluster_programs as p
 from tests.cluster_runs import heard, hurt_and_heal, wait
-from tests.labkit.cluster.test_cluster import PROGRAM
-from tests.labkit.cluster.test_cluster_ends import (
+from tests.labkit.cluster.controllers import (
     controller,
     interrupt_ends_the_wait,
     killed_kernel_leaves_nothing,
     told,
 )
-from tests.labkit.judging.test_parallel import PROGRAM as DOUBLED
-from tests.labkit.judging.test_parallel import ROWS, SETTINGS
+from tests.labkit.cluster.heartbeats import PROGRAM
+from tests.labkit.judging.doubling import PROGRAM as DOUBLED
+from tests.labkit.judging.doubling import ROWS, SETTINGS
 from tests.network_namespace import has_namespaces, isolated
 from tests.ray_runs import called, fresh, processes
 

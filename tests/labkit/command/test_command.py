@@ -26,7 +26,7 @@ from labkit.command.server import SETTINGS
 from labkit.notebook.course import lab
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program import answers
-from tests.project.test_setup import PROJECT
+from tests.project.project_metadata import PROJECT
 
 ROOT = Path(__file__).resolve().parents[3]
 

@@ -13,45 +13,18 @@ import pytest
 from grading.__main__ import main as grader
 from grading.classroom.notebooks import choose
 from grading.content.course import all_labs, open_lab
-from labkit.__main__ import main
 from labkit.command.hand_in_notebooks import LabNotebooks
 from labkit.command.update.folder import learners_files
 from labkit.notebook.course.lab import CourseError, load_lab
 from labkit.notebook.program.hand_in_file import MANIFEST, Member, is_manifest, notebooks_in, packed
-from tests.grading.classroom.test_grade import FULL, grade, points
-from tests.labkit.notebook.test_top_level_in_kernel import kernel, tiny  # noqa: F401
+from tests.grading.classroom.graded_records import FULL, grade, points
+from tests.labkit.command.hand_in_folder import FILE, NOTEBOOK, folder, run, write  # noqa: F401
+from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
 from tests.sample_class import save, with_answers
-from tests.tiny import ADD, DOUBLE, hand_in
+from tests.tiny import ADD, DOUBLE
 from tests.top_level_cases import CALLS, TWICE
 
-NOTEBOOK, FILE = "90_tiny.ipynb", "lab90-hand-in.zip"
 WRONG = DOUBLE.replace("2 *", "3 *")
-
-
-@pytest.fixture
-def folder(tiny, monkeypatch):
-    monkeypatch.chdir(tiny.lab.folder)
-    monkeypatch.setattr("labkit.notebook.program.exercise.recorder._cells", {})  # other tests have run cells
-    for name in ("LABKIT_ROOT", "LABKIT_STRICT"):
-        monkeypatch.delenv(name, raising=False)
-    return tiny.lab.folder
-
-
-@pytest.fixture
-def write(tiny, folder, tmp_path_factory):
-    """Save a notebook in the lab's folder."""
-    return lambda name, *own, **answers: hand_in(
-        tiny, tmp_path_factory.mktemp("s"), "s", *own, **answers
-    ).replace(folder / name)
-
-
-@pytest.fixture
-def run(capsys):
-    def command(*arguments):
-        status = main(["hand-in", "--budget", "small", *map(str, arguments)])
-        return status, "".join(capsys.readouterr())
-
-    return command
 
 
 def graded(tiny, file, tmp_path, lab_folder="90_tiny"):

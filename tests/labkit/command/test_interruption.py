@@ -13,8 +13,8 @@ import pytest
 from grading.content.course import ROOT
 from labkit.__main__ import main
 from labkit.cluster.host.machine import started
-from tests.labkit.nodes.test_breakpoints import CHECK, HAND_IN, save
-from tests.labkit.notebook.test_own_tests import lab  # noqa: F401
+from tests.labkit.nodes.mirror_commands import CHECK, HAND_IN, save
+from tests.labkit.notebook.own_test_folder import lab  # noqa: F401
 from tests.mirror import NAME, REFERENCE, notebook
 from tests.ray_runs import eventually
 from tests.terminal import TIMEOUT_S, finish, terminal

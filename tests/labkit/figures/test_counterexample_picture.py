@@ -16,7 +16,7 @@ from labkit.figures.theme import VIOLATION
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
 from labkit.nodes.facts import STORM
 from tests.browser.elections import cluster
-from tests.labkit.figures.test_figures import HOSTILE, Done, lost_reply, svg_texts, two_leaders
+from tests.labkit.figures.sample_runs import HOSTILE, Done, lost_reply, svg_texts, two_leaders
 
 
 def svg_in(html: str) -> str:

@@ -15,7 +15,7 @@ from labkit.nodes.facts import UNWRITTEN, Violation
 from labkit.nodes.history import History
 from labkit.nodes.trace import Trace
 from tests.browser.elections import cluster
-from tests.labkit.figures.test_figures import lost_reply, stale_read
+from tests.labkit.figures.sample_runs import lost_reply, stale_read
 
 
 @dataclass

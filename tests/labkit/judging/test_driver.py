@@ -4,45 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from labkit import Client, Driver, Link, Node, Simulation, System, Violation, drive, message, verify
+from labkit import Client, Driver, Link, Simulation, System, Violation, drive, verify
 from labkit.judging.goals import GoalMissed
 from labkit.nodes.program import LocalProgram
-
-
-@message
-class Add:
-    amount: int
-
-
-@message
-class Total:
-    total: int
-
-
-class Counter(Node):
-    def on_start(self):
-        self.total = self.storage.get("total", 0)
-
-    def on_message(self, source, message):
-        self.total += message.amount
-        self.storage.save(total=self.total)
-        self.send(source, Total(self.total))
-
-
-class Adder(Client):
-    """Sends each operation once, to the server that its key names."""
-
-    def on_invoke(self, operation):
-        self.operation = operation
-        self.send(operation.key, Add(operation.value))
-
-    def on_message(self, source, message):
-        if self.operation:
-            self.complete(self.operation, message.total)
-        self.operation = None
-
-
-SYSTEM = System.of(2, "Counter", client="Adder", workload={"c1": [], "c2": []})
+from tests.labkit.judging.adders import SYSTEM, Add, Adder, Counter, Total
 
 
 def new_driver(system=SYSTEM, **options):

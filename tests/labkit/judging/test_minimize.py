@@ -16,7 +16,7 @@ from labkit.judging.watchdog import NeverReturned
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.display.report import Report
-from tests.labkit.judging.test_reproduce import DURABLE, FORGETFUL, system
+from tests.labkit.judging.tickets import DURABLE, FORGETFUL, system
 
 
 @message

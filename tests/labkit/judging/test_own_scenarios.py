@@ -9,7 +9,7 @@ import pytest
 from labkit import drive, message, reach, scenarios, verify
 from labkit.judging.verdict import Check, run_check
 from labkit.nodes.program import LocalProgram
-from tests.labkit.judging.test_driver import SYSTEM, Add, Adder, Counter
+from tests.labkit.judging.adders import SYSTEM, Add, Adder, Counter
 
 pytestmark = pytest.mark.filterwarnings("error")
 

@@ -13,9 +13,9 @@ from labkit.cluster.tasks import measure
 from labkit.judging.parallel import SHARES, in_shares
 from labkit.judging.randomized_testing import scenarios
 from labkit.judging.verdict import Check, expect, run_check
-from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.program import ProgramError
 from labkit.notebook.checking.check import check_bundle, check_in_shares
+from tests.labkit.judging.doubling import PROGRAM, ROWS, SETTINGS
 
 WRONG = "one client at a time"
 NAMED = {f"{p.name} {p.bugs[0]}": p for p in bank.PROTOCOLS}
@@ -102,11 +102,6 @@ def test_a_check_on_ray_gives_the_verdicts_of_one_process(capsys):
 def outcome(verdict):
     found = verdict.counterexample
     return verdict.status, verdict.what, found and found.encoded()
-
-
-PROGRAM = Bundle(sections=(Section("cell 1", "def doubled(number):\n    return {'twice': 2 * number}"),))
-SETTINGS = [(number,) for number in range(30)]
-ROWS = [(("twice", 2 * number),) for number in range(30)]
 
 
 def test_a_measurement_gives_its_rows_in_the_order_of_the_settings():

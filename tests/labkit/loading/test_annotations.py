@@ -8,8 +8,8 @@ import pytest
 
 from grading.untrusted.pruning import pruned
 from labkit.loading.bundle import Bundle, Section
-from tests.labkit.command.test_hand_in import folder  # noqa: F401
-from tests.labkit.notebook.test_top_level_in_kernel import kernel, tiny  # noqa: F401
+from tests.labkit.command.hand_in_folder import folder  # noqa: F401
+from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
 
 IMPORTS = """
 import dataclasses, enum, functools, inspect, typing

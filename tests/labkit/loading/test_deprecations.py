@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from labkit.__main__ import main
-from tests.labkit.command.test_hand_in import NOTEBOOK, folder, run, write  # noqa: F401
-from tests.labkit.notebook.test_top_level_in_kernel import tiny  # noqa: F401
+from tests.labkit.command.hand_in_folder import NOTEBOOK, folder, run, write  # noqa: F401
+from tests.labkit.notebook.tiny_kernel import tiny  # noqa: F401
 from tests.tiny import ADD, DOUBLE
 
 CALL = "__import__('_warnings').warn('old is deprecated', DeprecationWarning)"

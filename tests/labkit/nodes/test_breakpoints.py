@@ -11,18 +11,16 @@ from jupyter_client.manager import start_new_kernel
 from grading.classroom.flags import BREAKPOINT
 from labkit.judging import watchdog
 from labkit.nodes.breakpoints import ELSEWHERE, WHEN_GRADED
-from tests.grading.classroom.test_project_submissions import embedded, submit, teacher  # noqa: F401
-from tests.grading.untrusted.test_sandbox import needs_sandbox
-from tests.labkit.notebook.test_own_tests import PYTEST, lab  # noqa: F401
-from tests.mirror import FILE, NAME, REFERENCE, line_of
-from tests.mirror_modules import with_addition
+from tests.grading.classroom.project_submissions import embedded, submit, teacher  # noqa: F401
+from tests.grading.untrusted.markers import needs_sandbox
+from tests.labkit.nodes.mirror_commands import CHECK, HAND_IN, save
+from tests.labkit.notebook.own_test_folder import PYTEST, lab  # noqa: F401
+from tests.mirror import FILE, NAME, REFERENCE
 from tests.project_folders import python
 from tests.terminal import TIMEOUT_S, finish, terminal
 from tests.tiny import ADD, DOUBLE, copy_course
 
 pytestmark = pytest.mark.slow
-CHECK = "-m", "labkit", "check", "91.1", "--budget", "small"
-HAND_IN = "-m", "labkit", "hand-in", "91", "--budget", "small"
 PROMPT = r"\(Pdb\) |ipdb> "
 FORMS = [
     "breakpoint()",
@@ -40,14 +38,6 @@ NEVER_OPENED = [
     "import pdb; pdb.post_mortem()",
 ]
 LONGER_THAN_THE_LIMIT_S = watchdog.LOOK_S * (watchdog.SLEEPS + 3)
-
-
-def save(lab, statement, top=""):
-    """Save the program with `statement` in a function that a handler calls, and return its place."""
-    files = with_addition(statement, top)
-    for name, text in files.items():
-        (lab.lab.folder / name).write_text(text)
-    return f"accounts.py, line {line_of(files['accounts.py'], top.strip() or statement)}"
 
 
 def ask(child, command, answer):

@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from tests.labkit.notebook.test_own_tests import PYTEST, lab  # noqa: F401
+from tests.labkit.notebook.own_test_folder import PYTEST, lab  # noqa: F401
 from tests.mirror import FILE, NAME, REFERENCE, line_of, notebook
 from tests.mirror_modules import with_addition
 from tests.project_folders import python

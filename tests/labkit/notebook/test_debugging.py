@@ -19,7 +19,7 @@ from labkit.notebook.checking.debugging import debug_failure
 from labkit.notebook.checking.failures import checks_of
 from labkit.notebook.course.lab import CourseError, load_lab
 from labkit.notebook.display.report import Report
-from tests.labkit.notebook.test_check import course, notebook, solutions, wrong  # noqa: F401
+from tests.labkit.notebook.first_lab import course, notebook, solutions, wrong  # noqa: F401
 
 
 @pytest.fixture

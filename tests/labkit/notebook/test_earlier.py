@@ -15,7 +15,7 @@ from labkit.notebook.course.cells import Cell
 from labkit.notebook.program import answers
 from labkit.notebook.program.earlier import earlier_lab, use_answers, with_earlier
 from labkit.notebook.program.exercise import recorder
-from tests.labkit.notebook.test_check import SETUP, course, notebook, solutions, wrong  # noqa: F401
+from tests.labkit.notebook.first_lab import SETUP, course, notebook, solutions, wrong  # noqa: F401
 
 
 @pytest.mark.slow

@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-import ctypes
 import errno
 import json
-import os
 import re
 import shutil
-import sys
 from contextlib import contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -23,10 +20,9 @@ from labkit.notebook.course.lab import CourseError, load_lab
 from labkit.notebook.program import answers
 from labkit.notebook.program.answers import OWN, find, kept
 from labkit.notebook.study.help import progress, solution
-from tests.labkit.notebook.test_check import LAB, ROOT, course, notebook, solutions  # noqa: F401
+from tests.labkit.notebook.file_modes import file_modes_enforced
+from tests.labkit.notebook.first_lab import LAB, ROOT, course, notebook, solutions  # noqa: F401
 
-NOBODY = 65534
-CAPABILITY_VERSION_3, CAP_DAC_OVERRIDE = 0x20080522, 1  # linux/capability.h
 VSCODE = "vscode-notebook-cell:/home/ada/labs/01.ipynb#W5sZmlsZQ%3D%3D"
 
 
@@ -35,34 +31,6 @@ def reset_state(monkeypatch):
     """Disable nbgrader mode and reset the messages that are printed only once."""
     monkeypatch.delenv("NBGRADER_EXECUTION", raising=False)
     answers._say_once.cache_clear()
-
-
-@contextmanager
-def file_modes_enforced():
-    """Make file modes apply to this thread, even if it runs as root.
-
-    On Linux, root gives up the capability that overrides them. Becoming another user would also lose
-    access to the sources and the interpreter, which may be in a private folder.
-    """
-    if os.geteuid() != 0:
-        yield
-    elif sys.platform == "linux":
-        libc = ctypes.CDLL(None)
-        header = (ctypes.c_uint32 * 2)(CAPABILITY_VERSION_3, 0)
-        original = (ctypes.c_uint32 * 6)()  # the effective set comes first
-        assert libc.capget(header, original) == 0
-        reduced = (ctypes.c_uint32 * 6)(original[0] & ~(1 << CAP_DAC_OVERRIDE), *original[1:])
-        assert libc.capset(header, reduced) == 0
-        try:
-            yield
-        finally:
-            assert libc.capset(header, original) == 0
-    else:
-        os.seteuid(NOBODY)
-        try:
-            yield
-        finally:
-            os.seteuid(0)
 
 
 @contextmanager

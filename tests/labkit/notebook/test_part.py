@@ -23,7 +23,7 @@ from labkit.notebook.checking.suite import Job
 from labkit.notebook.course.changes import changes_text
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program.project import program_bundle, project_of
-from tests.labkit.notebook.test_check import bundle_with
+from tests.labkit.notebook.first_lab import bundle_with
 
 ROOT = Path(__file__).resolve().parents[3]
 WRONG = "one client at a time", "AtMostOnceServer"

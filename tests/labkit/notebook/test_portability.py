@@ -10,14 +10,15 @@ import pytest
 from grading.authoring.answers import read_answers
 from grading.authoring.programs import bundle_of, designs, is_project, read_program
 from grading.content.course import ROOT, all_labs, open_lab
+from labkit.__main__ import main
 from labkit.command.saved import SavedNotebook
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.course.cells import Cell
 from labkit.notebook.program.libraries import PACKAGES, REMOVED
 from labkit.notebook.program.newer_syntax import RUNNING
 from labkit.notebook.program.portability import WARNINGS_MAX, obstacles_in, portability_warnings
-from tests.labkit.command.test_hand_in import NOTEBOOK, folder, main, run, write  # noqa: F401
-from tests.labkit.notebook.test_top_level_in_kernel import kernel, tiny  # noqa: F401
+from tests.labkit.command.hand_in_folder import NOTEBOOK, folder, run, write  # noqa: F401
+from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
 from tests.tiny import ADD, DOUBLE
 
 NEWER = {

@@ -15,7 +15,7 @@ from labkit.notebook.checking import workers
 from labkit.notebook.checking.check import CheckFailed, check
 from labkit.notebook.display.report import Report
 from tests.course_files import ROOT
-from tests.labkit.notebook.test_project_programs import file, lab  # noqa: F401 (fixtures)
+from tests.labkit.notebook.project_kernel import file, lab  # noqa: F401 (fixtures)
 from tests.mirror import FILE, RAISING, REFERENCE, line_of
 
 LOOPING = REFERENCE.replace("    return Account(account.total + amount)", "    while True:\n        pass")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import codecs
-import sys
 
 import pytest
 
@@ -14,32 +13,8 @@ from labkit.notebook.checking.check import CheckFailed, check, replay
 from labkit.notebook.program.exercise import recorder
 from labkit.notebook.program.project import ProjectError, program_bundle
 from labkit.notebook.program.project_file import FILE_BYTES_MAX
-from tests.mirror import BROKEN, FILE, FIRST_MILESTONE, FORGETFUL, RAISING, REFERENCE, copy_project, line_of
-
-ANSWER = "ex-91-1"
-
-
-@pytest.fixture
-def lab(tmp_path, monkeypatch):
-    """A kernel in the lab's folder that has run the setup and the starter cell."""
-    lab = copy_project(tmp_path)
-    monkeypatch.chdir(lab.lab.folder)
-    monkeypatch.syspath_prepend(lab.lab.folder)
-    monkeypatch.setattr(workers, "PROCESSES", 0)
-    for name in ("LABKIT_ROOT", "LABKIT_STRICT"):
-        monkeypatch.delenv(name, raising=False)
-    monkeypatch.delitem(sys.modules, "given", raising=False)
-    recorder.__init__()
-    recorder.note("from given import *", "setup-91-1")
-    recorder.note(lab.project.starter, ANSWER)
-    yield lab
-    recorder.__init__()
-    sys.modules.pop("given", None)
-
-
-@pytest.fixture
-def file(lab):
-    return lab.lab.folder / FILE
+from tests.labkit.notebook.project_kernel import ANSWER, file, lab  # noqa: F401
+from tests.mirror import BROKEN, FILE, FIRST_MILESTONE, FORGETFUL, RAISING, REFERENCE, line_of
 
 
 def results():

@@ -17,7 +17,7 @@ from labkit.nodes.system import System
 from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.display.report import Report
-from tests.labkit.notebook.test_check import bundle_with, solutions
+from tests.labkit.notebook.first_lab import bundle_with, solutions
 
 
 def report_on(exercise, into, answer):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import atexit
 import json
 import os
 import re
@@ -12,16 +11,14 @@ import time
 from pathlib import Path
 
 import pytest
-from IPython.core.interactiveshell import InteractiveShell
 
-import labkit
 from grading.authoring.stored import ProgramAnswer, answers_in
 from grading.content.course import all_labs, open_lab
-from labkit.nodes.handle import is_given
 from labkit.notebook.course.cells import Cell, exercise_of, read_notebook
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.program.warnings import Ran, program_warnings
-from tests.labkit.notebook.test_check import LAB, ROOT, SETUP, course, solutions  # noqa: F401
+from tests.labkit.notebook.first_lab import LAB, ROOT, SETUP, course, solutions  # noqa: F401
+from tests.labkit.notebook.shells import shell  # noqa: F401
 
 NO_REPLAY = ("00_start_here", "05a_nrw")  # their reports suggest replay, which they do not import
 NOTEBOOKS = [
@@ -30,41 +27,6 @@ NOTEBOOKS = [
     if path.stem != "00b_debugging"  # it has no check
 ]
 TYPED = re.compile(r"\b(?:replay|debug|hint|solution|check|progress|use_answers)\([^()]*\)")
-
-
-class Shell:
-    """An IPython shell that acts as a kernel: ``run(source, id)`` executes a cell and returns its result."""
-
-    def __init__(self, monkeypatch):
-        self.ipython = InteractiveShell.instance()
-        atexit.unregister(self.ipython.atexit_operations)  # a full garbage collection for each shell
-        self.id = None
-        monkeypatch.setattr(
-            self.ipython, "get_parent", lambda: {"metadata": {"cellId": self.id}}, raising=False
-        )
-
-    def run(self, source, id=None):
-        self.id = id
-        done = self.ipython.run_cell(source, store_history=True)
-        done.raise_error()
-        return str(done.result)
-
-
-@pytest.fixture
-def shell(course, monkeypatch):
-    """A new kernel in lab 01's folder."""
-    monkeypatch.chdir(course / "labs" / LAB)
-    monkeypatch.setattr(sys, "path", ["", *sys.path])
-    monkeypatch.setattr(sys, "meta_path", list(sys.meta_path))
-    monkeypatch.delenv("JPY_SESSION_NAME", raising=False)
-    for name in list(filter(is_given, sys.modules)):  # several labs have a given file of the same name
-        monkeypatch.delitem(sys.modules, name)
-    for name in ("check", "exercise", "use_answers"):  # the first use of one starts recording cells
-        monkeypatch.delitem(vars(labkit), name, raising=False)
-    yield Shell(monkeypatch)
-    for name in list(filter(is_given, sys.modules)):
-        del sys.modules[name]
-    InteractiveShell.clear_instance()
 
 
 def setup_of(path):

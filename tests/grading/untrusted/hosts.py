@@ -1,0 +1,13 @@
+"""A fixture that starts the template of the nodes' processes."""
+
+from __future__ import annotations
+
+import pytest
+
+from grading.untrusted.channel import Template
+
+
+@pytest.fixture(scope="module")
+def host():
+    with Template() as template:
+        yield template

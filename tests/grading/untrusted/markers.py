@@ -1,0 +1,9 @@
+"""The marker for tests that need a sandbox."""
+
+from __future__ import annotations
+
+import pytest
+
+from grading.untrusted import sandbox
+
+needs_sandbox = pytest.mark.skipif(bool(sandbox.lacking()), reason=f"no sandbox: {sandbox.lacking()}")

@@ -1,0 +1,21 @@
+"""A running cluster whose nodes send heartbeats."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from labkit.cluster import Cluster
+from labkit.nodes.program import LocalProgram
+from tests import cluster_programs as p
+from tests.cluster_runs import make
+
+PROGRAM = LocalProgram(vars(p))
+
+
+@pytest.fixture
+def beats() -> Iterator[Cluster]:
+    """A cluster of three nodes that send heartbeats."""
+    with make(p.Beat, 3) as cluster:
+        yield cluster
