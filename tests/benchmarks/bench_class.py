@@ -18,9 +18,9 @@ from tempfile import TemporaryDirectory
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
-from tests.network_namespace import loopback_only
-from tests.ray_runs import called, eventually
-from tests.students import Student
+from tests.support.network_namespace import loopback_only
+from tests.support.ray_runs import called, eventually
+from tests.support.students import Student
 
 COUNTS = sorted(map(int, sys.argv[1:])) or [1, 3, 10]
 CLASSES = (30, 200)

@@ -21,9 +21,9 @@ sys.path.insert(0, str(ROOT))
 
 from grading.authoring.stored import wrong_answers  # noqa: E402
 from grading.content.course import open_lab  # noqa: E402
-from tests import sample_class  # noqa: E402
 from tests.benchmarks.bench_grading import cpu_clock  # noqa: E402
-from tests.sample_class import prefixed, save, save_hand_in, with_answers  # noqa: E402
+from tests.support import sample_class  # noqa: E402
+from tests.support.sample_class import prefixed, save, save_hand_in, with_answers  # noqa: E402
 
 
 def without_last(notebooks):

@@ -11,9 +11,9 @@ import pytest
 from grading.content.course import open_lab
 from labkit.command.check import main
 from labkit.notebook.course.cells import exercise_of, is_in_program, kind_of, read_notebook
-from tests.course_files import NOTEBOOKS, ROOT
 from tests.labkit.notebook.first_lab import course  # noqa: F401
 from tests.labkit.notebook.shells import shell  # noqa: F401
+from tests.support.course_files import NOTEBOOKS, ROOT
 
 
 def warnings_in(text):

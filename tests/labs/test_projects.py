@@ -28,8 +28,8 @@ from grading.authoring.soak import witnesses
 from grading.content.course import ROOT, all_labs
 from labkit.judging.verdict import Verdict
 from labkit.notebook.display.report import Report
-from tests.counter_project import GOALS, CounterProject
 from tests.labs.projects import not_rejected, project_of
+from tests.support.counter_project import GOALS, CounterProject
 
 PROJECTS = [id for id in all_labs() if is_project(open_unbuilt(id))]
 PROGRAMS = [(id, design) for id in PROJECTS for design in designs(open_unbuilt(id))]

@@ -12,8 +12,8 @@ from grading.content.source import Part
 from labkit.loading.bundle import Bundle
 from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.program.answers import earlier_labs
-from tests.course_files import NOTEBOOKS
 from tests.labs.routes import PAGE, description
+from tests.support.course_files import NOTEBOOKS
 
 ROUTES = ("15 minutes", "An evening", "The essentials", "Projects", "Everything")
 

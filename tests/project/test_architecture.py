@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import ast
 import json
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -305,7 +306,13 @@ def test_the_tests_mirror_the_packages() -> None:
     for top, packages in (("labkit", PACKAGES), ("grading", GRADER_PACKAGES)):
         folders = {path.parent.name for path in (ROOT / "tests" / top).glob("*/test_*.py")}
         assert folders == packages.keys()
-    assert list((ROOT / "tests").glob("test_*.py")) == []
+    assert [path.name for path in (ROOT / "tests").glob("*.py")] == ["conftest.py"]
+
+
+def test_no_test_module_is_imported_by_another_file() -> None:
+    for path in (ROOT / "tests").rglob("*.py"):
+        imported = re.findall(r"from tests\.[\w.]*\b(test_\w+) import", path.read_text(encoding="utf-8"))
+        assert set(imported) <= {path.stem}, f"move what {path.name} imports into a helper module"
 
 
 def test_the_architecture_page_names_every_package() -> None:

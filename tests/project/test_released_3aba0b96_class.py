@@ -15,10 +15,10 @@ import pytest
 
 from grading.__main__ import main
 from labkit.__main__ import main as labkit
-from tests.instructor import lines
-from tests.released_3aba0b96 import PASSED, PINNED, student_folder
-from tests.released_data import unpack
-from tests.updates import snapshot
+from tests.support.instructor import lines
+from tests.support.released_3aba0b96 import PASSED, PINNED, student_folder
+from tests.support.released_data import unpack
+from tests.support.updates import snapshot
 
 GRADE = "grade submitted --out grades --budget small --host local"
 PROSE = ("flags", "comment")

@@ -16,9 +16,9 @@ from grading.__main__ import main
 from grading.classroom.settings import read_settings
 from grading.content.course import ROOT
 from grading.questions.catalog import generate
-from tests.released_3aba0b96 import PINNED
-from tests.released_data import unpack
-from tests.updates import snapshot
+from tests.support.released_3aba0b96 import PINNED
+from tests.support.released_data import unpack
+from tests.support.updates import snapshot
 
 pytestmark = pytest.mark.slow
 

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
-from tests.released_cc777ccb import PINNED
-from tests.released_data import unpack
+from tests.support.released_cc777ccb import PINNED
+from tests.support.released_data import unpack
 
 pytestmark = pytest.mark.slow
 

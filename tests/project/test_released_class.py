@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
-from tests.instructor import lines
-from tests.released_data import RELEASED, unpack
-from tests.updates import snapshot
+from tests.support.instructor import lines
+from tests.support.released_data import RELEASED, unpack
+from tests.support.updates import snapshot
 
 EXPORTS = {
     "canvas.csv": "canvas grades --roster gradebook.csv",

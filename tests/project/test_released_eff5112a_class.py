@@ -16,9 +16,9 @@ import pytest
 from grading.__main__ import main
 from grading.untrusted import sandbox
 from labkit.__main__ import main as labkit
-from tests.instructor import lines
-from tests.released_eff5112a import FILES, PASSED, class_folder, lab_folder, student_folder
-from tests.updates import snapshot
+from tests.support.instructor import lines
+from tests.support.released_eff5112a import FILES, PASSED, class_folder, lab_folder, student_folder
+from tests.support.updates import snapshot
 
 pytestmark = pytest.mark.slow
 

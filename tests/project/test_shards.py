@@ -12,15 +12,15 @@ from collections import Counter
 import pytest
 import yaml
 
-from tests import shards
-from tests.course_files import NOTEBOOKS, ROOT
-from tests.shards import COUNT, PINNED, SHARDS, chosen_shard, group_of, shard_of
+from tests.support import shards
+from tests.support.course_files import NOTEBOOKS, ROOT
+from tests.support.shards import COUNT, PINNED, SHARDS, chosen_shard, group_of, shard_of
 
 INHERITED = ("SHARD", "FULL", "BASE", "PASSED", "LAB", "TEST_ARGS", "MAKEFLAGS", "LABKIT_PASSED")
 INHERITED += ("PYTEST_XDIST_WORKER",)
 """The settings of the test run itself, which must not reach the runs that these tests start."""
 MARKERS = ("", "ray", "slow", "slow ray", "browser", "browser ray", "slow browser", "slow browser ray")
-SUPPORT = ("conftest", "course_files", "network_namespace", "shards", "subsets")
+SUPPORT = ("__init__", "course_files", "network_namespace", "shards", "subsets")
 RECORDING_TEST = """
 @pytest.mark.parametrize("lab", ["01", "02"])
 def test_{name}(lab, request):
@@ -39,9 +39,10 @@ class SmallProject:
 
     def __init__(self, folder):
         self.folder = folder
-        for name in (".ci", ".venv", "bin", "tests", "labs/01_first", "labs/02_second"):
+        for name in (".ci", ".venv", "bin", "tests/support", "labs/01_first", "labs/02_second"):
             (folder / name).mkdir(parents=True)
-        for name in ("Makefile", "pyproject.toml", *(f"tests/{name}.py" for name in SUPPORT)):
+        support = [f"tests/support/{name}.py" for name in SUPPORT]
+        for name in ("Makefile", "pyproject.toml", "tests/conftest.py", *support):
             shutil.copy(ROOT / name, folder / name)
         (folder / "bin/chromium").touch(0o755)  # so that browser tests are not skipped
         (folder / ".ci/shard").write_text("2\n")
@@ -225,7 +226,8 @@ def test_the_tests_of_a_notebook_share_a_shard():
 
 
 def test_a_shard_does_not_depend_on_the_hash_seed():
-    code = "from tests.shards import shard_of; print([shard_of(f'test_{n}.py::test') for n in range(40)])"
+    code = "from tests.support.shards import shard_of\n"
+    code += "print([shard_of(f'test_{n}.py::test') for n in range(40)])"
     first, second = (run([sys.executable, "-c", code], PYTHONHASHSEED=seed).stdout for seed in "12")
     assert first == second
     assert set(map(int, re.findall(r"\d+", first))) == set(SHARDS)

@@ -16,10 +16,10 @@ from docs.website.demos import classroom, raft
 from docs.website.demos.failover import Animation, failover_run
 from grading.questions.catalog import KINDS
 from grading.untrusted import sandbox
-from tests import cap_explorer
 from tests.browser.accessibility import needs_axe, wcag_violations
 from tests.browser.harness import chromium
-from tests.course_files import ROOT
+from tests.support import cap_explorer
+from tests.support.course_files import ROOT
 
 ANIMATION = ROOT / "docs/pictures/failover.svg"
 widths = pytest.mark.parametrize("width", [1280, 390])

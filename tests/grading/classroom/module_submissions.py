@@ -6,9 +6,9 @@ import pytest
 
 from labkit.__main__ import main as labkit
 from labkit.notebook.program.exercise import recorder
-from tests.instructor import Instructor, write_files
-from tests.mirror import NAME, copy_project
-from tests.mirror_modules import with_addition
+from tests.support.instructor import Instructor, write_files
+from tests.support.mirror import NAME, copy_project
+from tests.support.mirror_modules import with_addition
 
 NOTEBOOK, ARCHIVE = f"{NAME}.ipynb", "lab91-hand-in.zip"
 WRONG = with_addition("amount += 1")

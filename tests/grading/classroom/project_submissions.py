@@ -8,8 +8,8 @@ import pytest
 
 from labkit.notebook.program.exercise import recorder
 from labkit.notebook.program.project_file import with_embedded
-from tests.instructor import Instructor, write_files
-from tests.mirror import (
+from tests.support.instructor import Instructor, write_files
+from tests.support.mirror import (
     NAME,
     copy_project,
     notebook,

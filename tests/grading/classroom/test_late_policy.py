@@ -11,8 +11,8 @@ import pytest
 
 from grading.classroom.timestamps import CLOCKS, DATES, parse_time
 from tests.grading.classroom.late_settings import settings
-from tests.instructor import SOLVED, instructor, write_files  # noqa: F401
-from tests.tiny import ADD
+from tests.support.instructor import SOLVED, instructor, write_files  # noqa: F401
+from tests.support.tiny import ADD
 
 
 def test_the_penalty_grows_with_each_started_day_up_to_the_cap(instructor):

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
-from tests.tiny import ADD
+from tests.support.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
+from tests.support.tiny import ADD
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,6 @@ import sys
 import pytest
 
 from labkit.__main__ import main as labkit
-from tests.course_files import ROOT
 from tests.grading.classroom.module_submissions import (  # noqa: F401
     ARCHIVE,
     NOTEBOOK,
@@ -19,9 +18,10 @@ from tests.grading.classroom.module_submissions import (  # noqa: F401
     results,
     teacher,
 )
-from tests.instructor import write_files
-from tests.mirror import FILE, notebook
-from tests.mirror_modules import ACCOUNTS, MODULES, NODES, PROGRAM, with_addition
+from tests.support.course_files import ROOT
+from tests.support.instructor import write_files
+from tests.support.mirror import FILE, notebook
+from tests.support.mirror_modules import ACCOUNTS, MODULES, NODES, PROGRAM, with_addition
 
 REGISTRY = """\
 TABLE = {}

@@ -27,9 +27,17 @@ from tests.grading.classroom.module_submissions import (  # noqa: F401
     results,
     teacher,
 )
-from tests.instructor import write_files, write_zip
-from tests.mirror import FILE, NAME, line_of, notebook
-from tests.mirror_modules import ACCOUNTS, FROM_ACCOUNTS, MODULES, NODES, PROGRAM, STYLES, with_addition
+from tests.support.instructor import write_files, write_zip
+from tests.support.mirror import FILE, NAME, line_of, notebook
+from tests.support.mirror_modules import (
+    ACCOUNTS,
+    FROM_ACCOUNTS,
+    MODULES,
+    NODES,
+    PROGRAM,
+    STYLES,
+    with_addition,
+)
 
 
 def embedded(lab, files, answer=None):

@@ -18,8 +18,18 @@ from labkit.command.saved import SavedNotebook
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.course.cells import Cell, read_notebook
 from tests.grading.classroom.graded_records import FULL, grade, points
-from tests.tiny import ADD, copy_course, hand_in
-from tests.top_level_cases import BELOW, CALLS, EXPERIMENTS, GRADED, INSIDE, NAMED, SPOILED, TIMES, TWICE
+from tests.support.tiny import ADD, copy_course, hand_in
+from tests.support.top_level_cases import (
+    BELOW,
+    CALLS,
+    EXPERIMENTS,
+    GRADED,
+    INSIDE,
+    NAMED,
+    SPOILED,
+    TIMES,
+    TWICE,
+)
 
 HOSTS = ["local", pytest.param("process", marks=pytest.mark.slow)]
 

@@ -6,7 +6,17 @@ import pytest
 
 from grading.content.collapsing import CHART, OUTCOME, QUESTION, collapsed
 from grading.content.source import Claim, Part, SourceCell, read_source
-from tests.updates import NOTEBOOK, ROOT, build_release, cells, editing, run_update, source, sources, strip
+from tests.support.updates import (
+    NOTEBOOK,
+    ROOT,
+    build_release,
+    cells,
+    editing,
+    run_update,
+    source,
+    sources,
+    strip,
+)
 
 ASK = SourceCell("predict", "", 'predict("1.1", "How many replies arrive at the client?", key="k")', 1)
 RUN = SourceCell("run", "", 'n = 1\nreveal("k", n, "A long sentence that outweighs the experiment.")', 2)

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from tests import mirror
-from tests.instructor import instructor, write_files  # noqa: F401
-from tests.mirror_modules import PROGRAM
+from tests.support import mirror
+from tests.support.instructor import instructor, write_files  # noqa: F401
+from tests.support.mirror_modules import PROGRAM
 
 pytestmark = pytest.mark.slow
 

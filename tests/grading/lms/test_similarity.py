@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from tests import mirror
-from tests.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
-from tests.mirror_modules import MODULES, PROGRAM
-from tests.tiny import ADD, DOUBLE
+from tests.support import mirror
+from tests.support.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
+from tests.support.mirror_modules import MODULES, PROGRAM
+from tests.support.tiny import ADD, DOUBLE
 
 pytestmark = pytest.mark.slow
 

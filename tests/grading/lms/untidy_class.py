@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from tests.grading.lms.collecting import graded
-from tests.instructor import LAB, SOLVED, write_zip
-from tests.tiny import ADD
+from tests.support.instructor import LAB, SOLVED, write_zip
+from tests.support.tiny import ADD
 
 COURSE = f"course/labs/{LAB}/{LAB}.ipynb"
 

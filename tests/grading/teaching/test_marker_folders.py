@@ -14,8 +14,8 @@ import pytest
 from grading.classroom.settings import read_settings
 from grading.teaching.marker_folders import copy_oral_sheets
 from grading.teaching.marking import write_sheets
-from tests.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
-from tests.updates import snapshot
+from tests.support.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
+from tests.support.updates import snapshot
 
 pytestmark = pytest.mark.slow
 

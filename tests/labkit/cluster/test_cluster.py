@@ -20,9 +20,9 @@ from labkit.judging.verdict import Verdict, checks, expect, run_check
 from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.system import System
 from labkit.runs.explorer import Experiment, schedule_of
-from tests import cluster_programs as p
-from tests.cluster_runs import heard, make, wait
 from tests.labkit.cluster.heartbeats import PROGRAM, beats  # noqa: F401
+from tests.support import cluster_programs as p
+from tests.support.cluster_runs import heard, make, wait
 
 # -- fault injection ------------------------------------------------------------------------------
 

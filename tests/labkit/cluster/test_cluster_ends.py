@@ -20,9 +20,9 @@ from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.node import Node
 from labkit.nodes.program import ProgramError
 from labkit.nodes.system import System
-from tests import cluster_programs as p
-from tests.cluster_runs import heard, hurt_and_heal, make, wait
 from tests.labkit.cluster.controllers import interrupt_ends_the_wait, killed_kernel_leaves_nothing
+from tests.support import cluster_programs as p
+from tests.support.cluster_runs import heard, hurt_and_heal, make, wait
 
 pytestmark = pytest.mark.slow
 

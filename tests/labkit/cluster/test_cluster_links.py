@@ -10,9 +10,9 @@ import pytest
 
 from labkit.cluster import Cluster, fleet, process
 from labkit.nodes.system import System
-from tests import cluster_programs as p
-from tests.cluster_runs import heard, make, wait
 from tests.labkit.cluster.heartbeats import beats  # noqa: F401
+from tests.support import cluster_programs as p
+from tests.support.cluster_runs import heard, make, wait
 
 pytestmark = pytest.mark.slow
 

@@ -19,8 +19,6 @@ from labkit.cluster.launchers import launcher_for
 from labkit.cluster.session import session, users_of
 from labkit.cluster.tasks import measure
 from labkit.nodes.system import System
-from tests import cluster_programs as p
-from tests.cluster_runs import heard, hurt_and_heal, wait
 from tests.labkit.cluster.controllers import (
     controller,
     interrupt_ends_the_wait,
@@ -30,8 +28,10 @@ from tests.labkit.cluster.controllers import (
 from tests.labkit.cluster.heartbeats import PROGRAM
 from tests.labkit.judging.doubling import PROGRAM as DOUBLED
 from tests.labkit.judging.doubling import ROWS, SETTINGS
-from tests.network_namespace import has_namespaces, isolated
-from tests.ray_runs import called, fresh, processes
+from tests.support import cluster_programs as p
+from tests.support.cluster_runs import heard, hurt_and_heal, wait
+from tests.support.network_namespace import has_namespaces, isolated
+from tests.support.ray_runs import called, fresh, processes
 
 pytestmark = pytest.mark.ray
 

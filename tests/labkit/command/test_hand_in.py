@@ -20,9 +20,9 @@ from labkit.notebook.program.hand_in_file import MANIFEST, Member, is_manifest, 
 from tests.grading.classroom.graded_records import FULL, grade, points
 from tests.labkit.command.hand_in_folder import FILE, NOTEBOOK, folder, run, write  # noqa: F401
 from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
-from tests.sample_class import save, with_answers
-from tests.tiny import ADD, DOUBLE
-from tests.top_level_cases import CALLS, TWICE
+from tests.support.sample_class import save, with_answers
+from tests.support.tiny import ADD, DOUBLE
+from tests.support.top_level_cases import CALLS, TWICE
 
 WRONG = DOUBLE.replace("2 *", "3 *")
 

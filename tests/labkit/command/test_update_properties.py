@@ -18,7 +18,7 @@ import nbformat
 import pytest
 
 from grading.content.source import SourceCell
-from tests.updates import (
+from tests.support.updates import (
     LAB,
     NOTEBOOK,
     Killed,

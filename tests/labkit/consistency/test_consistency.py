@@ -9,7 +9,6 @@ from random import Random
 from typing import Any
 
 import pytest
-import reference_consistency
 
 from labkit.consistency import (
     check_bounded_staleness,
@@ -23,6 +22,7 @@ from labkit.consistency import (
 )
 from labkit.consistency.models import Counter, Register
 from labkit.nodes.history import History
+from tests.support import reference_consistency
 
 HISTORIES = int(os.environ.get("LABKIT_HISTORIES", "400"))  # per level; use 20,000 for a thorough run
 

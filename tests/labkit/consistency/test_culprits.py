@@ -5,13 +5,13 @@ from __future__ import annotations
 import os
 from dataclasses import replace
 
-import brute_force
 import pytest
-from checker_workloads import WORKLOADS, histories
 
 from labkit.consistency.linearizability import check_linearizable
 from labkit.consistency.models import ILLEGAL, Counter, GrowSet, Lock, Log
 from labkit.nodes.history import History
+from tests.support import brute_force
+from tests.support.checker_workloads import WORKLOADS, histories
 
 HISTORIES = int(os.environ.get("LABKIT_HISTORIES", "400"))
 

@@ -7,12 +7,12 @@ import json
 from pathlib import Path
 from random import Random
 
-import brute_force
 import pytest
-from checker_workloads import WORKLOADS
 
 from labkit.consistency.formats import BadInput, edn, main, read_history
-from tests.history_files import FORMATS, NEMESIS
+from tests.support import brute_force
+from tests.support.checker_workloads import WORKLOADS
+from tests.support.history_files import FORMATS, NEMESIS
 
 SAMPLES = Path(__file__).parents[2] / "data" / "histories"
 SAVED = {

@@ -7,12 +7,12 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-import brute_force
 import pytest
-from checker_workloads import WORKLOADS
 
 from labkit.consistency.formats import main
 from labkit.nodes.history import History
+from tests.support import brute_force
+from tests.support.checker_workloads import WORKLOADS
 
 
 class Command:

@@ -7,9 +7,7 @@ from dataclasses import replace
 from random import Random
 from typing import Any
 
-import brute_force
 import pytest
-from checker_workloads import WORKLOADS, histories
 
 from labkit.consistency.linearizability import check_linearizable, timeline
 from labkit.consistency.linearizability.attempts import find_order
@@ -22,6 +20,8 @@ from labkit.consistency.models import (
     Register,
 )
 from labkit.nodes.history import History, Operation
+from tests.support import brute_force
+from tests.support.checker_workloads import WORKLOADS, histories
 
 HISTORIES = int(os.environ.get("LABKIT_HISTORIES", "400"))  # per workload; use 20,000 for a thorough run
 

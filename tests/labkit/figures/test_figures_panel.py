@@ -18,9 +18,9 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.node import Node
 from labkit.nodes.system import System
 from labkit.notebook.simulate import simulate
-from tests import cluster_programs
 from tests.browser.elections import cluster
-from tests.cluster_runs import heard, make, wait
+from tests.support import cluster_programs
+from tests.support.cluster_runs import heard, make, wait
 
 pytestmark = pytest.mark.slow
 

@@ -14,7 +14,7 @@ from labkit.notebook.checking.check import check_bundle, check_part
 from labkit.notebook.course.lab import Lab
 from labkit.runs.nemesis import busiest
 from labkit.runs.simulation import Simulation
-from tests.museum import COUNT, REPLY, SAVE, make_lab, program, reword
+from tests.support.museum import COUNT, REPLY, SAVE, make_lab, program, reword
 
 PRINT = 'print("count <", self.guests, ">")'
 

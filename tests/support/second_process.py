@@ -39,11 +39,11 @@ def differs_in_another_process(bundle: Bundle, system: System, *, seed: object =
 
 def _steps_in_process(request: str, hash_seed: str) -> list[Any]:
     output = subprocess.check_output(
-        [sys.executable, "-c", "from tests.second_process import answer; answer()"],
+        [sys.executable, "-c", "from tests.support.second_process import answer; answer()"],
         input=request,
         text=True,
         timeout=TIMEOUT_S,
-        cwd=Path(__file__).resolve().parent.parent,
+        cwd=Path(__file__).resolve().parents[2],
         env={**os.environ, "PYTHONHASHSEED": hash_seed},
     )
     return json.loads(output)

@@ -9,7 +9,7 @@ from pathlib import Path
 from grading.authoring.build import build
 from grading.content.course import CourseLab, open_lab
 
-COURSE = Path(__file__).parent / "data" / "course"
+COURSE = Path(__file__).parents[1] / "data" / "course"
 
 ADD = """@exercise("90.1", into=Counter)
 def on_add(self, source, request):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.mirror import FILE
+from tests.support.mirror import FILE
 
 PROTOCOL = """\
 from __future__ import annotations

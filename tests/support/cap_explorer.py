@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 from types import ModuleType
 
-LAB = Path(__file__).resolve().parents[1] / "labs" / "07_cap_trade_offs"
+LAB = Path(__file__).resolve().parents[2] / "labs" / "07_cap_trade_offs"
 
 
 def load(module: str = "") -> ModuleType:

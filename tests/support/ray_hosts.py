@@ -19,7 +19,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 ADDRESSES = ("192.0.2.1", "192.0.2.2", "192.0.2.3")  # reserved for documentation by RFC 5737
 HEAD, OUTSIDER = ADDRESSES[0], "192.0.2.9"
 RAY_ADDRESS = f"{HEAD}:6379"

@@ -6,7 +6,7 @@ import tarfile
 from functools import cache
 from pathlib import Path, PurePosixPath
 
-RELEASED = Path(__file__).resolve().parent / "data" / "released"
+RELEASED = Path(__file__).resolve().parents[1] / "data" / "released"
 SMALL_ARCHIVES = ("files.tar.xz", "622ba01/files.tar.xz")
 """The archives that ``read_released`` and ``copy_released`` keep in memory, because many tests read them."""
 

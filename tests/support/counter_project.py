@@ -9,7 +9,7 @@ from grading.__main__ import main
 from grading.authoring.programs import open_project
 from grading.content.course import CourseLab
 
-COURSE = Path(__file__).parent / "data" / "counter_project"
+COURSE = Path(__file__).parents[1] / "data" / "counter_project"
 
 GOALS = """
 @checks("92.2", "a directed schedule")

@@ -1,6 +1,7 @@
-"""Write ``grading/teaching/published_files.txt`` from Git history: ``python -m tests.published_files``.
+"""Write ``grading/teaching/published_files.txt`` from Git history.
 
-The list is complete, because later versions record a handout's source. Run this if ``fingerprint`` changes.
+The list is complete, because later versions record a handout's source. If ``fingerprint`` changes, run
+``python -m tests.support.published_files``.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 A feature is an import (``labkit Node``), an attribute (``.send``), a keyword argument (``simulate(seed=)``)
 or a number of positional arguments (``simulate(2)``). Attributes and calls are matched by name, not by type.
 
-After raising ``SUPPORTED``, record the kit's features with ``python -m tests.kit_features``.
+After raising ``SUPPORTED``, record the kit's features with ``python -m tests.support.kit_features``.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from pathlib import Path
 
 from labkit.notebook.course.minimum_kit import SUPPORTED
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 RECORDS = ROOT / "tests" / "data" / "kit_features"
 FUNCTION = ast.FunctionDef | ast.AsyncFunctionDef
 

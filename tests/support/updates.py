@@ -16,7 +16,7 @@ from grading.content.source import Part, SourceCell
 from labkit.command.update.folder import update
 from labkit.command.update.history import HISTORY_FILE, history_text
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 LAB = "labs/01_messages_and_failures"
 NOTEBOOK = f"{LAB}/01_messages_and_failures.ipynb"
 

@@ -1,7 +1,7 @@
-"""Divide the tests that ``make test`` leaves out into shards, so that one CI run takes under 30 minutes.
+"""Divide the tests that ``make test`` leaves out into shards, to keep a CI run short.
 
-``python -m tests.shards`` prints the shard that the variables SHARD and FULL choose. It needs only the
-standard library, so that ``.ci/run`` can reject a wrong value before it installs anything.
+``python -m tests.support.shards`` prints the shard that the variables SHARD and FULL choose. It needs only
+the standard library, so that ``.ci/run`` can reject a wrong value before it installs anything.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import sys
 from collections.abc import Mapping
 from hashlib import sha256
 
-from tests.course_files import NOTEBOOKS, ROOT
+from tests.support.course_files import NOTEBOOKS, ROOT
 
 COUNT = 6
 """The number of shards. The matrix in ``.github/workflows/test.yml`` lists them all."""

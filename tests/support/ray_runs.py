@@ -12,7 +12,7 @@ from pathlib import Path
 
 import psutil
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 
 
 def called(pid: int) -> str:
@@ -48,7 +48,7 @@ import asyncio, sys
 sys.path.insert(0, {root!r})
 from labkit.cluster import Cluster, ClusterError, ray_refusals
 from labkit.nodes.system import System
-from tests.cluster_programs import Beat
+from tests.support.cluster_programs import Beat
 {body}
 """
 

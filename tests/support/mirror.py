@@ -9,7 +9,7 @@ from pathlib import Path
 from grading.authoring.build import build
 from grading.content.course import open_lab
 
-COURSE = Path(__file__).parent / "data" / "project_course"
+COURSE = Path(__file__).parents[1] / "data" / "project_course"
 NAME, FILE = "91_mirror", "mirror.py"
 REFERENCE = (COURSE / "grading" / NAME / "programs" / "reference.py").read_text(encoding="utf-8")
 FIRST_MILESTONE = REFERENCE.partition("class Mirror")[0]

@@ -1,0 +1,1 @@
+"""Test courses, oracles, fixtures and tools that several folders of tests share."""
