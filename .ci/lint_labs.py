@@ -21,6 +21,11 @@ NEWER_FILES = (
     "measurements.py",
     "small_histories.py",
 )
+NOT_STRICT = (
+    "# mypy: allow-any-generics, allow-subclassing-any, allow-untyped-calls, allow-untyped-decorators\n"
+    "# mypy: implicit-reexport, no-extra-checks, no-strict-equality, no-warn-return-any\n"
+)
+"""Appended to the copy of each module, because mypy's strict mode is only for the kit and the grader."""
 
 
 def modules_of(lab: Path) -> dict[str, Path]:
@@ -48,7 +53,8 @@ def problems_of(lab: Path) -> str:
     folder.mkdir(parents=True)
     for name, path in modules.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(with_current_imports(path.read_text(encoding="utf-8")), encoding="utf-8")
+        source = with_current_imports(path.read_text(encoding="utf-8"))
+        (folder / name).write_text(f"{source}\n{NOT_STRICT}", encoding="utf-8")
     report = _failure("mypy", str(folder))
     for name, path in modules.items():
         report = report.replace(str(folder / name), str(path))

@@ -114,7 +114,9 @@ def _state_at(view: View, position: int) -> dict[str, Any]:
         """Return the position after a command, or the debugger's explanation of why it stays."""
         view.apply({"name": name, "value": value, "serial": look()["serial"]})
         after = view.look()
-        return after["notice"] or after["position"]
+        notice: str = after["notice"]
+        position: int = after["position"]
+        return notice or position
 
     # Branches run the nodes' code, so the page has none.
     state = look() | {"canBranch": False, "options": [], "line": "", "send": target("to_send")}

@@ -55,9 +55,12 @@ class Output:
 
     def node(self) -> NotebookNode:
         """Return the output in the notebook format."""
+        output: NotebookNode
         if self.kind == "text":
-            return new_output("stream", name="stdout", text=self.content.rstrip() + "\n")
-        return new_output("display_data", {"text/html": f'<div class="lk-output">{self.content}</div>'})
+            output = new_output("stream", name="stdout", text=self.content.rstrip() + "\n")
+        else:
+            output = new_output("display_data", {"text/html": f'<div class="lk-output">{self.content}</div>'})
+        return output
 
 
 def note(text: str) -> Output:

@@ -89,7 +89,8 @@ def page_of(lab: CourseLab, student: NotebookNode, run: NotebookNode) -> Noteboo
         if source != cell.source or public != result:
             outputs = [*outputs, note(BODIES_WITHHELD)]
         cells.append(_code_cell(cell, source, outputs, is_folded=cell.id == imports))
-    return new_notebook(cells=cells, metadata=METADATA)
+    published: NotebookNode = new_notebook(cells=cells, metadata=METADATA)
+    return published
 
 
 def _sources(notebook: NotebookNode) -> list[tuple[str, str]]:
@@ -122,6 +123,10 @@ def _folded(outputs: list[Output], label: str) -> list[Output]:
 def _code_cell(cell: NotebookNode, source: str, outputs: list[Output], *, is_folded: bool) -> NotebookNode:
     """Return a cell of the page. Its source is folded on request, or if JupyterLab collapses it."""
     is_collapsed = is_folded or cell.metadata.get("jupyter", {}).get("source_hidden", False)
-    tags = [*cell.metadata.get("tags", ()), *["hide-input"] * is_collapsed]
+    tags = list(cell.metadata.get("tags", ()))
+    if is_collapsed:
+        tags.append("hide-input")
+    metadata = {"tags": tags} if tags else {}
     nodes = [output.node() for output in outputs]
-    return new_code_cell(source, id=cell.id, metadata={"tags": tags} if tags else {}, outputs=nodes)
+    published: NotebookNode = new_code_cell(source, id=cell.id, metadata=metadata, outputs=nodes)
+    return published
