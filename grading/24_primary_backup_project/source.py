@@ -439,7 +439,7 @@ assert output.count("c1 → n1  Request(client='c1', sequence=1,") == 2
 
 # %% [markdown]
 # The first lines name the violated property. Below them is a **counterexample**: the steps that lead to the violation.
-# Each step shows an event at one server, the attributes that changed, and the messages that it sent.
+# Each step shows an event at one server, its effects in order, and the attributes that changed.
 # Look for the first step that you disagree with, which is rarely the last one.
 # Here it is the second delivery of the same request. In your store, the cause can lie much further back: a backup misses a write, and nobody notices until the next failover.
 #

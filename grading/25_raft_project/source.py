@@ -521,7 +521,7 @@ assert "sends n1 RequestVoteReply(1, True)" in output
 
 # %% [markdown]
 # The first lines name the violated property. Below them is a **counterexample**: the steps that lead to the violation.
-# Each step shows an event at one server, the attributes that changed, and the messages that it sent.
+# Each step shows an event at one server, its effects in order, and the attributes that changed.
 # Look for the first step that you disagree with, which is rarely the last one.
 # Here it is step 4: n2 votes for n1, although it voted for itself in step 1.
 #

@@ -14,6 +14,7 @@ from labkit.notebook.course.cells import read_notebook
 from labkit.notebook.course.lab import CourseError, load_lab
 from labkit.notebook.program import answers
 from labkit.notebook.study.question_format import PRACTICE_FILE, Figure, Part, Question, Table, practice_text
+from tests.support.course_files import ROOT
 
 WIDGET = "application/vnd.jupyter.widget-view+json"
 PARTS = (
@@ -87,6 +88,13 @@ def test_answers_apply_to_the_last_question_shown_and_are_explained():
     assert "✗ You answered: none\nThe correct answer is: S1, S3\nTheir logs are" in text
     assert "✓ Correct: (2, 0)\nTake the maximum." in text
     assert text.endswith('1 of 3 parts correct. For another question, run practice("09").')
+
+
+def test_the_example_in_the_manual_fits_its_question(file):
+    file.write_bytes((ROOT / "labs" / "09_raft" / PRACTICE_FILE).read_bytes())
+    manual = (ROOT / "docs" / "exams.md").read_text(encoding="utf-8")
+    (example,) = [line for line in manual.splitlines() if line.startswith('practice("09", 3, answer=')]
+    assert "1 of 3 parts correct." in repr(eval(example))
 
 
 def test_an_unreadable_answer_reveals_nothing():
