@@ -10,12 +10,12 @@ The names that you will use most::
     check, hint, progress, hand_in      work through a lab
     debug, replay, spacetime            find out why a run failed
 
-There are twelve subpackages, and each imports only from those below it::
+Each subpackage imports only from those below it::
 
     command                             the command line
     notebook                            the notebook API
     judging   debugger                  checks and their verdicts; the debugger
-    cluster                             real processes
+    cluster   diagnosis                 real processes; explanations of failed runs
     loading                             a learner's program, from source text
     runs      consistency    figures    simulation and model checking; history checkers; diagrams
     mistakes                            nondeterminism, shared state and blocking calls in a learner's code
@@ -170,6 +170,9 @@ _HOME = {
 }
 """The module that defines each public name, relative to ``labkit``. ``__getattr__`` imports it lazily."""
 
+_NEED_CELL_HISTORY = ("exercise", "check", "use_answers", "check_project", "load_project")
+"""These functions use the cells that a notebook has run, so importing one of them starts to record cells."""
+
 __all__ = sorted(_HOME)
 
 released_paths.install()
@@ -198,7 +201,7 @@ def __getattr__(name: str) -> Any:
     home = _HOME.get(name)
     if home is None:
         raise AttributeError(f"labkit has no {name!r}; it has {', '.join(__all__)}")
-    if name in ("exercise", "check", "use_answers", "check_project", "load_project"):
+    if name in _NEED_CELL_HISTORY:
         import_module("labkit.notebook.program.exercise").record_cells()
     value = getattr(import_module(f"labkit.{home}"), name)
     globals()[name] = value

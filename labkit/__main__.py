@@ -10,7 +10,7 @@ from pathlib import Path
 
 from labkit.command.interruption import until_interrupted
 
-OF_THEIR_OWN = {
+DELEGATED_COMMANDS = {
     "lab": "labkit.command.open",
     "check": "labkit.command.check",
     "check-history": "labkit.command.history",
@@ -37,8 +37,10 @@ def _with_error_messages(argv: Sequence[str]) -> int:
 
 
 def _dispatch(argv: Sequence[str]) -> int:
-    if argv and argv[0] in OF_THEIR_OWN:
-        return int(import_module(OF_THEIR_OWN[argv[0]]).main(list(argv[1:])))
+    if argv and argv[0] in DELEGATED_COMMANDS:
+        command, *arguments = argv
+        module = import_module(DELEGATED_COMMANDS[command])
+        return int(module.main(arguments))
     return _run(_parser().parse_args(argv))
 
 
@@ -73,25 +75,27 @@ def _parser() -> argparse.ArgumentParser:
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("lab", help="copy the course to a folder, or update it there, and open it")
     commands.add_parser("check", help="run the public checks of a lab, an exercise or a milestone")
-    upload = commands.add_parser(
+
+    hand_in = commands.add_parser(
         "hand-in", help="write the file to upload for a lab, and check what is in it"
     )
-    upload.add_argument(
+    hand_in.add_argument(
         "what",
         nargs="*",
         metavar="LAB|NOTEBOOK",
         help="the lab's number, or notebooks to prefer over their copies (default: the lab of this folder)",
     )
-    upload.add_argument(
+    hand_in.add_argument(
         "--to", type=Path, help="the .zip file or folder to write to (default: the lab's folder)"
     )
-    upload.add_argument(
+    hand_in.add_argument(
         "--budget", choices=("small", "public"), default="public", help="small is faster but less thorough"
     )
+
     commands.add_parser("progress", help="show what you have passed and what comes next")
     commands.add_parser("doctor", help="diagnose problems with this machine and suggest fixes")
-    tour = commands.add_parser("demo", help="run lab 00's demo in the terminal, on real processes")
-    tour.add_argument(
+    demo = commands.add_parser("demo", help="run lab 00's demo in the terminal, on real processes")
+    demo.add_argument(
         "--launcher",
         choices=("either", "ray", "subprocess"),
         default="either",

@@ -59,11 +59,20 @@ _RENAMED = {
     "runs.times": "runs.timing_feasibility",
     "runs.watched": "diagnosis.step_recorder",
 }
-MOVED = {
-    ".".join(filter(None, ["labkit", old, module])): f"labkit.{current}.{module}"
-    for (old, current), modules in _KEPT_THEIR_NAME.items()
-    for module in modules.split()
-} | {f"labkit.{old}": f"labkit.{current}" for old, current in _RENAMED.items()}
+
+
+def _all_moves() -> dict[str, str]:
+    moves = {}
+    for (old_package, current_package), modules in _KEPT_THEIR_NAME.items():
+        old_prefix = f"labkit.{old_package}" if old_package else "labkit"
+        for module in modules.split():
+            moves[f"{old_prefix}.{module}"] = f"labkit.{current_package}.{module}"
+    for old, current in _RENAMED.items():
+        moves[f"labkit.{old}"] = f"labkit.{current}"
+    return moves
+
+
+MOVED = _all_moves()
 """Maps each old path to the path that replaced it. A module that has moved twice has two entries."""
 
 
@@ -86,7 +95,9 @@ def _moved_in_kit(name: str) -> str | None:
 
 def _moved_in_lab(name: str) -> str | None:
     """Look up `name` in the first lab on ``sys.path``, which has the notebook's folder in a kernel."""
-    for entry in sys.path if "." not in name else ():
+    if "." in name:
+        return None
+    for entry in sys.path:
         if isinstance(entry, str) and os.path.isfile(os.path.join(entry, "lab.toml")):
             from labkit.loading.moved import moved_modules  # imported late, to keep `import labkit` fast
 
@@ -96,7 +107,7 @@ def _moved_in_lab(name: str) -> str | None:
 
 def with_current_imports(source: str) -> str:
     """Replace the kit's old import paths, which work at run time but are unknown to mypy."""
-    return re.sub(r"(?<=from )labkit[\w.]+(?= import )", lambda found: current_path(found[0]), source)
+    return re.sub(r"(?<=from )labkit[\w.]+(?= import )", lambda match: current_path(match[0]), source)
 
 
 class _Aliases:
