@@ -2,6 +2,9 @@
 
 The log declares its own messages, timers, storage and state as *background*. Views then show that a node
 submits or applies an entry, and not how the log replicates it.
+
+A *step* is one call of a handler: an input event, followed by effects such as sends and saves. ``trace.py``
+lists the ``data`` of each kind of event.
 """
 
 from __future__ import annotations
@@ -19,11 +22,12 @@ ATTRIBUTE = "__background__"
 
 @dataclass(frozen=True)
 class Background:
-    """What belongs to a given log.
+    """Identifies the messages, timers and saved values of the replicated log that a lab provides.
 
     - `log` is its class. It applies an entry by calling a method named "apply".
     - `messages` are the classes that its replicas send each other.
-    - `report` is the class, with an ``index`` and an ``entry``, that it traces before an entry's effects.
+    - `report` is the class of the record that it adds to the trace, as the value of a "fact" event, before
+      the effects of each applied entry. A record has an ``index`` and an ``entry``.
     - `prefix` begins the names of its timers and its saved values.
     - `entries` names the saved tuple of entries. To submit an entry, it saves only that.
     - `snapshot` names the saved snapshot, whose ``state`` comes from the student's code.
@@ -51,14 +55,16 @@ class Background:
             case "timer" | "cancel_timer":
                 return self.owns_name(event.data)
             case "set_timer":
-                return self.owns_name(event.data[0])
+                timer_name = event.data[0]
+                return self.owns_name(timer_name)
             case "save":
                 return all(map(self.owns_name, event.data))
         return False
 
     def owns_path(self, attributes: Mapping[str, Any], path: Path) -> bool:
         """Whether a path in a snapshot of a node's `attributes` leads into the log."""
-        return any(self.is_log(lookup(attributes, path[:end])) for end in range(1, len(path) + 1))
+        prefixes = (path[:end] for end in range(1, len(path) + 1))
+        return any(self.is_log(lookup(attributes, prefix)) for prefix in prefixes)
 
     def is_log(self, value: Any) -> bool:
         """Whether a value in a snapshot is the log."""
@@ -74,19 +80,26 @@ class Background:
         The log's saved values whose names are in `kept` are shown too.
         """
         shown: list[Event] = []
-        is_in_own_code = not self.owns(event)
+        student_code_has_run = not self.owns(event)
         for effect in effects:
-            if effect.kind == "fact" and isinstance(effect.data[1], self.report):
-                report = effect.data[1]
+            if self._reports_applied_entry(effect):
+                report = _fact_value(effect)
                 shown.append(effect._replace(kind="apply", data=(report.entry,), id=report.index))
-                is_in_own_code = True
-            elif is_in_own_code and effect.kind == "save" and list(effect.data) == [self.entries]:
-                shown.append(effect._replace(kind="submit", data=effect.data[self.entries][-1]))
+                student_code_has_run = True
+            elif student_code_has_run and self._saves_only_entries(effect):
+                new_entry = effect.data[self.entries][-1]
+                shown.append(effect._replace(kind="submit", data=new_entry))
             elif not self.owns(effect):
                 shown.append(effect)
             elif fields := _saved_under(kept, effect):
                 shown.append(effect._replace(data=fields))
-        return Foreground(_input(event, shown), shown, len(effects) - len(shown))
+        return Foreground(_foreground_input(event, shown), shown, hidden=len(effects) - len(shown))
+
+    def _reports_applied_entry(self, effect: Event) -> bool:
+        return effect.kind == "fact" and isinstance(_fact_value(effect), self.report)
+
+    def _saves_only_entries(self, effect: Event) -> bool:
+        return effect.kind == "save" and list(effect.data) == [self.entries]
 
 
 class Foreground(NamedTuple):
@@ -107,22 +120,31 @@ def own_effects(input: Event, effects: Sequence[Event]) -> Sequence[Event]:
     return effects[1:] if effects and effects[0] == input else effects
 
 
+def _fact_value(fact: Event) -> Any:
+    """Return the value of a "fact" event, whose data is (key, value)."""
+    return fact.data[1]
+
+
 def _saved_under(names: Sequence[str], effect: Event) -> dict[str, Any]:
+    """Return the values that `effect` saves under any of these `names`."""
     saved = effect.data if effect.kind == "save" else {}
     return {name: saved[name] for name in names if name in saved}
 
 
-def _input(event: Event, effects: Sequence[Event]) -> Event:
+def _foreground_input(event: Event, effects: Sequence[Event]) -> Event:
+    """Return the input to show for a step: one "apply" of all entries that it applies, or else `event`."""
     applications = [effect for effect in effects if effect.kind == "apply"]
     if not applications or event.kind == "start":
         return event
-    return applications[0]._replace(data=tuple(application.data[0] for application in applications))
+    entries = tuple(application.data[0] for application in applications)
+    return applications[0]._replace(data=entries)
 
 
 def background_of(events: Iterable[Event]) -> Background | None:
     """Return the declaration of the log that takes part in these events, if one does."""
     for event in events:
-        value = event.data[1] if event.kind == "fact" else event.data
-        if isinstance(found := getattr(type(value), ATTRIBUTE, None), Background):
-            return found
+        value = _fact_value(event) if event.kind == "fact" else event.data
+        declaration = getattr(type(value), ATTRIBUTE, None)
+        if isinstance(declaration, Background):
+            return declaration
     return None

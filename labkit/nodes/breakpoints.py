@@ -3,6 +3,8 @@
 A debugger opens if somebody can answer it, unless breakpoints are ``ignored``. pdb, IPython's debugger, ipdb
 and pytest's debugger all extend ``bdb.Bdb``, so adapting that class covers each of them. The changes apply
 only while a handler or a ``managed`` block runs.
+
+*The kit* is labkit itself. It records what a node's handler prints, so a debugger's prompt must bypass that.
 """
 
 from __future__ import annotations
@@ -37,8 +39,11 @@ class _State:
     output: TextIO | None = None
     """In a ``managed`` block, the stream that stdout was before the kit redirected it."""
     is_ignoring: bool = False
+    """Whether an ``ignored`` block is running."""
     had_terminal: bool = False
+    """Whether there was a terminal when ``remember_terminal`` was called."""
     warning: str = ""
+    """The warning about an ignored breakpoint, until ``take_warning`` removes it."""
 
 
 _state = _State()
@@ -50,13 +55,17 @@ def managed() -> Iterator[None]:
     if _state.output is not None:
         yield
         return
+
     _adapt_bdb()
-    hook = sys.breakpointhook
-    _state.output, sys.breakpointhook = sys.stdout, Breakpoint(lambda: _working(hook))
+    original_hook = sys.breakpointhook
+    managed_hook = Breakpoint(lambda: _usable_hook(original_hook))
+    _state.output = sys.stdout
+    sys.breakpointhook = managed_hook
     try:
         yield
     finally:
-        _state.output, sys.breakpointhook = None, hook
+        _state.output = None
+        sys.breakpointhook = original_hook
         if warning := take_warning():
             print(f"! {warning}")
 
@@ -64,12 +73,13 @@ def managed() -> Iterator[None]:
 @contextmanager
 def ignored() -> Iterator[None]:
     """Within the block, open no debugger, and suspend no time limit for one that is already attached."""
-    before, _state.is_ignoring = _state.is_ignoring, True
+    was_ignoring = _state.is_ignoring
+    _state.is_ignoring = True
     try:
         with managed():
             yield
     finally:
-        _state.is_ignoring = before
+        _state.is_ignoring = was_ignoring
 
 
 def remember_terminal() -> None:
@@ -79,7 +89,8 @@ def remember_terminal() -> None:
 
 def take_warning() -> str:
     """Return the warning about the first breakpoint that was ignored since the last call, or ""."""
-    warning, _state.warning = _state.warning, ""
+    warning = _state.warning
+    _state.warning = ""
     return warning
 
 
@@ -91,15 +102,17 @@ def is_paused(frame: FrameType | None) -> bool:
 
 
 class Breakpoint:
-    """A replacement for a function that starts a debugger. `find` returns it; without `find`, it never runs.
+    """A replacement for a function that starts a debugger, such as ``breakpoint``.
 
-    An ignored call returns `result`.
+    `find` returns the real function. Without `find`, or if no debugger may open, a call only leaves a warning
+    and returns `result`.
 
     ``__call__`` is a property, so that the debugger's caller is the learner's frame and not one of ours.
     """
 
     def __init__(self, find: Callable[[], Callable[..., Any]] | None = None, result: Any = None) -> None:
-        self._find, self._result = find, result
+        self._find = find
+        self._result = result
 
     @property
     def __call__(self) -> Callable[..., Any]:
@@ -126,7 +139,7 @@ def post_mortem(traceback: TracebackType | BaseException | None = None) -> None:
 
 
 def _has_terminal() -> bool:
-    streams = sys.stdin, _state.output or sys.stdout
+    streams = (sys.stdin, _state.output or sys.stdout)
     return all(stream is not None and not stream.closed and stream.isatty() for stream in streams)
 
 
@@ -143,33 +156,39 @@ def _can_prompt() -> bool:
 
 
 def _is_editor_attached() -> bool:
-    debugpy = sys.modules.get("debugpy")
-    return bool(debugpy.is_client_connected()) if debugpy else "pydevd" in sys.modules  # PyCharm's debugger
+    if debugpy := sys.modules.get("debugpy"):
+        return bool(debugpy.is_client_connected())
+    return "pydevd" in sys.modules  # PyCharm's debugger
 
 
-def _working(hook: Callable[..., Any]) -> Callable[..., Any]:
+def _usable_hook(hook: Callable[..., Any]) -> Callable[..., Any]:
     """Return the hook to use. Every kernel has debugpy's hook, which does nothing without a client."""
     is_debugpy = str(getattr(hook, "__module__", "")).startswith("debugpy.")
     return sys.__breakpointhook__ if is_debugpy and not _is_editor_attached() else hook
 
 
 def _warn(frame: FrameType) -> None:
+    """Record that the breakpoint in `frame` was ignored, unless a warning is already pending."""
     if _state.warning:
         return
     place = f"{label_of(frame.f_code.co_filename)}, line {frame.f_lineno}"
-    _state.warning = f"A breakpoint was ignored ({place}). {WHEN_GRADED if _state.is_ignoring else ELSEWHERE}"
+    advice = WHEN_GRADED if _state.is_ignoring else ELSEWHERE
+    _state.warning = f"A breakpoint was ignored ({place}). {advice}"
     if _state.output is None and running.node is not None:  # there is no report, as in a real cluster
         running.node._effects.append(("print", _state.warning))
 
 
 def _is_active() -> bool:
+    """Whether a ``managed`` block or a handler is running."""
     return _state.output is not None or running.node is not None
 
 
 @cache
 def _adapt_bdb() -> None:
+    """Patch the base class of all debuggers, once in each process."""
     members = vars(bdb.Bdb)
-    for name in [name for name in members if name.startswith("dispatch_")]:
+    dispatch_names = [name for name in members if name.startswith("dispatch_")]
+    for name in dispatch_names:
         setattr(bdb.Bdb, name, _outside_handler(members[name]))
     bdb.Bdb.set_trace = _guarded(members["set_trace"])  # type: ignore[method-assign]
 
@@ -195,7 +214,7 @@ def _guarded(set_trace: Callable[..., None]) -> Callable[..., None]:
 
 
 def _outside_handler(dispatch: Callable[..., Any]) -> Callable[..., Any]:
-    """Wrap a method that may show the prompt. Quitting, which each debugger does its own way, interrupts."""
+    """Wrap a method that may show the prompt. However a debugger signals "quit", raise Interrupt."""
 
     def wrapped(debugger: bdb.Bdb, *arguments: Any) -> Any:
         if not _is_active():
@@ -212,7 +231,8 @@ def _outside_handler(dispatch: Callable[..., Any]) -> Callable[..., Any]:
 @contextmanager
 def _at_prompt(debugger: bdb.Bdb) -> Iterator[None]:
     """Show the block's output at once, instead of recording it as the output of the running handler."""
-    node, running.node = running.node, None
+    node = running.node
+    running.node = None
     try:
         with redirect_stdout(getattr(debugger, "stdout", sys.stdout)), _quit_on_stop(debugger):
             yield

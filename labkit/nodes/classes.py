@@ -20,15 +20,18 @@ from labkit.nodes.namespaces import namespaces_of
 CLASSES_MAX = 500
 FIELDS_MAX = 500
 NAME_MAX = 100
+_NUMBERED_STEM_MAX = NAME_MAX - 10  # leaves room for a suffix such as "_2"
 SEARCHED_MAX = 20_000
 """The number of objects after which a search stops, because a notebook's globals can hold large results."""
 
 SCALARS = frozenset({type(None), bool, int, float, str, bytes})
-_LOADED = ("labkit_program", "labkit_given")
-"""The prefixes of the modules that bundles are loaded into."""
+_LOADED_MODULE_PREFIXES = ("labkit_program", "labkit_given")
+"""The prefixes of the modules that a learner's code and a lab's provided code are loaded into."""
 _WRAPPERS = (staticmethod, classmethod, property, partial, type(cache(len)))
+_CONTAINERS = (tuple, list, dict, deque, MappingProxyType, SimpleNamespace, *_WRAPPERS)
+"""The library types whose contents are searched."""
 
-_names: dict[type, str] = {}
+_encoded_names: dict[type, str] = {}
 _searched_modules: set[str] = set()
 
 
@@ -39,22 +42,22 @@ def is_value_class(thing: object) -> bool:
 
 def name_of(cls: type) -> str:
     """Return the name of a class in encoded values: its own, with a suffix if another class has that name."""
-    return _names.get(cls) or cls.__name__
+    return _encoded_names.get(cls) or cls.__name__
 
 
 def set_name(cls: type, name: str) -> None:
     """Record that `cls` belongs to a program, and is encoded as `name`."""
-    _names[cls] = name
+    _encoded_names[cls] = name
 
 
 def is_found(cls: type) -> bool:
     """Whether a search has found `cls`."""
-    return cls in _names
+    return cls in _encoded_names
 
 
 def is_missed(cls: type) -> bool:
     """Whether `cls` is from a loaded program but was not found in it, as when a handler defines the class."""
-    return cls not in _names and cls.__module__ in _searched_modules
+    return cls not in _encoded_names and cls.__module__ in _searched_modules
 
 
 def program_classes(namespace: Mapping[str, Any]) -> dict[str, type]:
@@ -62,19 +65,27 @@ def program_classes(namespace: Mapping[str, Any]) -> dict[str, type]:
     namespaces = namespaces_of(namespace)
     search = _Search(namespaces)
     # If classes share a name, the one that is bound to it globally keeps it. Stored data relies on this.
-    bound = [
-        thing
-        for names in namespaces
-        for name, thing in names.items()
-        if is_value_class(thing) and thing.__name__ == name
-    ]
+    candidates = dict.fromkeys(_global_classes(namespaces) + search.classes())
+
     classes: dict[str, type] = {}
-    for cls in dict.fromkeys([*bound, *search.classes()]):
-        if len(classes) < CLASSES_MAX and len(getattr(cls, "__message_fields__", ())) <= FIELDS_MAX:
-            if cls not in _names:
-                set_name(cls, _unused_name(cls, classes))
-            classes.setdefault(_names[cls], cls)
+    for cls in candidates:
+        if len(classes) >= CLASSES_MAX or len(getattr(cls, "__message_fields__", ())) > FIELDS_MAX:
+            continue
+        if cls not in _encoded_names:
+            set_name(cls, _unused_name(cls, classes))
+        classes.setdefault(_encoded_names[cls], cls)
+
     _searched_modules.update(name for name in search.modules if name.startswith("labkit_program"))
+    return classes
+
+
+def _global_classes(namespaces: Iterable[Mapping[str, Any]]) -> list[type]:
+    """Return the message and Enum classes that are globals under their own names."""
+    classes = []
+    for namespace in namespaces:
+        for name, value in namespace.items():
+            if is_value_class(value) and value.__name__ == name:
+                classes.append(value)
     return classes
 
 
@@ -83,10 +94,12 @@ def _unused_name(cls: type, taken: Mapping[str, type]) -> str:
     stem = cls.__name__
     if not stem.isidentifier():
         stem = "_" + re.sub(r"\W", "_", stem, flags=re.ASCII)
-    name, number = stem[:NAME_MAX], 1
+
+    name = stem[:NAME_MAX]
+    number = 1
     while name in taken:
         number += 1
-        name = f"{stem[: NAME_MAX - 10]}_{number}"
+        name = f"{stem[:_NUMBERED_STEM_MAX]}_{number}"
     return name
 
 
@@ -94,36 +107,36 @@ class _Search:
     """A breadth-first search of a program's objects. It does not enter libraries or run any code."""
 
     def __init__(self, namespaces: list[Mapping[str, Any]]) -> None:
-        self.modules = {str(names.get("__name__")) for names in namespaces}
-        self._start = [value for names in namespaces for value in _without_dunders(names)]
+        self.modules = {str(namespace.get("__name__")) for namespace in namespaces}
+        self._roots = [value for namespace in namespaces for value in _without_dunders(namespace)]
 
     def classes(self) -> list[type]:
         """Return the message and Enum classes, in the order in which they are reached."""
-        waiting = deque(self._start)
+        waiting = deque(self._roots)
         seen: dict[int, Any] = {}
         while waiting and len(seen) < SEARCHED_MAX:
-            thing = waiting.popleft()
-            if type(thing) not in SCALARS and id(thing) not in seen:
-                seen[id(thing)] = thing
-                waiting.extend(self._parts(thing))
+            value = waiting.popleft()
+            if type(value) not in SCALARS and id(value) not in seen:
+                seen[id(value)] = value
+                waiting.extend(self._parts(value))
         return list(filter(is_value_class, seen.values()))
 
-    def _parts(self, thing: Any) -> Iterable[Any]:
-        kind = type(thing)
+    def _parts(self, value: Any) -> Iterable[Any]:
+        """Return the objects that the search reaches directly from `value`."""
+        kind = type(value)
         if kind is FunctionType:
-            return self._function_parts(thing) if self._is_own(thing) else ()
+            return self._function_parts(value) if self._is_from_program(value) else ()
         if issubclass(kind, type):
-            return self._class_parts(thing) if self._is_own(thing) else ()
+            return self._class_parts(value) if self._is_from_program(value) else ()
         if issubclass(kind, ModuleType):
-            return self._module_parts(vars(thing))
-        if self._is_own(kind) or is_value_class(kind):
-            return [kind, *gc.get_referents(thing)]
+            return self._module_parts(vars(value))
+        if self._is_from_program(kind) or is_value_class(kind):
+            return [kind, *gc.get_referents(value)]
         if issubclass(kind, (set, frozenset)):
-            return _in_stable_order(thing)
-        is_holder = issubclass(
-            kind, (tuple, list, dict, deque, MappingProxyType, SimpleNamespace, *_WRAPPERS)
-        )
-        return gc.get_referents(thing) if is_holder else ()
+            return _in_stable_order(value)
+        if issubclass(kind, _CONTAINERS):
+            return gc.get_referents(value)
+        return ()
 
     def _class_parts(self, cls: type) -> list[Any]:
         if issubclass(cls, Enum):
@@ -131,33 +144,43 @@ class _Search:
         defaults = [field.default for field in vars(cls).get("__dataclass_fields__", {}).values()]
         annotations = vars(cls).get("__annotations__", {})
         # A program may find its classes with ``__subclasses__()``. Skip those that ``@message`` copied.
-        subclasses = [one for one in type.__subclasses__(cls) if "__message_declaration__" in vars(one)]
-        own_subclasses = [one for one in subclasses if one.__module__ in self.modules]
-        return [*cls.__bases__, *_without_dunders(vars(cls)), *defaults, annotations, *own_subclasses]
+        subclasses = [
+            subclass
+            for subclass in type.__subclasses__(cls)
+            if "__message_declaration__" in vars(subclass) and subclass.__module__ in self.modules
+        ]
+        return [*cls.__bases__, *_without_dunders(vars(cls)), *defaults, annotations, *subclasses]
 
     def _function_parts(self, function: FunctionType) -> list[Any]:
-        captured = gc.get_referents(*function.__closure__ or ())
+        cells = function.__closure__ or ()
+        captured = gc.get_referents(*cells)
         defaults = function.__defaults__, function.__kwdefaults__
         return [*captured, *defaults, *vars(function).values(), *self._module_parts(function.__globals__)]
 
-    def _module_parts(self, names: Mapping[str, Any]) -> list[Any]:
+    def _module_parts(self, namespace: Mapping[str, Any]) -> list[Any]:
         """Return the globals of another loaded module, such as that of an earlier lab."""
-        module = str(names.get("__name__"))
-        if module in self.modules or not module.startswith(_LOADED):
+        module = str(namespace.get("__name__"))
+        if module in self.modules or not module.startswith(_LOADED_MODULE_PREFIXES):
             return []
         self.modules.add(module)
-        return _without_dunders(names)
+        return _without_dunders(namespace)
 
-    def _is_own(self, definition: Any) -> bool:
+    def _is_from_program(self, definition: Any) -> bool:
         module = str(getattr(definition, "__module__", ""))
-        return module in self.modules or module.startswith(_LOADED)
+        return module in self.modules or module.startswith(_LOADED_MODULE_PREFIXES)
 
 
 def _without_dunders(names: Mapping[str, Any]) -> list[Any]:
+    """Return the values of a namespace, except those with names such as ``__builtins__``."""
     return [value for name, value in names.items() if name[:2] != "__" or name[-2:] != "__"]
 
 
 def _in_stable_order(items: Iterable[Any]) -> list[Any]:
     """Sort a set by its items' classes, because its own order differs between processes."""
     objects = [item for item in items if type(item) not in SCALARS]
-    return sorted(objects, key=lambda item: (item if isinstance(item, type) else type(item)).__qualname__)
+    return sorted(objects, key=_class_name)
+
+
+def _class_name(value: object) -> str:
+    cls = value if isinstance(value, type) else type(value)
+    return cls.__qualname__

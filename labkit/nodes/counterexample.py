@@ -4,6 +4,10 @@ A *schedule* is a list of steps, each of which is one handler call: ``start`` (a
 ``timer`` or ``invoke``. It has no timestamps, and a lost message is simply never delivered. A counterexample
 is serialized as canonical JSON and named by its hash. It can be replayed on the current code, attached to a
 grade, or drawn.
+
+A *timed* run is a simulation with a clock. If it cannot be reduced to a schedule, its counterexample is an
+*excerpt*: only the most relevant steps, with a summary of the run in ``setup["summary"]``. A *stall* is a run
+that stops making progress. A *released* counterexample is one that an earlier version of the kit saved.
 """
 
 from __future__ import annotations
@@ -11,7 +15,7 @@ from __future__ import annotations
 import hashlib
 import json
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import starmap
 from pathlib import Path
@@ -28,7 +32,10 @@ from labkit.nodes.step_listing import DETAILS_MAX as DETAILS_MAX
 from labkit.state.tables import Comparison
 from labkit.state.text import brief as brief
 
-MINIMIZED, FAULTS, LAST_PROGRESS, FINAL_STATE = "minimized", "faults", "last progress", "final state"
+MINIMIZED = "minimized"
+FAULTS = "faults"
+LAST_PROGRESS = "last progress"
+FINAL_STATE = "final state"
 AT_THE_END = "at the end"
 """The labels of the rows in a summary. Only released counterexamples have LAST_PROGRESS and FINAL_STATE."""
 LEFT_OVER = "left over"
@@ -39,6 +46,7 @@ STATE_THEN = "state then"
 """The label of the row with the state when a message storm's cycle began."""
 NODE_HARNESS = "by hand"
 """The ``kind`` in the setup of a counterexample that comes from a single-node unit test."""
+_LABEL_WIDTH = 16
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,11 +107,16 @@ class Counterexample:
 
     def _hashed_part(self) -> dict[str, Any]:
         raw: dict[str, Any] = {
-            "check": self.check, "rule": self.rule, "what": self.what, "events": self.events,
-            "seed": self.seed, "setup": dict(self.setup), "steps": [step.encoded() for step in self.steps],
-        }  # fmt: skip
+            "check": self.check,
+            "rule": self.rule,
+            "what": self.what,
+            "events": self.events,
+            "seed": self.seed,
+            "setup": dict(self.setup),
+            "steps": [step.encoded() for step in self.steps],
+        }
         if any(step.results for step in self.steps):
-            raw["results"] = [step.results and step.results.encoded() for step in self.steps]
+            raw["results"] = [step.results.encoded() if step.results else None for step in self.steps]
         return raw
 
     @classmethod
@@ -115,12 +128,14 @@ class Counterexample:
                 steps = tuple(starmap(_with_results, zip(steps, raw["results"], strict=True)))
             if "leaders" in raw:
                 steps = tuple(map(_with_leaders, steps, raw["leaders"]))
-            rest = {name: raw[name] for name in ("check", "rule", "what", "events", "seed", "setup")}
+            plain_fields = {name: raw[name] for name in ("check", "rule", "what", "events", "seed", "setup")}
             replicas = Comparison.from_encoded(raw["replicas"]) if "replicas" in raw else None
             evidence = tuple((str(label), str(text)) for label, text in raw.get("evidence", ()))
         except (KeyError, OverflowError, TypeError, ValueError) as error:
             raise ValueError(f"this is not a counterexample for this lab: {error}") from error
-        return cls(steps=steps, replicas=replicas, is_unsafe="unsafe" in raw, evidence=evidence, **rest)
+        return cls(
+            steps=steps, replicas=replicas, is_unsafe="unsafe" in raw, evidence=evidence, **plain_fields
+        )
 
     def save(self, folder: Path) -> Path:
         """Atomically write the counterexample to ``<name>.json`` in `folder`."""
@@ -134,10 +149,7 @@ class Counterexample:
 
         If `last` is given, only the final `last` steps are included.
         """
-        rows = (
-            f"  {label:<16}" + text.replace("\n", "\n" + " " * 18)
-            for label, text in (*self.evidence, *self.summary)
-        )
+        rows = [_labelled_row(label, text) for label, text in (*self.evidence, *self.summary)]
         return "\n".join([self.steps_text(last), *rows])
 
     def steps_text(self, last: int | None = None, details: int = DETAILS_MAX) -> str:
@@ -156,16 +168,16 @@ class Counterexample:
     @property
     def summary(self) -> list[tuple[str, str]]:
         """The (label, text) rows of a timed run: its minimization, faults and state."""
-        known = self.setup.get("summary")
-        if not isinstance(known, dict):
+        summary = self.setup.get("summary")
+        if not isinstance(summary, dict):
             return []
         rows = [
-            (MINIMIZED, known.get("minimized")),
-            (FAULTS, "\n".join(map(str, known.get("faults", ()))) or "none"),
-            (LAST_PROGRESS, known.get("progress")),
-            (FINAL_STATE, "\n".join(map(str, known.get("state", ())))),
-            (AT_THE_END, known.get(AT_THE_END)),
-            (STATE_THEN, "\n".join(map(str, known.get(STATE_THEN, ())))),
+            (MINIMIZED, summary.get("minimized")),
+            (FAULTS, _as_lines(summary.get("faults", ())) or "none"),
+            (LAST_PROGRESS, summary.get("progress")),
+            (FINAL_STATE, _as_lines(summary.get("state", ()))),
+            (AT_THE_END, summary.get(AT_THE_END)),
+            (STATE_THEN, _as_lines(summary.get(STATE_THEN, ()))),
         ]
         return [(label, str(text)) for label, text in rows if text]
 
@@ -173,20 +185,21 @@ class Counterexample:
         """Return (number, step) pairs for all steps, or for only the final `last` steps.
 
         If the steps have a ``ranking``, the `last` most relevant steps are returned instead, in order.
-        Otherwise, ticks that only count are not among the final steps.
+        Otherwise, the final steps exclude the ticks of a periodic timer that only update counters.
         """
         numbered = list(enumerate(self.steps, 1))
-        if relevant := self.ranking[: last or None]:
+        relevant = self.ranking[:last] if last else self.ranking
+        if relevant:
             return [(number, step) for number, step in numbered if step.number in relevant]
+
         ticks = self._counting_ticks(last)
-        return [(number, step) for number, step in numbered if number not in ticks][-(last or 0) :]
+        without_ticks = [(number, step) for number, step in numbered if number not in ticks]
+        return without_ticks[-last:] if last else without_ticks
 
     def key_steps(self, count: int) -> list[tuple[int, FormattedStep]]:
         """Like ``numbered``, for the `count` steps of an excerpt that a report shows first."""
-        summary = self.setup.get("summary")
-        numbers = summary.get("key steps") if isinstance(summary, dict) else None
-        wanted = numbers[:count] if isinstance(numbers, list) else []
-        return [(number, step) for number, step in self.numbered() if step.number in wanted]
+        key_positions = self._positions_in_summary("key steps")[:count]
+        return [(number, step) for number, step in self.numbered() if step.number in key_positions]
 
     @property
     def key_heading(self) -> str:
@@ -200,33 +213,63 @@ class Counterexample:
         """If only `last` steps fit, return the numbers of the steps in which a periodic timer only counts."""
         if not last or last >= len(self.steps) or self.ranking:
             return set()
-        firings = Counter(one.step for one in self.steps if one.step.kind == "timer")
-        ticks = ((number, one) for number, one in enumerate(self.steps[:-1], 1) if one.step.kind == "timer")
-        return {number for number, one in ticks if one.only_counts and firings[one.step] > 1}
+
+        firings = Counter(formatted.step for formatted in self.steps if formatted.step.kind == "timer")
+        ticks = set()
+        for number, formatted in enumerate(self.steps[:-1], 1):  # the final step is always shown
+            is_periodic = formatted.step.kind == "timer" and firings[formatted.step] > 1
+            if is_periodic and formatted.only_counts:
+                ticks.add(number)
+        return ticks
 
     def position_of(self, step: int | str) -> int | None:
         """Return the number in ``numbered`` of the step that the debugger calls `step`, if it is included."""
-        numbers = ((place, one.number or place) for place, one in enumerate(self.steps, 1))
-        return next((place for place, number in numbers if number == step), None)
+        for number, formatted in enumerate(self.steps, 1):
+            position_in_run = formatted.number or number
+            if position_in_run == step:
+                return number
+        return None
 
     @property
     def ranking(self) -> list[int]:
         """For an excerpt, the steps' positions in the run, with the most relevant step first. Else empty."""
+        return self._positions_in_summary("ranking")
+
+    def _positions_in_summary(self, key: str) -> list[int]:
+        """Return a list of steps from the summary, or [] if it is missing or malformed."""
         summary = self.setup.get("summary")
-        ranking = summary.get("ranking") if isinstance(summary, dict) else None
-        return ranking if isinstance(ranking, list) else []
+        positions = summary.get(key) if isinstance(summary, dict) else None
+        return positions if isinstance(positions, list) else []
 
     def heading(self, last: int | None = None) -> str:
         """Return the heading, which gives the step counts of the counterexample and the original run."""
         heading = f"counterexample: {counted(len(self.steps), 'step')}"
         if len(self.steps) < self.events:
-            how = "an excerpt of" if self.is_excerpt else "shrunk from"
-            heading += f" ({how} {self.events:,})"
-        shown = f"the {last} most relevant" if self.ranking else f"the last {last}"
-        if ticks := self._counting_ticks(last):
-            omitted = "1 tick that only counts" if len(ticks) == 1 else f"{len(ticks)} ticks that only count"
-            shown = f"the last {len(self.numbered(last))}, without {omitted}"
-        return f"{heading}, showing {shown}" if last and last < len(self.steps) else heading
+            relation = "an excerpt of" if self.is_excerpt else "shrunk from"
+            heading += f" ({relation} {self.events:,})"
+        if last and last < len(self.steps):
+            heading += f", showing {self._describe_selection(last)}"
+        return heading
+
+    def _describe_selection(self, last: int) -> str:
+        """Say which steps ``numbered(last)`` returns."""
+        if self.ranking:
+            return f"the {last} most relevant"
+        ticks = self._counting_ticks(last)
+        if not ticks:
+            return f"the last {last}"
+        omitted = "1 tick that only counts" if len(ticks) == 1 else f"{len(ticks)} ticks that only count"
+        return f"the last {len(self.numbered(last))}, without {omitted}"
+
+
+def _labelled_row(label: str, text: str) -> str:
+    """Put `text`, which may have several lines, in a column beside its label."""
+    indented = text.replace("\n", "\n  " + " " * _LABEL_WIDTH)
+    return f"  {label:<{_LABEL_WIDTH}}{indented}"
+
+
+def _as_lines(items: Iterable[object]) -> str:
+    return "\n".join(map(str, items))
 
 
 def _with_leaders(step: FormattedStep, raw: Any) -> FormattedStep:

@@ -1,4 +1,8 @@
-"""Condense a long counterexample to the steps that are relevant to its failure message."""
+"""Condense a long counterexample to the steps that are relevant to its failure message.
+
+A *counterexample* is a list of steps (handler calls) that leads to a failure. A step is *relevant* if it
+mentions a name from the failure message, such as a key or a request id.
+"""
 
 from __future__ import annotations
 
@@ -12,28 +16,50 @@ from labkit.nodes.formatting import attribute_of
 from labkit.nodes.plain import counted, words
 from labkit.nodes.trace import ENDS
 
-SHOWN, CONDENSED_MAX = 12, 25
-"""The number of steps shown by default, and the maximum number kept after condensing."""
+SHOWN = 12
+"""The number of steps shown by default."""
+
+CONDENSED_MAX = 25
+"""The maximum number of steps kept after condensing."""
 
 TAIL_MAX = 4
 """The maximum number of steps kept after the last step that is relevant to the failure message."""
 
-_NAMES = re.compile(r"""'([^']+)'|"([^"]+)"|(\([^()]+\))|\b([a-z]+\d+[-./:]\w+)""")
+_BLOCK_LENGTHS = (1, 2, 3, 4)
+"""The lengths of the repeated blocks of steps that are looked for, in this order."""
+
+_FOLDED_MIN = 3
+"""Repetitions are replaced by a count only if that saves at least this many rows."""
+
+_NAMES = re.compile(
+    r"""
+    '([^']+)' | "([^"]+)"       # a quoted string
+    | (\([^()]+\))              # a tuple
+    | \b([a-z]+\d+[-./:]\w+)    # an id such as c2.7
+    """,
+    re.VERBOSE,
+)
+_MATCHES_NOTHING = "(?!)"
 
 
 def names_in(what: str) -> tuple[str, ...]:
     """Extract the quoted strings, ids such as c2.7, and tuples from a failure message."""
-    return tuple(dict.fromkeys(name for found in _NAMES.findall(what) for name in found if name))
+    names = ["".join(groups) for groups in _NAMES.findall(what)]  # all groups but one are empty
+    return tuple(dict.fromkeys(names))
 
 
 def naming(names: Iterable[str]) -> re.Pattern[str]:
     """Compile a pattern that matches any of these names as a whole word."""
-    return re.compile(rf"(?<![\w.-])(?:{'|'.join(map(re.escape, names)) or '(?!)'})(?![\w-])")
+    alternatives = "|".join(map(re.escape, names)) or _MATCHES_NOTHING
+    return re.compile(rf"(?<![\w.-])(?:{alternatives})(?![\w-])")
 
 
-def _text(formatted: FormattedStep) -> str:
+def _mentions(formatted: FormattedStep, names: re.Pattern[str]) -> bool:
+    """Whether one of the `names` occurs in a step's input, state changes, sends, saves or results."""
+    changes = [" ".join(change) for change in formatted.changes]
     effects = [line.text for line in formatted.effects if line.kind in ("send", "save", *ENDS)]
-    return " ".join([words(formatted.step.data), *map(" ".join, formatted.changes), *effects])
+    text = " ".join([words(formatted.step.data), *changes, *effects])
+    return names.search(text) is not None
 
 
 def condensed(steps: Sequence[FormattedStep], what: str) -> tuple[FormattedStep, ...]:
@@ -43,19 +69,22 @@ def condensed(steps: Sequence[FormattedStep], what: str) -> tuple[FormattedStep,
     """
     if len(steps) <= SHOWN:
         return tuple(steps)
+
     names = naming(names_in(what))
-    relevant = [place for place, formatted in enumerate(steps) if names.search(_text(formatted))]
-    steps = _with_short_tail(steps, relevant[-1]) if relevant else steps
-    kept = {*relevant[:2], *relevant[-1:], len(steps) - 1}
-    rows = [
-        _Row(formatted, (_form(formatted), place if place in kept else None))
-        for place, formatted in enumerate(steps)
-    ]
-    for length in (1, 2, 3, 4):
-        rows = _folded(rows, length)
-    shown = [row.formatted for row in rows]
+    relevant = [index for index, formatted in enumerate(steps) if _mentions(formatted, names)]
+    if relevant:
+        steps = _with_short_tail(steps, relevant[-1])
+
+    # Never fold the first two relevant steps, the last relevant step, or the final step.
+    protected = {*relevant[:2], *relevant[-1:], len(steps) - 1}
+    shown = _without_repetitions(steps, protected)
+
     if len(shown) > CONDENSED_MAX and relevant:
-        early = [one for one in shown[:-SHOWN] if one.step.kind == "start" or names.search(_text(one))]
+        early = [
+            formatted
+            for formatted in shown[:-SHOWN]
+            if formatted.step.kind == "start" or _mentions(formatted, names)
+        ]
         shown = early + shown[-SHOWN:]
     return tuple(shown[-CONDENSED_MAX:])
 
@@ -77,14 +106,25 @@ def _with_note(formatted: FormattedStep, note: str) -> FormattedStep:
 
 
 class _Row(NamedTuple):
-    """A step, the key that identifies its repetitions (``form``), and the number of steps it represents."""
+    """A step, the `key` that it shares with its repetitions, and the number of steps that it represents."""
 
     formatted: FormattedStep
-    form: Any
-    times: int = 1
+    key: object
+    step_count: int = 1
 
 
-def _form(formatted: FormattedStep) -> tuple[Any, ...]:
+def _without_repetitions(steps: Sequence[FormattedStep], protected: set[int]) -> list[FormattedStep]:
+    """Fold repeated blocks of similar steps. A step with a `protected` index is similar to no other."""
+    rows = []
+    for index, formatted in enumerate(steps):
+        key = index if index in protected else _similarity_key(formatted)
+        rows.append(_Row(formatted, key))
+    for length in _BLOCK_LENGTHS:
+        rows = _folded(rows, length)
+    return [row.formatted for row in rows]
+
+
+def _similarity_key(formatted: FormattedStep) -> tuple[Any, ...]:
     """Return a key that is equal for similar steps: same node, kinds of effect and changed attributes."""
     kinds = ((line.kind, line.message_class) for line in formatted.effects)
     changed = frozenset(attribute_of(path) for path, _, _ in formatted.changes)
@@ -93,19 +133,29 @@ def _form(formatted: FormattedStep) -> tuple[Any, ...]:
 
 def _folded(rows: list[_Row], length: int) -> list[_Row]:
     """Replace consecutive repetitions of a block of `length` steps with the first block and a count."""
-    forms, found, place = [row.form for row in rows], list[_Row](), 0
-    while place < len(rows):
-        end = place + length
-        while forms[end : end + length] == forms[place : place + length]:
-            end += length
-        if end - place < length + 3:
-            found.append(rows[place])
-            place += 1
-            continue
-        more = sum(row.times for row in rows[place + length : end])
-        *first, last = rows[place : place + length]
-        kinds = "this kind" if length == 1 else f"these {length} kinds"
-        note = f"then {more:,} more steps of {kinds}, not shown"
-        found += [*first, _Row(_with_note(last.formatted, note), last.form, last.times + more)]
-        place = end
-    return found
+    keys = [row.key for row in rows]
+    folded = []
+    start = 0
+    while start < len(rows):
+        block_end = start + length
+        repeats_end = block_end
+        while keys[repeats_end : repeats_end + length] == keys[start:block_end]:
+            repeats_end += length
+
+        repeats = rows[block_end:repeats_end]
+        if len(repeats) >= _FOLDED_MIN:
+            folded += _with_repeat_count(rows[start:block_end], repeats)
+            start = repeats_end
+        else:
+            folded.append(rows[start])
+            start += 1
+    return folded
+
+
+def _with_repeat_count(block: list[_Row], repeats: list[_Row]) -> list[_Row]:
+    """Return `block`, with a note on its last row that stands for the `repeats`."""
+    omitted = sum(row.step_count for row in repeats)
+    kinds = "this kind" if len(block) == 1 else f"these {len(block)} kinds"
+    last = block[-1]
+    noted = _with_note(last.formatted, f"then {omitted:,} more steps of {kinds}, not shown")
+    return [*block[:-1], _Row(noted, last.key, last.step_count + omitted)]

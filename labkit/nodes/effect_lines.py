@@ -1,7 +1,8 @@
 """A step's effects as lines of text, in the order in which they happened.
 
-A view that is short of room calls ``shortened``, which counts what it leaves out, at the place where it was.
-Nothing else may drop or reorder lines.
+A *step* is one call of a node's handler, and its *effects* are what the handler requests, such as sends and
+saves. Each line has a rank, by importance. A report that lacks room calls ``shortened``, which replaces the
+least important lines with *gaps* such as "(3 saves not shown)". Nothing else may drop or reorder lines.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ BRIEF = Wording(
     value=lambda value: readable(value, VALUE_MAX),
 )
 SKIPPED_SHOWN = 2
+"""The number of lines for the effects that a crash prevented."""
 EFFECTS_MAX = 8
 """A counterexample stores at most this many lines of one step, besides the counts of the others."""
 _IMPORTANCE: dict[Kind | None, int] = {
@@ -43,8 +45,8 @@ _IMPORTANCE: dict[Kind | None, int] = {
     "fact": 4,
 }
 """Lines with a lower number are kept first."""
-_WANTED = 1
-_OTHER = 3
+_WANTED_IMPORTANCE = 1
+_DEFAULT_IMPORTANCE = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,15 +81,15 @@ class EffectLine:
     @classmethod
     def from_encoded(cls, raw: Any) -> EffectLine:
         """Rebuild a line from the output of ``encoded``. Raises TypeError or ValueError if it is invalid."""
-        kind, text, count, rank, *sent = raw
+        kind, text, count, rank, *send_fields = raw
         line = cls(kind, str(text), int(count), None if rank is None else int(rank))
-        if not sent:
+        if not send_fields:
             return line
-        message, name, peers, ids = sent
+        message, message_class, peers, ids = send_fields
         return replace(
             line,
             message=str(message),
-            message_class=str(name),
+            message_class=str(message_class),
             peers=tuple(map(str, peers)),
             ids=tuple(map(int, ids)),
         )
@@ -136,10 +138,10 @@ def effect_lines(
     The lines for which `is_wanted` is true are preferred if the others must be left out.
     """
     lines = []
-    for group in _grouped(effect for effect in effects if effect.kind != "print"):
+    for group in _group_broadcasts(effect for effect in effects if effect.kind != "print"):
         first = group[0]
         if first.kind == "send":
-            lines.append(_sending(group, format_message(first.data)))
+            lines.append(_send_line(group, format_message(first.data)))
         else:
             lines.append(EffectLine(first.kind, describe(first)))
     return _ranked(lines, is_wanted)
@@ -164,7 +166,8 @@ def skipped_effects(intended: Iterable[Effect], cut: int | None, node: NodeId) -
     """Return the effects that a crash after `cut` of the `intended` ones prevented."""
     if cut is None:
         return []
-    return events_of((effect for effect in intended if effect[0] != "print"), node)[cut:]
+    without_prints = (effect for effect in intended if effect[0] != "print")
+    return events_of(without_prints, node)[cut:]
 
 
 def skipped_note(skipped: Iterable[Event]) -> str:
@@ -174,6 +177,7 @@ def skipped_note(skipped: Iterable[Event]) -> str:
 
 
 def _gap(lines: Sequence[EffectLine], *, follows_message: bool) -> EffectLine:
+    """Return the line that counts the omitted `lines`. It names their kind if they all have the same one."""
     kinds = {line.kind for line in lines}
     if "apply" in kinds:  # otherwise the next effects would seem to belong to the entry before the gap
         kinds = {"apply"}
@@ -182,7 +186,8 @@ def _gap(lines: Sequence[EffectLine], *, follows_message: bool) -> EffectLine:
     return EffectLine(kind, wording.left_out(kind, count, follows_message=follows_message), count, rank=None)
 
 
-def _grouped(effects: Iterable[Event]) -> list[list[Event]]:
+def _group_broadcasts(effects: Iterable[Event]) -> list[list[Event]]:
+    """Group consecutive sends of one message. Every other effect is a group by itself."""
     groups: list[list[Event]] = []
     for effect in effects:
         if groups and _continues_broadcast(groups[-1], effect):
@@ -197,7 +202,7 @@ def _continues_broadcast(group: Sequence[Event], effect: Event) -> bool:
     return is_same_message and all(send.peer != effect.peer for send in group)
 
 
-def _sending(sends: Sequence[Event], message: str) -> EffectLine:
+def _send_line(sends: Sequence[Event], message: str) -> EffectLine:
     peers = tuple(send.peer or "" for send in sends)
     return EffectLine(
         "send",
@@ -212,17 +217,25 @@ def _sending(sends: Sequence[Event], message: str) -> EffectLine:
 
 def _ranked(lines: Sequence[EffectLine], is_wanted: Callable[[EffectLine], bool]) -> list[EffectLine]:
     """Rank the lines. The kinds take turns, so that ten saves do not crowd out a message."""
-    last_save = [place for place, line in enumerate(lines) if line.kind == "save"][-1:]
+    save_indexes = [index for index, line in enumerate(lines) if line.kind == "save"]
+    last_save = save_indexes[-1] if save_indexes else None
 
-    def within_kind(place: int) -> tuple[bool, bool]:
-        return not is_wanted(lines[place]), place not in last_save
+    def order_within_kind(index: int) -> tuple[bool, bool]:
+        """Sort wanted lines first, and the last save before earlier saves."""
+        return not is_wanted(lines[index]), index != last_save
 
-    turns: Counter[Kind | None] = Counter()
-    keys = {}
-    for place in sorted(range(len(lines)), key=within_kind):
-        line = lines[place]
-        importance = _WANTED if is_wanted(line) else _IMPORTANCE.get(line.kind, _OTHER)
-        keys[place] = importance + turns[line.kind], importance, line.kind != "send"
-        turns[line.kind] += 1
-    ranks = {place: rank for rank, place in enumerate(sorted(keys, key=keys.__getitem__))}
-    return [replace(line, rank=ranks[place]) for place, line in enumerate(lines)]
+    # Each further line of a kind is one level less important. Ties go to the more important kind, then sends.
+    turns_taken: Counter[Kind | None] = Counter()
+    sort_keys = {}
+    for index in sorted(range(len(lines)), key=order_within_kind):
+        line = lines[index]
+        if is_wanted(line):
+            importance = _WANTED_IMPORTANCE
+        else:
+            importance = _IMPORTANCE.get(line.kind, _DEFAULT_IMPORTANCE)
+        sort_keys[index] = (importance + turns_taken[line.kind], importance, line.kind != "send")
+        turns_taken[line.kind] += 1
+
+    most_important_first = sorted(sort_keys, key=lambda index: sort_keys[index])
+    ranks = {index: rank for rank, index in enumerate(most_important_first)}
+    return [replace(line, rank=ranks[index]) for index, line in enumerate(lines)]

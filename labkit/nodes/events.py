@@ -23,7 +23,7 @@ Kind = Literal[HandlerKind, EffectKind, "drop", FaultKind, "note", LogKind]
 Row = tuple[int | Any, Kind, NodeId, Any, Any, int]
 """An event as (time_us, kind, node, peer, data, id). ``trace.Event`` gives these fields names.
 
-The time is None in an untimed run. Its type does not make the readers of a timed run test for that.
+The time is None in an untimed run. It is typed ``int | Any``, so that code for timed runs need not test it.
 """
 
 Send = tuple[Literal["send"], NodeId, Any]
@@ -49,12 +49,16 @@ Effect = (
 
 def row_of(effect: Effect, node: NodeId, time_us: int | None = None, message_id: int = 0) -> Row:
     """Return the row with which a trace records an effect of `node`."""
+    # `effect[0]` is the kind. mypy narrows the tuple's type only if it is compared in this form.
     if effect[0] == "send":
-        return time_us, "send", node, effect[1], effect[2], message_id
+        _, destination, message = effect
+        return time_us, "send", node, destination, message, message_id
     if effect[0] == "ok":
-        return time_us, "ok", node, None, effect[2], effect[1]
+        _, operation_id, result = effect
+        return time_us, "ok", node, None, result, operation_id
     if effect[0] == "fail" or effect[0] == "info":
-        return time_us, effect[0], node, None, None, effect[1]
+        operation_id = effect[1]
+        return time_us, effect[0], node, None, None, operation_id
     if effect[0] == "set_timer" or effect[0] == "fact":
         return time_us, effect[0], node, None, tuple(effect[1:]), 0
     if effect[0] == "sync":

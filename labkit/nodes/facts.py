@@ -7,7 +7,7 @@ Every runtime reports a violation as soon as any node asserts a different value 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 
 from labkit.nodes.legacy_text import read_exception, read_stub
 from labkit.nodes.message import NodeId
@@ -41,15 +41,15 @@ class Violation:
     @property
     def claim(self) -> str:
         """The first line of the message, without its remarks."""
-        what = self.what
+        text = self.what
         for remark in self.remarks:
-            what = what.replace(remark, "")
-        return what.partition("\n")[0]
+            text = text.replace(remark, "")
+        return text.partition("\n")[0]
 
     @property
     def marks(self) -> tuple[Mark, ...]:
         """The values in the nodes' state that violate the invariant, as far as they are known."""
-        return tuple(one for one in self.about if isinstance(one, Mark))
+        return tuple(subject for subject in self.about if isinstance(subject, Mark))
 
     @property
     def is_unwritten(self) -> bool:
@@ -75,45 +75,66 @@ STORM = "no message storm"
 """The ``rule`` of the violation that ends a run with too many events."""
 
 
+class _FactAssertion(NamedTuple):
+    """The `value` that a `node` asserted for a key, at the index `row` of the trace."""
+
+    value: Any
+    node: NodeId
+    row: int
+
+
 class FactBook:
     """All facts asserted so far, each with the node and trace index of its first assertion."""
 
-    __slots__ = ("_known",)
+    __slots__ = ("_first_assertions",)
 
     def __init__(self) -> None:
-        self._known: dict[Any, tuple[Any, NodeId, int]] = {}
+        # The fields of `_FactAssertion` in plain tuples, which are faster to create.
+        self._first_assertions: dict[Any, tuple[Any, NodeId, int]] = {}
 
     def state(self, key: Any, value: Any, node: NodeId, at: int) -> Violation | None:
         """Record that `node` asserts `key` = `value`. Return a violation if the key has another value."""
-        known = self._known.setdefault(key, (value, node, at))
-        if known[0] is value or known[0] == value:
+        first = self._first_assertions.setdefault(key, (value, node, at))
+        first_value = first[0]
+        if first_value is value or first_value == value:
             return None
-        rule, subject = _words(key)
-        first, by, earlier = known
-        what = f"{subject} is {_show(first)} according to {by}, but {_show(value)} according to {node}"
-        if by == node:
-            what = f"{subject} is first {_show(first)} and then {_show(value)}, according to {node}"
-        return Violation(rule, what, at, earlier, (_mark(key, *known), _mark(key, value, node, at)))
+        return _conflict(key, _FactAssertion(*first), _FactAssertion(value, node, at))
 
     def value(self, key: Any) -> Any:
         """Return the value asserted for `key`, or None."""
-        return self._known.get(key, (None,))[0]
+        first = self._first_assertions.get(key)
+        return None if first is None else first[0]
 
     def items(self) -> list[tuple[Any, Any]]:
         """Return all facts as (key, value) pairs, in the order in which they were first asserted."""
-        return [(key, known[0]) for key, known in self._known.items()]
+        return [(key, value) for key, (value, _, _) in self._first_assertions.items()]
 
     def __len__(self) -> int:
-        return len(self._known)
+        return len(self._first_assertions)
 
 
-def _mark(key: Any, value: Any, node: NodeId, at: int) -> Mark:
+def _conflict(key: Any, first: _FactAssertion, second: _FactAssertion) -> Violation:
+    """Return the violation for two different values of one key."""
+    rule, subject = _rule_and_subject(key)
+    old = _show(first.value)
+    new = _show(second.value)
+    if first.node == second.node:
+        description = f"{subject} is first {old} and then {new}, according to {second.node}"
+    else:
+        description = f"{subject} is {old} according to {first.node}, but {new} according to {second.node}"
+    marks = (_mark(key, first), _mark(key, second))
+    return Violation(rule, description, at=second.row, earlier=first.row, about=marks)
+
+
+def _mark(key: Any, assertion: _FactAssertion) -> Mark:
+    """Return the mark with which a report highlights the asserted value in the node's state."""
     parts = key if isinstance(key, tuple) and key else (key,)
-    claim = f"{_words(key)[1]} is {brief(value)} according to {node}"
-    return Mark(node, key=parts[-1], row=at, claim=claim, fact=str(parts[0]))
+    _, subject = _rule_and_subject(key)
+    claim = f"{subject} is {brief(assertion.value)} according to {assertion.node}"
+    return Mark(assertion.node, key=parts[-1], row=assertion.row, claim=claim, fact=str(parts[0]))
 
 
-def _words(key: Any) -> tuple[str, str]:
+def _rule_and_subject(key: Any) -> tuple[str, str]:
     """Return the invariant's name and a readable form of the key, for a violation message."""
     if isinstance(key, tuple) and key and isinstance(key[0], str):
         about = " ".join(str(part) for part in key[1:])

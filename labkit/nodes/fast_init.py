@@ -14,10 +14,16 @@ def fast_init(cls: type[T]) -> type[T]:
     The class must have only positional fields, no default factories and no ``__post_init__``.
     """
     members = vars(cls)
-    names, original = members["__slots__"], members["__init__"]
-    scope: dict[str, Any] = {f"set_{name}": members[name].__set__ for name in names}
-    body = "; ".join(f"set_{name}(self, {name})" for name in names)
-    exec(f"def __init__(self, {', '.join(names)}): {body}", scope)
-    scope["__init__"].__defaults__ = original.__defaults__
-    cls.__init__ = update_wrapper(scope["__init__"], original)  # type: ignore[method-assign]
+    field_names = members["__slots__"]
+    original_init = members["__init__"]
+
+    # For the fields a and b, generate `def __init__(self, a, b): set_a(self, a); set_b(self, b)`.
+    scope: dict[str, Any] = {f"set_{name}": members[name].__set__ for name in field_names}
+    parameters = ", ".join(field_names)
+    body = "; ".join(f"set_{name}(self, {name})" for name in field_names)
+    exec(f"def __init__(self, {parameters}): {body}", scope)
+
+    init = scope["__init__"]
+    init.__defaults__ = original_init.__defaults__
+    cls.__init__ = update_wrapper(init, original_init)  # type: ignore[method-assign]
     return cls

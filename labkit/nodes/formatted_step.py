@@ -1,4 +1,10 @@
-"""One step of a counterexample: the handler call that a replay repeats, and its results as text."""
+"""One step of a counterexample: the handler call that a replay repeats, and its results as text.
+
+- A *counterexample* is a list of steps that leads to a failure. A *released* one was saved by an earlier
+  version of the kit, with fewer fields, and must still load.
+- A step's *effects* are what its handler requests, such as sends and saves.
+- A *given log* is a replicated log that a lab provides. Reports hide its own work (see ``background.py``).
+"""
 
 from __future__ import annotations
 
@@ -15,11 +21,13 @@ from labkit.nodes.formatting import Change, Sending, StateChanges, as_words
 from labkit.nodes.legacy_text import read_result
 from labkit.nodes.message import NodeId, decode, encode
 from labkit.nodes.plain import words
+from labkit.nodes.trace import Event
 from labkit.nodes.wording import Wording
 from labkit.state.text import MESSAGE_MAX, brief, cut, short_form_of
 
 ARGUMENT_MAX = 100
 INPUT = Wording(message=brief, value=lambda value: cut(short_form_of(value) or words(value), ARGUMENT_MAX))
+"""Formats a step's input: its message, timer or operation."""
 
 
 @fast_init
@@ -34,6 +42,10 @@ class Step:
     node: NodeId
     source: NodeId | None = None
     data: Any = None
+    """The message, the timer's name, or the operation's (f, key, value).
+
+    For a first start, the (name, value) pairs in the node's storage. For a restart, None.
+    """
     cut: int | None = None
 
     def __str__(self) -> str:
@@ -45,7 +57,7 @@ class Step:
         `message` replaces the text of a delivered message.
         """
         if self.kind == "start":
-            text = self._start(is_timed)
+            text = self._start_text(is_timed)
         elif self.kind == "deliver":
             text = wording.delivery(self.source, self.node, message or brief(self.data))
         elif self.kind == "invoke":
@@ -60,7 +72,8 @@ class Step:
     @property
     def sentence(self) -> str:
         """The description of a delivery, a timeout or an invocation in a whole sentence."""
-        return INPUT.sentence((None, self.kind, self.node, self.source, self.data, 0))
+        event = Event(time_us=None, kind=self.kind, node=self.node, peer=self.source, data=self.data)
+        return INPUT.sentence(event)
 
     @property
     def message(self) -> Any:
@@ -79,7 +92,7 @@ class Step:
             return []
         return [f"{name} = {brief(value, MESSAGE_MAX)}" for name, value in self.data]
 
-    def _start(self, is_timed: bool) -> str:
+    def _start_text(self, is_timed: bool) -> str:
         if self.is_first_start:
             return wording.starts(self.node, self.stored_values)
         return f"{self.node} restarts" if is_timed else f"{self.node} {wording.CRASHES_AND_RESTARTS}"
@@ -87,7 +100,7 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Results:
-    """What a step records beyond the fields of a released counterexample."""
+    """A step's effects in order, and counts of what is not shown. Released counterexamples lack these."""
 
     effects: tuple[EffectLine, ...]
     hidden_changes: int | None
@@ -167,8 +180,10 @@ class FormattedStep:
     @property
     def when(self) -> str:
         """The step's time and position in the run, formatted as a suffix, or "" if the time is unknown."""
+        if self.at_ms is None:
+            return ""
         position = "" if self.number is None else f" (step {self.number})"
-        return "" if self.at_ms is None else f", at {self.at_ms:.12g} ms{position}"
+        return f", at {self.at_ms:.12g} ms{position}"
 
     @property
     def application(self) -> str:
@@ -237,7 +252,9 @@ class FormattedStep:
         is_batch = any(line.kind == "apply" for line in self.effects)
         label = "state after all the entries" if is_batch else "state"
         texts = self.change_texts(limit)
-        return f"{label}: {'; '.join(texts)}" if texts else ""
+        if not texts:
+            return ""
+        return f"{label}: {'; '.join(texts)}"
 
     @property
     def details(self) -> list[str]:
@@ -268,13 +285,19 @@ class FormattedStep:
     @classmethod
     def from_encoded(cls, raw: Any, classes: Mapping[str, type]) -> FormattedStep:
         """Rebuild a step from the output of ``encoded``."""
-        kind, node, source, data, effects, changes, sent, note, *position = raw
-        texts = [kind, node, note, "" if source is None else source, *chain.from_iterable(changes)]
-        numbers = position if effects is None else [effects, *position]
-        if set(map(type, texts)) != {str} or not set(map(type, numbers)) <= {int, float}:
+        kind, node, source, data, crash_after, changes, sent, note, *position = raw
+
+        texts = [kind, node, note, *chain.from_iterable(changes)]
+        if source is not None:
+            texts.append(source)
+        numbers = list(position)
+        if crash_after is not None:
+            numbers.append(crash_after)
+        if not (_have_types(texts, str) and _have_types(numbers, int, float)):
             raise ValueError("a step has a field of the wrong type")
+
         return cls(
-            Step(kind, node, source, decode(data, classes), effects),
+            Step(kind, node, source, decode(data, classes), cut=crash_after),
             changes=tuple((name, before, after) for name, before, after in changes),
             sent=tuple(map(read_result, sent)),
             note=note,
@@ -283,7 +306,12 @@ class FormattedStep:
         )
 
 
+def _have_types(values: Sequence[object], *types: type) -> bool:
+    return all(type(value) in types for value in values)
+
+
 def _released_line(text: str) -> EffectLine:
+    """Convert one text in the `sent` of a released counterexample to a line."""
     if isinstance(text, Sending):
         return EffectLine("send", text, len(text.peers), message=text.message, peers=text.peers)
     return EffectLine(None, text)

@@ -1,4 +1,9 @@
-"""Changes to a node's state and storage as text, in the form in which a counterexample stores them."""
+"""Changes to a node's state and storage as text, in the form in which a counterexample stores them.
+
+``labkit.state.diff`` compares two snapshots of a node. This module selects the differences to list, and turns
+each ``diff.Change``, which holds values, into a ``Change``, which holds text. A *path* locates a value inside
+an attribute, as in ``locks['x']``. *Given code* is the code that a lab provides.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +32,7 @@ FIELDS_MAX = 4
 """How many fields of one save are listed."""
 SAVED_MAX = 32
 """The length up to which a saved value is shown whole."""
-_LITERAL = re.compile(r"-?[\d.]+|None|True|False")
+_NON_STRING_LITERAL = re.compile(r"-?[\d.]+|None|True|False")
 REMOVED = "(removed)"
 """The new value in the change for a key that was deleted from a map."""
 
@@ -41,7 +46,8 @@ class StateChanges(NamedTuple):
 
 def difference(message: Any, earlier: Any) -> str:
     """Describe the fields in which `message` differs from `earlier`, a message of the same class."""
-    return ", ".join(map(as_words, changes(Snapshot(fields_of(earlier)), Snapshot(fields_of(message)))))
+    field_changes = changes(Snapshot(fields_of(earlier)), Snapshot(fields_of(message)))
+    return ", ".join(map(as_words, field_changes))
 
 
 def is_long(value: Any) -> bool:
@@ -58,12 +64,12 @@ def changes(before: Snapshot, after: Snapshot, about: Iterable[Any] = ()) -> tup
     (('term', '1', '2'), ("locks['x']", 'None', '7'))
     """
     shown = [change for change in diff.differences(before, after) if not _is_private(change, before, after)]
-    found: list[Change] = []
-    for name, (texts, others) in _by_attribute(shown, before, after, about):
-        found += texts
-        if others:
-            found.append((name, "", f"has {counted(others, 'more change')}"))
-    return tuple(found)
+    descriptions: list[Change] = []
+    for name, (texts, omitted) in _by_attribute(shown, before, after, about):
+        descriptions += texts
+        if omitted:
+            descriptions.append((name, "", f"has {counted(omitted, 'more change')}"))
+    return tuple(descriptions)
 
 
 def state_changes(
@@ -78,18 +84,22 @@ def state_changes(
 
     If the step stores the message that it `received`, that message is not spelled out again.
     """
-    every = diff.differences(before, after)
-    shown = [change for change in every if not (is_hidden(change) or _is_private(change, before, after))]
+    all_changes = diff.differences(before, after)
+    shown = [
+        change for change in all_changes if not (is_hidden(change) or _is_private(change, before, after))
+    ]
     shown = [_referring_to(received, change) for change in shown]
-    hidden = len(every) - len(shown)
-    found: list[Change] = []
-    for _, (texts, others) in _by_attribute(shown, before, after, about):
-        found += texts
-        hidden += others
-    return StateChanges(tuple(found), hidden)
+    hidden = len(all_changes) - len(shown)
+
+    descriptions: list[Change] = []
+    for _, (texts, omitted) in _by_attribute(shown, before, after, about):
+        descriptions += texts
+        hidden += omitted
+    return StateChanges(tuple(descriptions), hidden)
 
 
 def _referring_to(received: Any, change: diff.Change) -> diff.Change:
+    """If the new value is the long message that was just received, replace it with a reference to that."""
     if is_message(received) and is_unchanged(change.new, received) and not fits(received, SHORT_MAX):
         return change._replace(new=Text(f"the received {type(received).__name__}"))
     return change
@@ -98,16 +108,21 @@ def _referring_to(received: Any, change: diff.Change) -> diff.Change:
 def _by_attribute(
     shown: Iterable[diff.Change], before: Snapshot, after: Snapshot, about: Iterable[Any]
 ) -> Iterator[tuple[str, StateChanges]]:
+    """Yield each changed attribute's name with its changes.
+
+    If there are many, a short attribute is shown whole, and a long one by its most relevant changes.
+    """
     for name, group in groupby(shown, key=lambda change: change.path[0]):
-        texts = list(chain.from_iterable(map(_texts, group)))
+        texts = list(chain.from_iterable(map(_describe_change, group)))
         new = after.attributes.get(name)
         if len(texts) > PATHS_MAX and fits(new, VALUE_MAX):
-            whole = name, _text(before.attributes.get(name)), _text(new)
-            yield name, StateChanges((whole,), 0)
-        elif len(texts) > PATHS_MAX + 1:
-            yield name, StateChanges(tuple(_by_relevance(texts, about)[:PATHS_MAX]), len(texts) - PATHS_MAX)
+            whole = name, _value_text(before.attributes.get(name)), _value_text(new)
+            yield name, StateChanges((whole,), hidden=0)
+        elif len(texts) > PATHS_MAX + 1:  # counting a single change would save no room
+            most_relevant = _by_relevance(texts, about)[:PATHS_MAX]
+            yield name, StateChanges(tuple(most_relevant), hidden=len(texts) - PATHS_MAX)
         else:
-            yield name, StateChanges(tuple(texts), 0)
+            yield name, StateChanges(tuple(texts), hidden=0)
 
 
 def first_state(state: Snapshot) -> StateChanges:
@@ -116,6 +131,7 @@ def first_state(state: Snapshot) -> StateChanges:
 
 
 def _by_relevance(texts: list[Change], about: Iterable[Any]) -> list[Change]:
+    """Move the changes that mention a value in `about` to the front."""
     # A bare number would match too much text, so a value other than a string counts only as a key.
     wanted = [readable(value) if isinstance(value, str) else f"[{readable(value)}]" for value in about]
 
@@ -129,12 +145,15 @@ def _is_private(change: diff.Change, before: Snapshot, after: Snapshot) -> bool:
     return is_private(before.attributes, change.path) or is_private(after.attributes, change.path)
 
 
-def _texts(change: diff.Change) -> Iterator[Change]:
+def _describe_change(change: diff.Change) -> Iterator[Change]:
+    """Describe one change. For a collection, describe its removed and its added items separately."""
     if lost := _lost_ending(change.old, change.new):
         yield change.name, "", f"loses its ending {readable(lost, VALUE_MAX)}"
         return
     if not change.is_items:
-        yield change.name, _text(change.old), REMOVED if change.new is MISSING else _text(change.new)
+        before = _value_text(change.old)
+        after = REMOVED if change.new is MISSING else _value_text(change.new)
+        yield change.name, before, after
         return
     for sign, items in (("-", change.old), ("+", change.new)):
         if items:
@@ -148,10 +167,10 @@ def _lost_ending(old: Any, new: Any) -> str:
     return old.removeprefix(new) if is_long_string and old.startswith(new) else ""
 
 
-def _text(value: Any) -> str:
+def _value_text(value: Any) -> str:
     if value is MISSING:
         return "None"
-    looks_like_another_type = isinstance(value, str) and _LITERAL.fullmatch(value)
+    looks_like_another_type = isinstance(value, str) and _NON_STRING_LITERAL.fullmatch(value)
     return readable(value, VALUE_MAX) if looks_like_another_type else str(brief(value))
 
 
@@ -167,23 +186,29 @@ def saved_fields(
     if fields and not changed:
         note = "unchanged" if len(fields) == 1 else "all unchanged"
         return [f"{listed(map(Text, fields), VALUE_MAX)} ({note})"]
+
     shown = changed[:FIELDS_MAX]
     texts = [
         _saved_field(name, storage.get(name, MISSING), fields[name], attributes.get(name, MISSING))
         for name in shown
     ]
     if others := len(fields) - len(shown):
-        texts.append(f"and {counted(others, 'unchanged field' if shown == changed else 'more field')}")
+        noun = "unchanged field" if shown == changed else "more field"
+        texts.append(f"and {counted(others, noun)}")
     return texts
 
 
 def _saved_field(name: str, old: Any, new: Any, attribute: Any) -> str:
-    """Show a short value. Of a long one, show what differs, unless the node's `attribute` shows it."""
+    """Describe one saved field: a short value in full, and a long value by its changes.
+
+    Only the name is shown if the changes are long too, or if the node's `attribute` has the same value.
+    """
     if fits(new, SAVED_MAX):
         return f"{name} = {readable(new)}"
     if is_saved(attribute, new):
         return name
-    text = ", ".join(map(as_words, changes(Snapshot({name: old}), Snapshot({name: new}))))
+    field_changes = changes(Snapshot({name: old}), Snapshot({name: new}))
+    text = ", ".join(map(as_words, field_changes))
     return text if 0 < len(text) <= 2 * VALUE_MAX else name
 
 
@@ -209,14 +234,19 @@ class Sending(str):
 
     def __new__(cls, text: str, peers: tuple[NodeId, ...] = (), message: str = "") -> Sending:
         sending = super().__new__(cls, text)
-        sending.peers, sending.message = peers, message
+        sending.peers = peers
+        sending.message = message
         return sending
 
 
 def sendings(sent: Iterable[tuple[NodeId, Any]]) -> tuple[Sending, ...]:
     """Describe sent messages for a ``FormattedStep`` without results. A released name, unused by the kit."""
-    groups: dict[Any, list[NodeId]] = {}
+    recipients: dict[Any, list[NodeId]] = {}
     for peer, message in sent:
-        groups.setdefault(message, []).append(peer)
-    briefs = ((tuple(peers), brief(message)) for message, peers in groups.items())
-    return tuple(Sending(sends(peers, message), peers, message) for peers, message in briefs)
+        recipients.setdefault(message, []).append(peer)
+
+    descriptions = []
+    for message, peers in recipients.items():
+        message_text = brief(message)
+        descriptions.append(Sending(sends(peers, message_text), tuple(peers), message_text))
+    return tuple(descriptions)

@@ -14,11 +14,14 @@ from contextlib import suppress
 from copy import copy
 from dataclasses import MISSING, Field, FrozenInstanceError, dataclass, fields, make_dataclass
 from functools import lru_cache
+from itertools import chain
 from types import FunctionType, MemberDescriptorType
 from typing import Any
 
-COPIED = ("__eq__", "__hash__")
-NOT_COPIED = ("__dict__", "__weakref__", "__slots__", "__dataclass_fields__", "__dataclass_params__")
+TEMPLATE_METHODS = ("__eq__", "__hash__")
+"""The methods that a simple class gets from its template."""
+RECREATED_MEMBERS = ("__dict__", "__weakref__", "__slots__", "__dataclass_fields__", "__dataclass_params__")
+"""The members of a class that must not be carried over to its copy."""
 OPTIONS = frozenset({
     "init", "repr", "eq", "order", "unsafe_hash", "frozen", "match_args", "kw_only", "slots", "weakref_slot",
 })  # fmt: skip
@@ -42,7 +45,8 @@ class Frozen:
 
     def __setstate__(self, state: Any) -> None:
         """Support ``copy`` and ``pickle``, also if a second ``dataclass`` has added slots."""
-        for attributes in state if isinstance(state, tuple) else [state]:
+        parts = state if isinstance(state, tuple) else [state]  # a tuple is (__dict__, slots)
+        for attributes in parts:
             for name, value in (attributes or {}).items():
                 object.__setattr__(self, name, value)
 
@@ -52,26 +56,44 @@ def frozen_dataclass(cls: type, base: type[Frozen], options: Mapping[str, bool])
 
     The caller adds ``__init__`` and ``__repr__``. `cls` may be a dataclass already.
     """
-    passed = {name: options[name] for name in ("order", "match_args", "kw_only") if name in options}
-    if getattr(vars(cls).get("__dataclass_params__"), "order", False):
-        passed["order"] = True
+    forwarded_options = _forwarded_options(cls, options)
     members = _undecorated(cls)
-    bases = [one for one in cls.__bases__ if one is not object]
-    made: Any = type(cls)(cls.__name__, (*bases, *[base] * (not issubclass(cls, base))), members)
-    _rebind_super(members, cls, made)
+    declared_bases = tuple(parent for parent in cls.__bases__ if parent is not object)
+    bases = declared_bases if issubclass(cls, base) else (*declared_bases, base)
+    new_class: Any = type(cls)(cls.__name__, bases, members)
+    _rebind_super(members, cls, new_class)
+
     # Set a placeholder docstring. Otherwise ``dataclass`` generates one, which is slow.
-    doc, made.__doc__ = cls.__doc__, cls.__name__
-    with_options = {name: value for name, value in members.items() if isinstance(value, Field)}
-    if bases or passed or with_options or not members.keys().isdisjoint(COPIED):
-        dataclass(frozen=True, init=False, repr=False, **passed)(made)
-        del made.__setattr__, made.__delattr__
-        for name, field in with_options.items():
-            if name not in vars(made):  # let a second ``dataclass`` see the default factory
-                setattr(made, name, copy(field))
+    new_class.__doc__ = cls.__name__
+    field_specifiers = {name: value for name, value in members.items() if isinstance(value, Field)}
+    defines_equality = not members.keys().isdisjoint(TEMPLATE_METHODS)
+    if declared_bases or forwarded_options or field_specifiers or defines_equality:
+        _generate_methods(new_class, forwarded_options, field_specifiers)
     else:
-        _copy_template(dataclass(init=False, repr=False, eq=False)(made))
-    made.__doc__ = doc or f"{cls.__name__}({', '.join(map(_as_parameter, fields(made)))})"
-    return made
+        _copy_template(dataclass(init=False, repr=False, eq=False)(new_class))
+
+    new_class.__doc__ = cls.__doc__ or _signature(new_class)
+    return new_class
+
+
+def _forwarded_options(cls: type, options: Mapping[str, bool]) -> dict[str, bool]:
+    """Return the options to pass on to ``dataclass``. A dataclass that is already ordered stays so."""
+    forwarded = {name: options[name] for name in ("order", "match_args", "kw_only") if name in options}
+    earlier_options = vars(cls).get("__dataclass_params__")
+    if getattr(earlier_options, "order", False):
+        forwarded["order"] = True
+    return forwarded
+
+
+def _generate_methods(
+    cls: Any, options: Mapping[str, bool], field_specifiers: Mapping[str, Field[Any]]
+) -> None:
+    """Let ``dataclass`` compile the methods of a class that no template fits."""
+    dataclass(frozen=True, init=False, repr=False, **options)(cls)
+    del cls.__setattr__, cls.__delattr__  # it inherits those of Frozen
+    for name, field in field_specifiers.items():
+        if name not in vars(cls):  # let a second ``dataclass`` see the default factory
+            setattr(cls, name, copy(field))
 
 
 def standard_init(cls: Any) -> Any:
@@ -79,9 +101,13 @@ def standard_init(cls: Any) -> Any:
     inherited = {
         "__dataclass_fields__": cls.__dataclass_fields__,
         "__dataclass_params__": _template(()).__dataclass_params__,
-        **({"__post_init__": None} if hasattr(cls, "__post_init__") else {}),
     }
-    twin = type(cls.__name__, (type("Fields", (), inherited),), {"__doc__": "A template."})
+    if hasattr(cls, "__post_init__"):
+        inherited["__post_init__"] = None
+
+    # Decorate an empty class that inherits the same fields, so that `cls` itself is not changed.
+    parent = type("Fields", (), inherited)
+    twin = type(cls.__name__, (parent,), {"__doc__": "A template."})
     # With ``slots``, the method also assigns the defaults of fields that are not parameters.
     return vars(dataclass(frozen=True, repr=False, eq=False, slots=True)(twin))["__init__"]
 
@@ -91,16 +117,24 @@ def _undecorated(cls: type) -> dict[str, Any]:
     members = {
         name: value
         for name, value in vars(cls).items()
-        if not (name in NOT_COPIED or isinstance(value, MemberDescriptorType) or is_generated(value))
+        if not (name in RECREATED_MEMBERS or isinstance(value, MemberDescriptorType) or is_generated(value))
     }
     if members.get("__hash__", MISSING) is None:
         del members["__hash__"]
     if "__dataclass_fields__" in vars(cls):
-        declared = vars(cls)["__dataclass_fields__"]
-        for name in filter(declared.__contains__, inspect.get_annotations(cls, **FORWARD_REFERENCES)):
-            if declared[name] in fields(cls) or name not in members:  # not a class variable with a value
-                members[name] = copy(declared[name])
+        _restore_field_specifiers(cls, members)
     return members | {"__qualname__": cls.__qualname__}
+
+
+def _restore_field_specifiers(cls: type, members: dict[str, Any]) -> None:
+    """Put the ``field(...)`` objects back into `members`, where ``dataclass`` left only their defaults."""
+    declared = vars(cls)["__dataclass_fields__"]
+    for name in inspect.get_annotations(cls, **FORWARD_REFERENCES):
+        if name not in declared:
+            continue
+        is_class_variable_with_value = declared[name] not in fields(cls) and name in members
+        if not is_class_variable_with_value:
+            members[name] = copy(declared[name])
 
 
 def is_generated(member: Any) -> bool:
@@ -113,7 +147,7 @@ def is_generated(member: Any) -> bool:
 
 def _rebind_super(members: Mapping[str, Any], old: type, new: type) -> None:
     """Make ``super()`` in the methods of `old` refer to its copy, `new`."""
-    for function in (one for member in members.values() for one in functions_in(member)):
+    for function in chain.from_iterable(map(functions_in, members.values())):
         for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
             with suppress(ValueError):  # the cell is empty
                 if name == "__class__" and cell.cell_contents is old:
@@ -124,18 +158,21 @@ def functions_in(member: Any) -> Iterator[FunctionType]:
     """Yield the functions behind a member of a class, which may be a property or have decorators."""
     if isinstance(member, FunctionType):
         yield member
-    if callable(member) or hasattr(type(member), "__get__"):
-        for name in () if isinstance(member, type) else ("__wrapped__", "fget", "fset", "func"):
+    may_wrap_function = callable(member) or hasattr(type(member), "__get__")
+    if may_wrap_function and not isinstance(member, type):
+        for name in ("__wrapped__", "fget", "fset", "func"):
             yield from functions_in(getattr(member, name, None))
 
 
-def _copy_template(made: Any) -> None:
-    template = _template(tuple((field.name, field.default is not MISSING) for field in fields(made)))
-    for name in COPIED:
+def _copy_template(new_class: Any) -> None:
+    """Give a simple class the methods and options of the template that has the same fields."""
+    shape = tuple((field.name, field.default is not MISSING) for field in fields(new_class))
+    template = _template(shape)
+    for name in TEMPLATE_METHODS:
         method = vars(template)[name]
         # Copy the code object: CPython's inline caches are faster if only one class uses the bytecode.
-        setattr(made, name, FunctionType(method.__code__.replace(), method.__globals__))
-    made.__dataclass_params__ = template.__dataclass_params__
+        setattr(new_class, name, FunctionType(method.__code__.replace(), method.__globals__))
+    new_class.__dataclass_params__ = template.__dataclass_params__
 
 
 @lru_cache(maxsize=1024)
@@ -143,6 +180,11 @@ def _template(shape: tuple[tuple[str, bool], ...]) -> Any:
     """Return a frozen dataclass with the fields in `shape`, which contains (name, has default) pairs."""
     declared: list[Any] = [(name, object, None) if default else (name, object) for name, default in shape]
     return make_dataclass("Template", declared, namespace={"__doc__": "A template."}, frozen=True, repr=False)
+
+
+def _signature(cls: type) -> str:
+    parameters = ", ".join(map(_as_parameter, fields(cls)))
+    return f"{cls.__name__}({parameters})"
 
 
 def _as_parameter(field: Field[Any]) -> str:

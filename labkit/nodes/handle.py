@@ -14,7 +14,7 @@ import hashlib
 import os
 import sysconfig
 import traceback
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
 from pathlib import Path
 from typing import Any, Protocol
@@ -24,7 +24,7 @@ from labkit.nodes.history import Operation
 from labkit.nodes.legacy_text import read_exception
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Client, Effect, Node, make_node, newly_stated, own_attributes
-from labkit.nodes.plain import BYTES_MAX, size_estimate
+from labkit.nodes.plain import ALWAYS_PLAIN, BYTES_MAX, size_estimate
 from labkit.nodes.source_files import label_of
 from labkit.nodes.views import view, within_size_limit, without_module_numbers
 
@@ -33,14 +33,16 @@ __all__ = [
     "origin", "view",
 ]  # fmt: skip
 
-_LEAVES = frozenset({type(None), bool, str, bytes})
-KIT = tuple(f"{Path(__file__).parents[2] / ours}{os.sep}" for ours in ("labkit", "grading"))
-_PYTHON = map(sysconfig.get_path, ("stdlib", "platstdlib", "purelib", "platlib"))
-NOT_THEIRS = (*KIT, *_PYTHON, "<string>", "<frozen")
+_INSTALL_FOLDER = Path(__file__).parents[2]
+KIT = tuple(f"{_INSTALL_FOLDER / package}{os.sep}" for package in ("labkit", "grading"))
+"""File name prefixes of the kit's and the grader's own code."""
+_LIBRARY_FOLDERS = map(sysconfig.get_path, ("stdlib", "platstdlib", "purelib", "platlib"))
+NOT_THEIRS = (*KIT, *_LIBRARY_FOLDERS, "<string>", "<frozen")
 """File name prefixes of traceback frames that are not in the learner's code."""
 GIVEN = "given.py"
 """The file name that tracebacks show for a lab's provided code. Further files are named ``given_*.py``."""
 LINES_MAX = 3
+"""The number of traceback lines that ``explain`` shows."""
 MEASURE_EVERY = 128
 """The number of events between two size checks of a node's effects. Checking all would be too slow."""
 
@@ -73,19 +75,23 @@ class Handle(Protocol):
 class LocalHandle:
     """A handle for a node that runs in the current process."""
 
-    __slots__ = ("_id", "_peers", "_seed", "_stated", "_system", "_unmeasured", "node", "role")
+    __slots__ = ("_events_until_size_check", "_id", "_peers", "_seed", "_stated", "_system", "node", "role")
 
     def __init__(
         self, role: type[Node], id: NodeId, peers: Iterable[NodeId], system: Iterable[NodeId], seed: str
     ) -> None:
-        self.role, self._id, self._seed = role, id, seed
-        self._peers, self._system = tuple(peers), frozenset(system)
-        self._stated: dict[Any, Any] = {}
-        self._unmeasured = MEASURE_EVERY
+        self.role = role  # the node's class
+        self._id = id
+        self._seed = seed
+        self._peers = tuple(peers)
+        self._system = frozenset(system)  # every id that the node may send to
+        self._stated: dict[Any, Any] = {}  # the pairs from `Node.facts()` that are already reported
+        self._events_until_size_check = MEASURE_EVERY
         self.node: Node
 
     def start(self, storage: Mapping[str, Any], life: int, now_us: int | None) -> list[Effect]:
-        return self._run(now_us, self.place(storage, life).on_start)
+        node = self.place(storage, life)
+        return self._run(now_us, node.on_start)
 
     def place(self, storage: Mapping[str, Any], life: int) -> Node:
         """Create the node without running ``on_start``, so that the model checker can restore a state."""
@@ -112,24 +118,27 @@ class LocalHandle:
 
     def observe(self) -> dict[str, Any]:
         state = self.node.observe().items()
-        return {str(name): value if type(value) in _LEAVES else view(value) for name, value in state}
+        return {str(name): value if type(value) in ALWAYS_PLAIN else view(value) for name, value in state}
 
     def attributes(self) -> dict[str, Any]:
-        opened: set[int] = set()
+        expanded_objects: set[int] = set()
         state = {str(name): value for name, value in own_attributes(self.node).items()}
-        return within_size_limit({name: view(state[name], opened) for name in sorted(state)})
+        return within_size_limit({name: view(state[name], expanded_objects) for name in sorted(state)})
 
     def close(self) -> None:
         pass
 
-    def _run(self, now_us: int | None, handler: Any, *given: Any) -> list[Effect]:
+    def _run(self, now_us: int | None, handler: Callable[..., None], *arguments: Any) -> list[Effect]:
+        """Call one handler, and return its effects. An exception becomes the last effect."""
         node = self.node
         effects = node._effects
         effects.clear()  # discard effects requested outside a handler
-        node._now_us, node._handler_args = now_us, given
+        node._now_us = now_us
+        node._handler_args = arguments
+
         running.node = node
         try:
-            handler(*given)
+            handler(*arguments)
             if node._states_facts:
                 effects.extend(newly_stated(node, self._stated))
         except KeyboardInterrupt:
@@ -139,9 +148,10 @@ class LocalHandle:
         except BaseException as error:  # report anything that a handler raises, even SystemExit
             effects.append(("error", explain(error)))
         running.node = None
-        self._unmeasured -= 1
-        if not self._unmeasured:
-            self._unmeasured = MEASURE_EVERY
+
+        self._events_until_size_check -= 1
+        if not self._events_until_size_check:
+            self._events_until_size_check = MEASURE_EVERY
             return unless_oversized(self._id, effects.copy())
         return effects.copy()
 
@@ -150,8 +160,8 @@ def unless_oversized(id: NodeId, effects: list[Effect]) -> list[Effect]:
     """Return the effects of one call of a handler, or an error in their place if they are too large."""
     if size_estimate([effect for effect in effects if effect[0] != "print"]) <= BYTES_MAX:
         return effects
-    what = f"{id} sent or saved more than {BYTES_MAX >> 20} MiB in one call of a handler"
-    return [("error", f"{what}. Split the data into smaller parts, and send or save one part at a time.")]
+    problem = f"{id} sent or saved more than {BYTES_MAX >> 20} MiB in one call of a handler"
+    return [("error", f"{problem}. Split the data into smaller parts, and send or save one part at a time.")]
 
 
 def capture_print(*values: Any, sep: str | None = " ", end: str | None = "\n", **stream: Any) -> None:
@@ -160,8 +170,11 @@ def capture_print(*values: Any, sep: str | None = " ", end: str | None = "\n", *
     if node is None or stream.get("file") is not None:
         print(*values, sep=sep, end=end, **stream)
         return
-    text = (" " if sep is None else sep).join(map(str, values))
-    if (sample := printing.sample.get()) is not None:
+
+    separator = " " if sep is None else sep
+    text = separator.join(map(str, values))
+    sample = printing.sample.get()
+    if sample is not None:
         is_first = all(effect[0] != "print" for effect in node._effects)
         sample.add(node.id, node._handler_args, text, is_first=is_first)
     node._effects.append(("print", text))
@@ -173,7 +186,9 @@ def hashed(seed: str) -> str:
 
     This is idempotent, so an already hashed seed can be passed to another process.
     """
-    return seed if seed.startswith("#") else f"#{hashlib.sha256(seed.encode()).hexdigest()[:16]}"
+    if seed.startswith("#"):
+        return seed
+    return "#" + hashlib.sha256(seed.encode()).hexdigest()[:16]
 
 
 def explain(error: BaseException) -> str:
@@ -183,12 +198,22 @@ def explain(error: BaseException) -> str:
     only if the traceback contains no frames from the learner's code. The result is a data format, which
     ``legacy_text.read_exception`` parses.
     """
-    every = [(label_of(f.filename), f) for f in traceback.extract_tb(error.__traceback__)]
-    frames = [(label, f) for label, f in every if not label.startswith(NOT_THEIRS)]
-    own = [(label, f) for label, f in frames if not is_given(label.partition(".py")[0])] or frames
-    lines = (f"  {label}, line {f.lineno}, in {f.name}: {f.line}" for label, f in own)
-    what = without_module_numbers(f"{type(error).__name__}: {error}")
-    return "\n".join([what, *list(dict.fromkeys(lines))[-LINES_MAX:]])
+    learner_lines = []
+    given_lines = []
+    for frame in traceback.extract_tb(error.__traceback__):
+        label = label_of(frame.filename)
+        if label.startswith(NOT_THEIRS):
+            continue
+        line = f"  {label}, line {frame.lineno}, in {frame.name}: {frame.line}"
+        module_name = label.partition(".py")[0]
+        if is_given(module_name):
+            given_lines.append(line)
+        else:
+            learner_lines.append(line)
+
+    distinct_lines = list(dict.fromkeys(learner_lines or given_lines))
+    headline = without_module_numbers(f"{type(error).__name__}: {error}")
+    return "\n".join([headline, *distinct_lines[-LINES_MAX:]])
 
 
 def is_given(name: str) -> bool:
@@ -202,4 +227,5 @@ def origin(text: str) -> str:
     if not raised.frames:
         return ""
     file, line = raised.frames[-1]
-    return f"{raised.type or 'error'} in {file}, line {line}"
+    type_name = raised.type or "error"
+    return f"{type_name} in {file}, line {line}"

@@ -13,7 +13,7 @@ An operation has one of three outcomes, named as in Jepsen:
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
@@ -34,8 +34,8 @@ class Operation:
 
     id: int
     client: str
-    process: Any
-    f: str
+    process: Any  # the client's name, with a suffix such as "/2" after it has given up on an operation
+    f: str  # the function, such as "read"
     key: Any = None
     value: Any = None
     result: Any = None
@@ -49,7 +49,9 @@ class Operation:
         call = f"{self.process}: {call_text(self)}"
         if self.outcome == "ok":
             return f"{call} -> {self.result!r}"
-        return f"{call} {'failed' if self.outcome == 'fail' else '(unknown)'}"
+        if self.outcome == "fail":
+            return f"{call} failed"
+        return f"{call} (unknown)"
 
     def short_form(self) -> str:
         """Describe the operation as part of a client's state, where it is in flight rather than unknown."""
@@ -103,9 +105,14 @@ class History:
         if process is None:
             incarnation = self._incarnations.get(client, 1)
             process = client if incarnation == 1 else f"{client}/{incarnation}"
-        at, id = self._tick(), len(self.operations)
-        self.operations.append(Operation(id, client, process, f, key, value, invoked=at, invoked_us=time_us))
-        return self.operations[id]
+
+        position = self._next_position()
+        operation_id = len(self.operations)
+        operation = Operation(
+            operation_id, client, process, f, key, value, invoked=position, invoked_us=time_us
+        )
+        self.operations.append(operation)
+        return operation
 
     def ok(self, id: int, result: Any = None, *, time_us: int | None = None) -> None:
         """Record that the operation took effect and returned `result`."""
@@ -117,7 +124,7 @@ class History:
 
     def info(self, id: int, *, time_us: int | None = None) -> None:
         """Record that the outcome is unknown. The client's next operation belongs to a new process."""
-        operation = self._open(id)
+        operation = self._in_flight(id)
         self._given_up.add(id)
         self.operations[id] = replace(operation, returned_us=time_us)
         self._incarnations[operation.client] = self._incarnations.get(operation.client, 1) + 1
@@ -166,6 +173,7 @@ class History:
         return "".join(json.dumps(event, default=sorted) + "\n" for _, event in events)
 
     def _events(self) -> Iterator[tuple[int, dict[str, Any]]]:
+        """Yield (position, JSON object) for each invocation and response."""
         for op in self.operations:
             common = {"process": op.process, "f": op.f, "key": op.key}
             yield op.invoked, {**common, "type": "invoke", "value": op.value, "time": op.invoked_us}
@@ -176,21 +184,24 @@ class History:
                 )
 
     def _respond(self, id: int, outcome: Outcome, result: Any, time_us: int | None) -> None:
-        op, at = self._open(id), self._tick()
+        op = self._in_flight(id)
+        position = self._next_position()
+        # Positional arguments are much faster than `dataclasses.replace`.
         self.operations[id] = Operation(
             id, op.client, op.process, op.f, op.key, op.value, result, outcome,
-            op.invoked, at, op.invoked_us, time_us,
+            op.invoked, position, op.invoked_us, time_us,
         )  # fmt: skip
 
-    def _open(self, id: int) -> Operation:
-        operation = self.operations[id] if 0 <= id < len(self.operations) else None
-        if operation is None:
+    def _in_flight(self, id: int) -> Operation:
+        """Return the operation with this id. Raise ValueError unless it is still in flight."""
+        if not 0 <= id < len(self.operations):
             raise ValueError(f"operation {id} was never invoked; its response cannot be recorded")
+        operation = self.operations[id]
         if operation.outcome != "info" or id in self._given_up:
             raise ValueError(f"operation {operation} has already ended; end each operation only once")
         return operation
 
-    def _tick(self) -> int:
+    def _next_position(self) -> int:
         self._position += 1
         return self._position
 
@@ -206,8 +217,10 @@ def _response_value(operation: Operation) -> Any:
     return operation.result if operation.outcome == "ok" else operation.value
 
 
-def _grouped(operations: Iterable[Operation], name: Any) -> dict[Any, list[Operation]]:
+def _grouped(
+    operations: Iterable[Operation], group_of: Callable[[Operation], Any]
+) -> dict[Any, list[Operation]]:
     groups: dict[Any, list[Operation]] = {}
     for operation in operations:
-        groups.setdefault(name(operation), []).append(operation)
+        groups.setdefault(group_of(operation), []).append(operation)
     return groups

@@ -7,7 +7,7 @@ import os
 from collections.abc import Callable, Iterable, Mapping
 from contextvars import ContextVar
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from labkit.nodes.history import Operation
 from labkit.nodes.node import Effect
@@ -24,8 +24,9 @@ def effect_count(node: Any) -> int:
 
 def take_effects(node: Any, position: int = 0) -> list[Effect]:
     """Remove and return the running handler's effects, from `position` (a result of `effect_count`) on."""
-    taken, node._effects[position:] = node._effects[position:], []
-    return list(taken)
+    taken = list(node._effects[position:])
+    del node._effects[position:]
+    return taken
 
 
 def add_effects(node: Any, effects: Iterable[Effect]) -> None:
@@ -83,12 +84,32 @@ def scorecard_table(
     With `limits`, a further column shows each figure's limit, and marks the figures that exceed it.
     """
     limits = limits or {}
-    rows = [("Lower is better", "yours", "reference", "limit" if limits else "", "")]
+    rows = [_ScorecardRow("Lower is better", "yours", "reference", "limit" if limits else "", note="")]
     for name, figure in reference.items():
         measured = f"{yours[name]:,.1f}" if name in yours else "-"
         limit = f"{limits[name]:,}" if name in limits else ""
-        note = "too high" if name in limits and yours.get(name, 0) > limits[name] else ""
-        rows.append((name, measured, f"{figure:,.1f}", limit, note))
-    width = max(len(row[0]) for row in rows)
-    lines = ["{:{width}}{:>11}{:>11}{:>8}  {}".format(*row, width=width).rstrip() for row in rows]
-    return "\n".join([*lines, *(f"- {problem}" for problem in dict.fromkeys(problems))])
+        is_too_high = name in limits and yours.get(name, 0) > limits[name]
+        note = "too high" if is_too_high else ""
+        rows.append(_ScorecardRow(name, measured, f"{figure:,.1f}", limit, note))
+
+    lines = _aligned(rows)
+    lines += [f"- {problem}" for problem in dict.fromkeys(problems)]
+    return "\n".join(lines)
+
+
+class _ScorecardRow(NamedTuple):
+    """The cells of one line of a ``scorecard_table``."""
+
+    name: str
+    yours: str
+    reference: str
+    limit: str
+    note: str
+
+
+def _aligned(rows: list[_ScorecardRow]) -> list[str]:
+    width = max(len(row.name) for row in rows)
+    return [
+        f"{row.name:{width}}{row.yours:>11}{row.reference:>11}{row.limit:>8}  {row.note}".rstrip()
+        for row in rows
+    ]

@@ -1,4 +1,4 @@
-"""LEGACY PARSERS: recover fields from the text in released data formats.
+"""LEGACY PARSERS: recover fields from the text in the data formats of published versions of the kit.
 
 Notebooks, counterexamples, recordings and grades hold some information only as text. This is the only module
 that may match that text. Its patterns are frozen, because they describe data that already exists. Do not add
@@ -29,6 +29,9 @@ _NETWORK_ACTIONS: dict[str, network_change.Action] = {
     r"copying ": "copy",
     r"no longer copying ": "end copy",
 }
+"""The action of a network change, by a pattern for the start of its text. The first match counts."""
+_EXCEPTION_TYPE = re.compile(r"\b(?=\w*[A-Z])\w+(?=: )")
+"""Matches the type in "Type: message". It has a capital letter, unlike a prefix such as "cell 3:"."""
 _NO_CLOCK = "this check explores schedules without a clock"
 BLOCKED_CALL = r"BlockingCall: (\w+\(\)) "
 """Matches the exception for a blocking call, and captures the call."""
@@ -54,11 +57,16 @@ def read_exception(text: str) -> Raised:
     >>> read_exception("n1 raised KeyError: 'x'\n  cell 3, line 2, in on_start: table['x']")
     Raised(type='KeyError', frames=(('cell 3', 2),), reads_clock=False)
     """
+    reads_clock = _NO_CLOCK in text
     frames = list(_FRAME.finditer(text))
-    # Match "Type: message". A type name contains a capital letter, unlike a prefix such as "cell 3:".
-    name = re.search(r"\b(?=\w*[A-Z])\w+(?=: )", text[: frames[0].start()]) if frames else None
-    places = tuple((frame["file"], int(frame["line"])) for frame in frames)
-    return Raised(name[0] if name else "", places, _NO_CLOCK in text)
+    if not frames:
+        return Raised("", (), reads_clock)
+
+    before_traceback = text[: frames[0].start()]
+    type_match = _EXCEPTION_TYPE.search(before_traceback)
+    type_name = type_match[0] if type_match else ""
+    locations = tuple((frame["file"], int(frame["line"])) for frame in frames)
+    return Raised(type_name, locations, reads_clock)
 
 
 def exception_type(text: str) -> str:
@@ -72,8 +80,8 @@ def read_stub(message: str) -> str:
     >>> read_stub("Exercise 5.10: write it here"), read_stub("abstract method")
     ('5.10', '')
     """
-    found = re.search(r"\bexercise (\d{1,2}\.\d{1,2})\b", message, re.IGNORECASE)
-    return found[1] if found else ""
+    match = re.search(r"\bexercise (\d{1,2}\.\d{1,2})\b", message, re.IGNORECASE)
+    return match[1] if match else ""
 
 
 def read_result(text: str) -> str:
@@ -82,20 +90,27 @@ def read_result(text: str) -> str:
     >>> read_result("sends n1, n3 Vote(1, 'n2')").peers
     ('n1', 'n3')
     """
-    found = re.fullmatch(r"sends (?!\d+ other messages?$)((?:\S+, )*\S+) (.*)", text, re.DOTALL)
-    return Sending(text, tuple(found[1].split(", ")), found[2]) if found else text
+    match = re.fullmatch(r"sends (?!\d+ other messages?$)((?:\S+, )*\S+) (.*)", text, re.DOTALL)
+    if not match:
+        return text
+    peers, message = match.groups()
+    return Sending(text, tuple(peers.split(", ")), message)
 
 
 def released_text(value: Any) -> str:
     """Format a short message without field names, as in the "sends" of an older saved counterexample."""
     if type(value) is tuple:
-        return f"({', '.join(map(released_text, value))}{',' * (len(value) == 1)})"
+        items = ", ".join(map(released_text, value))
+        return f"({items},)" if len(value) == 1 else f"({items})"
     if not is_message(value) or short_form_of(value):
         return readable(value)
-    given = [(getattr(value, field.name), field.default) for field in fields(value)]
-    while given and given[-1][0] == given[-1][1]:
-        given.pop()
-    return f"{type(value).__name__}({', '.join(released_text(part) for part, _ in given)})"
+
+    # Trailing fields that have their default values are omitted.
+    shown_fields = list(fields(value))
+    while shown_fields and getattr(value, shown_fields[-1].name) == shown_fields[-1].default:
+        shown_fields.pop()
+    arguments = ", ".join(released_text(getattr(value, field.name)) for field in shown_fields)
+    return f"{type(value).__name__}({arguments})"
 
 
 def read_rule_change(text: str) -> NetworkChange:
@@ -117,14 +132,14 @@ def read_network_change(text: str) -> NetworkChange:
     >>> read_network_change("n1 → n2 healed").links
     frozenset({('n1', 'n2')})
     """
-    if found := re.fullmatch(r"(.+) → (.+) healed", text):
-        return NetworkChange(text, "heal", [(found[1], found[2])])
-    if found := re.fullmatch(r"(.+ )?healed", text):
-        return NetworkChange(text, "heal", nodes=(found[1] or "").split())
-    if found := re.fullmatch(r"(.+) ✗ (.+)", text):
-        return NetworkChange(text, "cut", [(found[1], found[2])])
-    if found := re.fullmatch(r"(.+) takes up to \S+ ms", text):
-        return NetworkChange(text, "slow", nodes=[found[1]])
+    if match := re.fullmatch(r"(.+) → (.+) healed", text):
+        return NetworkChange(text, "heal", [(match[1], match[2])])
+    if match := re.fullmatch(r"(.+ )?healed", text):
+        return NetworkChange(text, "heal", nodes=(match[1] or "").split())
+    if match := re.fullmatch(r"(.+) ✗ (.+)", text):
+        return NetworkChange(text, "cut", [(match[1], match[2])])
+    if match := re.fullmatch(r"(.+) takes up to \S+ ms", text):
+        return NetworkChange(text, "slow", nodes=[match[1]])
     if " | " in text:
         sides = [tuple(side.split()) for side in text.split(" | ")]
         return NetworkChange(text, "cut", network_change.partition(sides).links)

@@ -45,6 +45,8 @@ __all__ = [
 NodeId = str
 """The id of a node or client, such as ``"n1"``."""
 
+JSON_INT_LIMIT = 1 << 53
+"""Every JSON reader represents an int of a smaller magnitude exactly. Other ints are encoded in hex."""
 
 T = TypeVar("T")
 
@@ -77,9 +79,11 @@ def encode(value: Any) -> Any:
     if kind is str or kind is bool or value is None:
         return value
     if kind is int:
-        return value if abs(value) < 1 << 53 else {"int": hex(check_plain(value, "this number", 0))}
+        if abs(value) < JSON_INT_LIMIT:
+            return value
+        return {"int": hex(check_plain(value, "this number", 0))}
     if kind is float:
-        return {"infinite" if math.isinf(value) else "float": repr(_not_nan(value))}
+        return _encode_float(value)
     if kind is bytes:
         return {"bytes": base64.b64encode(value).decode()}
     if kind is tuple:
@@ -94,9 +98,12 @@ def encode(value: Any) -> Any:
     raise NotPlainData(refusal(value, "this value"))
 
 
-def _not_nan(value: float) -> float:
-    """Refuse NaN. Infinity is not plain data either, but it must be encodable, because views contain it."""
-    return value if math.isinf(value) else float(check_plain(value, "this number", 0))
+def _encode_float(value: float) -> dict[str, str]:
+    """Encode a float, but refuse NaN. Infinity is not plain data either, but views of state contain it."""
+    if math.isinf(value):
+        return {"infinite": repr(value)}
+    check_plain(value, "this number", 0)
+    return {"float": repr(value)}
 
 
 def member_key(member: Enum) -> str | int:
@@ -131,7 +138,7 @@ def classes_of(namespace: Mapping[str, Any]) -> dict[str, type]:
 
     To decode a program's values, use ``classes.program_classes``, which also finds nested classes.
     """
-    return {thing.__name__: thing for thing in namespace.values() if is_value_class(thing)}
+    return {value.__name__: value for value in namespace.values() if is_value_class(value)}
 
 
 def _decode(encoded: Any, classes: Mapping[str, type], depth: int) -> Any:
@@ -168,7 +175,7 @@ def _decode_float(body: Any, _classes: Mapping[str, type], _depth: int) -> float
 
 
 def _decode_int(body: Any, _classes: Mapping[str, type], _depth: int) -> int:
-    if len(body) > INT_BITS_MAX // 4 + 3:
+    if len(body) > INT_BITS_MAX // 4 + len("-0x"):  # a hex digit has 4 bits
         raise ValueError(f"an encoded int exceeds the limit of {INT_BITS_MAX} bits")
     return int(body, 16)
 

@@ -13,13 +13,18 @@ LEARNERS = "labkit_program_"
 
 def namespaces_of(namespace: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     """Return `namespace`, followed by the namespaces of the other files of the same program."""
-    return [namespace, *(other for other in namespace.get(FILES, {}).values() if other is not namespace)]
+    files = namespace.get(FILES, {})
+    others = [other for other in files.values() if other is not namespace]
+    return [namespace, *others]
 
 
 def file_of(namespace: Mapping[str, Any]) -> str:
     """Return the name of the file that has this namespace, or "" unless the program has several files."""
-    files = namespace.get(FILES, {}).items()
-    return next((file for file, names in files if names is namespace and file.endswith(".py")), "")
+    files: Mapping[str, Mapping[str, Any]] = namespace.get(FILES, {})
+    for file_name, file_namespace in files.items():
+        if file_namespace is namespace and file_name.endswith(".py"):
+            return file_name
+    return ""
 
 
 def is_learners(namespace: Mapping[str, Any]) -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from itertools import permutations
+from itertools import permutations, product
 from typing import Any, Literal
 
 from labkit.nodes.message import NodeId
@@ -38,7 +38,8 @@ class NetworkChange(str):
         rule: str = "",
     ) -> NetworkChange:
         change = super().__new__(cls, text)
-        change.action, change.rule = action, rule
+        change.action = action
+        change.rule = rule
         change.links = frozenset((source, destination) for source, destination in links)
         change.nodes = frozenset(nodes)
         return change
@@ -60,8 +61,13 @@ class NetworkChange(str):
 
 def partition(sides: list[tuple[NodeId, ...]]) -> NetworkChange:
     """Describe a partition, which cuts the links between different `sides` in both directions."""
-    links = ((a, b) for side, other in permutations(sides, 2) for a in side for b in other if a != b)
-    return NetworkChange(" | ".join(" ".join(side) for side in sides), "cut", links)
+    links = []
+    for side, other_side in permutations(sides, 2):
+        for source, destination in product(side, other_side):
+            if source != destination:
+                links.append((source, destination))
+    text = " | ".join(" ".join(side) for side in sides)
+    return NetworkChange(text, "cut", links)
 
 
 def cut(source: NodeId, destination: NodeId) -> NetworkChange:
@@ -76,11 +82,12 @@ def slow(id: NodeId, delay_ms: tuple[float, float]) -> NetworkChange:
 
 def set_link(ends: Iterable[NodeId], settings: Mapping[str, Any]) -> NetworkChange:
     """Describe new `settings` for one directed link, or for all links if `ends` is empty."""
-    what = ", ".join(f"{name}={value}" for name, value in settings.items())
+    assignments = ", ".join(f"{name}={value}" for name, value in settings.items())
     link = " → ".join(ends)
     has_no_faults = all(settings.get(name) == 0 for name in ("loss", "duplication", "tail"))
     action: Action = "reliable" if has_no_faults and not link else "link"
-    return NetworkChange(f"{link or 'all links'}: {what}", action)
+    subject = link or "all links"
+    return NetworkChange(f"{subject}: {assignments}", action)
 
 
 def set_clock(id: NodeId, ahead_ms: float, drift_ppm: int) -> NetworkChange:
@@ -89,18 +96,24 @@ def set_clock(id: NodeId, ahead_ms: float, drift_ppm: int) -> NetworkChange:
     >>> set_clock("n1", 0, 5_000_000), set_clock("n2", -200, -45_000)
     ("n1's clock runs 6 times as fast", "n2's clock runs 4.5% slow, and is 200 ms behind")
     """
+    text = f"{id}'s clock runs {_clock_speed(drift_ppm)}"
+    if abs(ahead_ms) >= 1:
+        direction = "ahead" if ahead_ms > 0 else "behind"
+        text += f", and is {abs(ahead_ms):,.0f} ms {direction}"
+    return NetworkChange(text, "clock" if drift_ppm else "normal clock")
+
+
+def _clock_speed(drift_ppm: int) -> str:
     rate = 1 + drift_ppm / 1_000_000
     if rate >= 2:
-        speed = f"{rate:.3g} times as fast"
-    elif rate <= 0.5:
-        speed = f"at {100 * rate:.3g}% of the normal rate"
-    elif drift_ppm:
-        speed = f"{abs(drift_ppm) / 10_000:.3g}% {'fast' if drift_ppm > 0 else 'slow'}"
-    else:
-        speed = "at the normal rate"
-    offset = f", and is {abs(ahead_ms):,.0f} ms {'ahead' if ahead_ms > 0 else 'behind'}"
-    text = f"{id}'s clock runs {speed}{offset if abs(ahead_ms) >= 1 else ''}"
-    return NetworkChange(text, "clock" if drift_ppm else "normal clock")
+        return f"{rate:.3g} times as fast"
+    if rate <= 0.5:
+        return f"at {100 * rate:.3g}% of the normal rate"
+    if not drift_ppm:
+        return "at the normal rate"
+    percent = abs(drift_ppm) / 10_000
+    direction = "fast" if drift_ppm > 0 else "slow"
+    return f"{percent:.3g}% {direction}"
 
 
 def heal(*ids: NodeId) -> NetworkChange:

@@ -7,6 +7,8 @@ tests can expose bugs such as sending a reply before saving the state.
 
 A node must use only ``now_ms`` for time and ``self.random`` for randomness. It must not use sockets, files or
 threads. In a crash, the node loses its attributes but keeps its ``storage``.
+
+A node may send and save only *plain data*: immutable values such as numbers, strings, tuples and messages.
 """
 
 from __future__ import annotations
@@ -28,8 +30,10 @@ from labkit.state.declaration import Show
 
 HANDLERS = ("on_start", "on_message", "on_timer", "on_invoke")
 LOG_MIN = 8
+"""The length from which a saved tuple is treated as a log, of which only the new entries are validated."""
 TIMER_MS_MAX = 10_000_000
 _SENDABLE_MESSAGES: set[type] = set()
+"""The message classes that ``send`` has validated, and need not validate again."""
 
 
 @portable
@@ -40,18 +44,23 @@ class NodeRandom(random.Random):
     """
 
     def __init__(self, seed: str, count: int = 0) -> None:
-        self.seed_text, self.count, self.gauss_next = seed, count, None  # skips the base class's seeding
+        # The base class's constructor is not called, because its seeding is not needed.
+        self.seed_text = seed
+        self.count = count
+        self.gauss_next = None
 
     def getrandbits(self, k: int, /) -> int:
-        bits, value = 0, 0
+        bits = 0
+        value = 0
         while bits < k:
             self.count += 1
             digest = hashlib.blake2b(f"{self.seed_text}/{self.count}".encode(), digest_size=32).digest()
-            value, bits = value << 256 | int.from_bytes(digest), bits + 256
+            value = (value << 256) | int.from_bytes(digest)
+            bits += 256
         return value >> (bits - k)
 
     def random(self) -> float:
-        return self.getrandbits(53) / (1 << 53)
+        return self.getrandbits(53) / (1 << 53)  # a float has 53 significant bits
 
 
 class Storage:
@@ -60,12 +69,14 @@ class Storage:
     __slots__ = ("_effects", "_fields", "_logs")
 
     def __init__(self, fields: Mapping[str, Any], effects: list[Effect]) -> None:
-        self._fields, self._effects = dict(fields), effects
-        self._logs: dict[str, tuple[Any, ...]] = {}
+        self._fields = dict(fields)
+        self._effects = effects
+        self._logs: dict[str, tuple[Any, ...]] = {}  # the last validated log under each name
 
     def save(self, **fields: Any) -> None:
         """Persist `fields`, which must be plain data. They are durable before the node's next effect."""
         for name, value in fields.items():
+            # Nodes save long logs again and again, so avoid validating their entries each time.
             is_checked = type(value) is tuple and (
                 value is self._fields.get(name) or self._is_log(name, value)
             )
@@ -89,9 +100,10 @@ class Storage:
         """
         if len(value) < LOG_MIN:
             return False
-        known = self._logs.get(name, ())
-        start = len(known) if value[: len(known)] == known else 0
-        if is_log := all(map(is_sendable, map(type, value[start:]))):
+        validated = self._logs.get(name, ())
+        first_new = len(validated) if value[: len(validated)] == validated else 0
+        is_log = all(map(is_sendable, map(type, value[first_new:])))
+        if is_log:
             self._logs[name] = value
         return is_log
 
@@ -109,13 +121,16 @@ def why_it_never_runs(function: object) -> tuple[str, str] | None:
 def _refuse_unusable_members(cls: type) -> None:
     """Raise TypeError if a handler of a node class cannot run, or if the kit's attributes hide a method."""
     for name in HANDLERS:
-        if reason := why_it_never_runs(getattr(cls, name, None)):
+        if problem := why_it_never_runs(getattr(cls, name, None)):
+            reason, advice = problem
             raise TypeError(
-                f"{cls.__name__}.{name} {reason[0]}, but a handler must be an ordinary method. {reason[1]}"
+                f"{cls.__name__}.{name} {reason}, but a handler must be an ordinary method. {advice}"
             )
+
     for name in ("id", "peers", "random", "storage"):
         member = getattr(cls, name)
-        if isinstance(member, FunctionType) or (isinstance(member, property) and member.fset is None):
+        is_read_only = isinstance(member, property) and member.fset is None
+        if isinstance(member, FunctionType) or is_read_only:
             raise TypeError(
                 f"{cls.__name__}.{name} has the name of the kit's attribute self.{name}. Rename yours."
             )
@@ -130,16 +145,16 @@ class Node:
     """
 
     __slots__ = ("_effects", "_handler_args", "_now_us", "_system", "id", "peers", "random", "storage")
-    _states_facts: ClassVar[bool] = False
+    _states_facts: ClassVar[bool] = False  # whether the class overrides `facts`
 
     id: NodeId
     peers: tuple[NodeId, ...]
     storage: Storage
     random: random.Random
-    _effects: list[Effect]
+    _effects: list[Effect]  # requested so far by the running handler
     _handler_args: tuple[Any, ...]
-    _now_us: int | None
-    _system: frozenset[NodeId]
+    _now_us: int | None  # None in a run without a clock
+    _system: frozenset[NodeId]  # every id that the node may send to, including clients
 
     def __init_subclass__(cls) -> None:
         if "__init__" in cls.__dict__ or "__new__" in cls.__dict__:
@@ -182,9 +197,10 @@ class Node:
     def send(self, peer: NodeId, message: Any) -> None:
         """Send `message` to `peer`. The network may drop, delay, duplicate or reorder it."""
         if peer not in self._system:
+            peer_list = ", ".join(self.peers) or "(none)"
             raise ValueError(
                 f"{self.id} tried to send {type(message).__name__} to {peer!r}, but its peers are "
-                f"{', '.join(self.peers) or '(none)'}. Send to a peer, or to the source of a message."
+                f"{peer_list}. Send to a peer, or to the source of a message."
             )
         if type(message) not in _SENDABLE_MESSAGES:
             _check_message(self.id, peer, message)
@@ -211,7 +227,9 @@ class Node:
 
     def cancel_timer(self, name: Any) -> None:
         """Cancel the timer `name`, if it is pending."""
-        self._effects.append(("cancel_timer", name if type(name) is str else plain(name, "a timer's name")))
+        if type(name) is not str:
+            plain(name, "a timer's name")
+        self._effects.append(("cancel_timer", name))
 
     @property
     def now_ms(self) -> float:
@@ -237,8 +255,8 @@ class Client(Node):
 
     def complete(self, operation: Operation, result: Any = None) -> None:
         """Report that `operation` took effect and returned `result`."""
-        id = _operation_id(self, operation)
-        self._effects.append(("ok", id, plain(result, f"the result of {operation.f}")))
+        operation_id = _operation_id(self, operation)
+        self._effects.append(("ok", operation_id, plain(result, f"the result of {operation.f}")))
 
     def fail(self, operation: Operation) -> None:
         """Report that `operation` did not take effect and never will."""
@@ -249,14 +267,14 @@ class Client(Node):
         self._effects.append(("info", _operation_id(self, operation)))
 
 
-def _check_message(id: NodeId, peer: NodeId, message: Any) -> None:
+def _check_message(sender: NodeId, peer: NodeId, message: Any) -> None:
     """Raise NotPlainData unless `message` can be sent. If its class always can, remember that."""
     if not is_message(message):
         raise NotPlainData(
-            f"{id} tried to send a {type(message).__name__} to {peer}. "
+            f"{sender} tried to send a {type(message).__name__} to {peer}. "
             "Send a message: an instance of a class decorated with @message."
         )
-    plain(message, f"{id}'s message to {peer}")
+    plain(message, f"{sender}'s message to {peer}")
     if type(message) in SENDABLE:
         _SENDABLE_MESSAGES.add(type(message))
 
@@ -282,8 +300,12 @@ def set_own_attributes(node: Node, state: dict[str, Any]) -> None:
 
 @lru_cache(maxsize=256)
 def _own_slots(cls: type) -> tuple[str, ...]:
-    members = (item for base in cls.__mro__ if base is not Node for item in vars(base).items())
-    return tuple(name for name, member in members if isinstance(member, MemberDescriptorType))
+    """Return the names of the slots that a node class adds to those of ``Node``."""
+    slots = []
+    for base in cls.__mro__:
+        if base is not Node:
+            slots += [name for name, member in vars(base).items() if isinstance(member, MemberDescriptorType)]
+    return tuple(slots)
 
 
 def _operation_id(client: Client, operation: Any) -> int:
@@ -311,7 +333,7 @@ def make_node(
     node._handler_args = ()
     node._now_us = None
     node.id = id
-    node.peers = _others(id, tuple(peers))
+    node.peers = _sorted_peers(id, tuple(peers))
     node._system = frozenset(system)
     node.storage = Storage(storage, node._effects)
     node.random = NodeRandom(seed)
@@ -319,16 +341,16 @@ def make_node(
 
 
 @lru_cache(maxsize=256)
-def _others(id: NodeId, peers: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
-    return tuple(sorted(peer for peer in peers if peer != id))
+def _sorted_peers(node_id: NodeId, peers: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
+    return tuple(sorted(peer for peer in peers if peer != node_id))
 
 
 def newly_stated(node: Node, stated: dict[Any, Any]) -> list[Effect]:
     """Return effects for the node's new or changed facts, and record them in the cache `stated`."""
     effects: list[Effect] = []
     for key, value in node.facts():
-        known = stated.get(key, stated)  # the dict is its own sentinel for a missing key
-        if known is stated or (known is not value and known != value):
+        previous = stated.get(key, stated)  # the dict is its own sentinel for a missing key
+        if previous is stated or (previous is not value and previous != value):
             if not surely_plain((key, value)):
                 plain(value, "a fact's value")
                 plain(key, "a fact's key")
@@ -346,12 +368,13 @@ def _limits_us(after_ms: float, or_up_to_ms: float | None) -> tuple[int, int]:
     return round(after_ms * 1000), round(most_ms * 1000)
 
 
-def _delay_error(id: NodeId, name: Any, after_ms: Any, or_up_to_ms: Any) -> str:
+def _delay_error(node_id: NodeId, name: Any, after_ms: Any, or_up_to_ms: Any) -> str:
     """Return the error message for an invalid timer delay."""
-    for limit in (after_ms, after_ms if or_up_to_ms is None else or_up_to_ms):
+    most_ms = after_ms if or_up_to_ms is None else or_up_to_ms
+    for limit in (after_ms, most_ms):
         if not isinstance(limit, (int, float)) or not 0 <= limit <= TIMER_MS_MAX:
             return (
-                f"{id} set timer {name!r} to {limit!r} ms, which is not a valid delay. "
+                f"{node_id} set timer {name!r} to {limit!r} ms, which is not a valid delay. "
                 f"Use a number from 0 to {TIMER_MS_MAX}."
             )
-    return f"{id} set timer {name!r} to between {after_ms} and {or_up_to_ms} ms. Put the smaller first."
+    return f"{node_id} set timer {name!r} to between {after_ms} and {or_up_to_ms} ms. Put the smaller first."

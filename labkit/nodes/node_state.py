@@ -1,15 +1,19 @@
-"""Take the snapshot of a node that reports and the debugger display (see ``labkit.state``)."""
+"""Take the snapshot of a node that reports and the debugger display (see ``labkit.state``).
+
+A snapshot holds a copy of the node's attributes, and its *display*: the fields that the node's
+``__display__`` method declares to be the most important. *Given* code is the code that a lab provides. Unlike
+a learner's code, it is trusted not to change a node while displaying it.
+"""
 
 from __future__ import annotations
 
 import io
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import redirect_stdout, suppress
 from copy import deepcopy
 from functools import cached_property, lru_cache
 from inspect import getattr_static
-from itertools import chain
 from traceback import format_exception_only
 from types import CodeType, FunctionType
 from typing import Any
@@ -37,11 +41,14 @@ def snapshot_of(handle: Any, previous: Snapshot | None = None) -> Snapshot:
         attributes = {str(name): value for name, value in own_attributes(node).items()}
         attributes |= _class_changes(type(node), previous.attributes)
         live = Instance(attributes, type(node).__name__, RULES.private_names(type(node)))
-        found = Snapshot(snapshot(live, previous.attributes, RULES), display_of(node))
+        current = Snapshot(snapshot(live, previous.attributes, RULES), display_of(node))
     else:  # a node in another process
-        found = handle.snapshot() if hasattr(handle, "snapshot") else Snapshot(handle.attributes())
-        found = found._replace(attributes=snapshot(found.attributes, previous.attributes))
-    return found._replace(display=previous.display) if found.display == previous.display else found
+        current = handle.snapshot() if hasattr(handle, "snapshot") else Snapshot(handle.attributes())
+        current = current._replace(attributes=snapshot(current.attributes, previous.attributes))
+
+    if current.display == previous.display:
+        return current._replace(display=previous.display)
+    return current
 
 
 def _class_changes(cls: type, previous: Mapping[str, Any]) -> dict[str, LastChange]:
@@ -51,12 +58,12 @@ def _class_changes(cls: type, previous: Mapping[str, Any]) -> dict[str, LastChan
     reports no change, which may stem from an earlier run. A constant never changes, and so never appears.
     """
     changes = {name: last for name, last in previous.items() if isinstance(last, LastChange)}
-    is_first = not getattr(previous, "class_name", "")
+    is_first_snapshot = not getattr(previous, "class_name", "")
     for owner, name, value in _class_containers(cls):
         seen = _last_seen(owner)
         before = seen.get(name, MISSING)
         seen[name] = snapshot(value, before, RULES)
-        if not (is_first or before is MISSING or is_unchanged(seen[name], before)):
+        if not (is_first_snapshot or before is MISSING or is_unchanged(seen[name], before)):
             number = changes[name].number + 1 if name in changes else 1
             changes[name] = LastChange(number, before, seen[name])
     return changes
@@ -80,9 +87,10 @@ def _last_seen(_owner: type) -> dict[str, Any]:
 
 def display_of(node: Any) -> Display:
     """Run a node's ``__display__``. If it raises, keep what it has declared up to that point."""
-    show, kind = Show(), type(node)
+    show = Show()
     try:
-        (node if _is_trusted(kind.__display__) else _StandIn(node)).__display__(show)
+        target = node if _is_trusted(type(node).__display__) else _StandIn(node)
+        target.__display__(show)
     except (Exception, SystemExit) as error:  # for example, on_start did not finish
         return show.display(format_exception_only(error)[-1].strip())
     return show.display()
@@ -101,7 +109,7 @@ class _StandIn:
 
     def __init__(self, node: Node) -> None:
         self.__node = node
-        self.__copies: dict[int, Any] = {id(node): self}
+        self.__copies: dict[int, Any] = {id(node): self}  # the memo of `deepcopy`
 
     def __getattribute__(self, name: str) -> Any:
         """Pass for an instance of the node's class, which ``super()`` requires."""
@@ -112,7 +120,9 @@ class _StandIn:
         if isinstance(member, _METHODS) and name not in own_attributes(self.__node):
             return member.__get__(self)
         value = getattr(self.__node, name)
-        for part in (value, *getattr(value, "__dict__", {}).values()):  # a long log needs no deep copy
+        # A long log of immutable entries needs no deep copy, so put a shallow one in the memo.
+        value_attributes = getattr(value, "__dict__", {})
+        for part in (value, *value_attributes.values()):
             if type(part) in (list, tuple) and surely_plain(part):
                 self.__copies.setdefault(id(part), part[:])
         return value if surely_plain((value,)) else deepcopy(value, self.__copies)
@@ -125,18 +135,28 @@ def observed_snapshot(
 
     An observation holds a dict as a tuple of pairs. Those that the node declares become dicts again.
     """
-    display, attributes = Display(), dict(observed)
+    display = Display()
+    attributes = dict(observed)
     with suppress(Exception):  # the source may have no program, or one that no longer loads
-        program = getattr(source, "program", None) or _loaded(
-            getattr(source, "bundle", None) or source.recording().bundle
-        )
-        role = program.role(dict(source.system.members)[id])
+        program = _program_of(source)
+        class_name = dict(source.system.members)[id]
+        role = program.role(class_name)
         display = _display_from(role, id, source.system.node_ids, {**storage, **observed}, program.classes)
+
     for field in display.fields.values():
         if field.is_dict and field.name in attributes:
             with suppress(TypeError, ValueError):
                 attributes[field.name] = dict(attributes[field.name])
     return Snapshot(attributes, display)
+
+
+def _program_of(source: Any) -> LocalProgram:
+    """Return the program of a cluster or a recording. If it has only the source text (a bundle), load it."""
+    program: LocalProgram | None = getattr(source, "program", None)
+    if program:
+        return program
+    bundle = getattr(source, "bundle", None) or source.recording().bundle
+    return _loaded(bundle)
 
 
 @lru_cache(maxsize=4)
@@ -147,7 +167,7 @@ def _loaded(bundle: Any) -> LocalProgram:
 
 def _display_from(
     role: type[Node],
-    id: NodeId,
+    node_id: NodeId,
     nodes: tuple[NodeId, ...],
     values: Mapping[str, Any],
     classes: Mapping[str, type],
@@ -158,7 +178,7 @@ def _display_from(
         return decode(encode(values.get(name)), classes)  # an Enum member must be the one that `role` knows
 
     stand_in = type(role.__name__, (role,), {"__getattr__": look_up})
-    display = display_of(make_node(stand_in, id, nodes, system=nodes, storage=values, seed=""))
+    display = display_of(make_node(stand_in, node_id, nodes, system=nodes, storage=values, seed=""))
     return display._replace(error="")
 
 
@@ -169,23 +189,38 @@ def private_names(cls: type) -> frozenset[str]:
     A learner's own ``self._count`` is not among them, even in a subclass of a given class. Nor is a field
     that the class shows in its ``repr``, such as the contents of a store.
     """
-    members = (member for base in cls.__mro__ for member in vars(base).values())
-    codes = [member.__code__ for member in members if isinstance(member, FunctionType)]
-    used = {name for code in codes if _is_given(code) for name in code.co_names if name[0] == "_"}
-    return frozenset(used.difference(*(code.co_names for code in codes if code.co_name == "__repr__")))
+    used_by_given: set[str] = set()
+    shown_in_repr: set[str] = set()
+    for code in _method_codes(cls.__mro__):
+        if _is_given(code):
+            used_by_given.update(name for name in code.co_names if name[0] == "_")
+        if code.co_name == "__repr__":
+            shown_in_repr.update(code.co_names)
+    return frozenset(used_by_given - shown_in_repr)
 
 
 def is_given_class(cls: type[Node]) -> bool:
     """Whether a lab provides all methods of a node's class, beyond those of the kit."""
     bases = [base for base in cls.__mro__ if not base.__module__.startswith("labkit.")]
-    members = chain.from_iterable(vars(base).values() for base in bases)
-    return all(_is_given(member.__code__) for member in members if isinstance(member, FunctionType))
+    return all(_is_given(code) for code in _method_codes(bases))
+
+
+def _method_codes(classes: Iterable[type]) -> Iterator[CodeType]:
+    """Yield the code object of each ordinary method that these classes define."""
+    for cls in classes:
+        for member in vars(cls).values():
+            if isinstance(member, FunctionType):
+                yield member.__code__
 
 
 def _is_given(code: CodeType) -> bool:
-    return is_given(label_of(code.co_filename).replace("\\", "/").rpartition("/")[2].partition(".py")[0])
+    path = label_of(code.co_filename).replace("\\", "/")
+    file_name = path.rpartition("/")[2]
+    module_name = file_name.partition(".py")[0]
+    return is_given(module_name)
 
 
 RULES = Rules(
     opaque=(Node, Storage), immutable=(Operation,), private_names=private_names, member_text=readable
 )
+"""How ``snapshot`` treats the kit's own classes when it finds them among a node's attributes."""

@@ -37,7 +37,8 @@ def sample(self: Random, population: Any, k: int, *, counts: Any = None) -> list
     if counts is not None:
         counts = list(counts)
         if not any(counts) and len(counts) == len(population):  # older versions refuse this
-            population, counts = (), None
+            population = ()
+            counts = None
     return Random.sample(self, population, k, counts=counts)
 
 

@@ -17,7 +17,11 @@ from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import counted
 
-STEP_LINES_MAX, SAMPLE_STEPS_MAX, LINE_MAX = 5, 20, 200
+STEP_LINES_MAX = 5
+"""The number of lines that are shown for one step, which is one call of a handler."""
+SAMPLE_STEPS_MAX = 20
+LINE_MAX = 200
+"""The number of characters at which a line is cut."""
 
 
 def bounded(texts: Iterable[str]) -> tuple[str, ...]:
@@ -27,9 +31,9 @@ def bounded(texts: Iterable[str]) -> tuple[str, ...]:
     ('a', 'b', 'c', 'd', 'e', '… and 2 more lines')
     """
     lines = [line for text in texts for line in text.splitlines()]
-    rest = len(lines) - STEP_LINES_MAX
+    omitted = len(lines) - STEP_LINES_MAX
     shown = tuple(cut(line, LINE_MAX) for line in lines[:STEP_LINES_MAX])
-    return (*shown, f"… and {counted(rest, 'more line')}") if rest > 0 else shown
+    return (*shown, f"… and {counted(omitted, 'more line')}") if omitted > 0 else shown
 
 
 def printed_by(effects: Iterable[tuple[Any, ...]]) -> tuple[str, ...]:
@@ -52,12 +56,16 @@ class Sample:
             return
         if is_first or not self.steps:
             self.steps.append((_describe(node, arguments), []))
-        self.steps[-1][1].append(text)
+        _, texts = self.steps[-1]
+        texts.append(text)
 
     def replace_last(self, old: str, new: str) -> None:
         """Replace the last recorded text, if it is `old`. A line may be written in several parts."""
-        if self.steps and self.steps[-1][1][-1] is old:
-            self.steps[-1][1][-1] = new
+        if not self.steps:
+            return
+        _, texts = self.steps[-1]
+        if texts[-1] is old:
+            texts[-1] = new
 
     def lines(self) -> tuple[tuple[str, tuple[str, ...]], ...]:
         """Return (step description, truncated output) for each recorded handler call."""
@@ -69,6 +77,7 @@ sample: ContextVar[Sample | None] = ContextVar("sample", default=None)
 
 
 def _describe(node: NodeId, arguments: tuple[Any, ...]) -> str:
+    """Describe a handler call. Its `arguments` reveal which handler it is."""
     match arguments:
         case source, message:
             return str(Step("deliver", node, source, message))

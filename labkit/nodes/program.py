@@ -11,7 +11,7 @@ import inspect
 import sys
 from collections.abc import Iterable, Mapping
 from importlib import import_module
-from typing import Any, Protocol
+from typing import Any, Protocol, TypeGuard
 
 from labkit.nodes.classes import program_classes
 from labkit.nodes.handle import Handle, LocalHandle, explain, is_given, view
@@ -56,7 +56,8 @@ class LocalProgram:
     """A program that runs in this process. Its classes and functions are looked up in `namespace`."""
 
     def __init__(self, namespace: Mapping[str, Any]) -> None:
-        self.namespace, self.nodes = namespace, 0
+        self.namespace = namespace
+        self.nodes = 0  # the number of handles created
         self.classes: Mapping[str, type] = program_classes(namespace)
 
     @classmethod
@@ -65,7 +66,8 @@ class LocalProgram:
         namespace: dict[str, Any] = {}
         for role in roles:
             for module in (*_sibling_modules(role.__module__), role.__module__):
-                namespace |= vars(sys.modules[module]) if module in sys.modules else {}
+                if module in sys.modules:
+                    namespace |= vars(sys.modules[module])
         namespace |= {role.__name__: role for role in roles}
         return cls(namespace)
 
@@ -76,11 +78,11 @@ class LocalProgram:
         return LocalHandle(self.role(role), id, peers, system, seed)
 
     def call(self, function: str, *given: Any) -> Any:
-        found = self.namespace.get(function) or self._stub(function)
-        if not callable(found):
+        target = self.namespace.get(function) or self._stub(function)
+        if not callable(target):
             raise MissingFunction(f"there is no function {function!r}; define it in its exercise's cell")
         try:
-            return view(found(*given))
+            return view(target(*given))
         except NotImplementedError as error:
             raise Unwritten(str(error)) from error
         except Exception as error:
@@ -97,18 +99,22 @@ class LocalProgram:
 
     def role(self, name: str) -> type[Node]:
         """The node class called `name`."""
-        found = self.namespace.get(name)
-        if not (inspect.isclass(found) and issubclass(found, Node)):
-            nodes = sorted(n for n, c in self.namespace.items() if inspect.isclass(c) and issubclass(c, Node))
-            raise ProgramError(
-                f"there is no node class {name!r}; the program has {', '.join(nodes) or 'none'}"
-            )
-        return found
+        cls = self.namespace.get(name)
+        if _is_node_class(cls):
+            return cls
+        role_names = sorted(role_name for role_name, value in self.namespace.items() if _is_node_class(value))
+        available = ", ".join(role_names) or "none"
+        raise ProgramError(f"there is no node class {name!r}; the program has {available}")
 
     def findings(self, roles: Iterable[str]) -> list[Any]:
         """Return the lint findings for these node classes."""
-        lint = import_module("labkit.mistakes.lint")  # a package above this one, but the method is released
+        # That package depends on this one, so it is imported late. This method is released, and cannot move.
+        lint = import_module("labkit.mistakes.lint")
         return [finding for name in sorted(set(roles)) for finding in lint.findings_in(self.role(name))]
+
+
+def _is_node_class(value: object) -> TypeGuard[type[Node]]:
+    return inspect.isclass(value) and issubclass(value, Node)
 
 
 def _sibling_modules(module: str) -> list[str]:

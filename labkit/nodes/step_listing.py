@@ -1,10 +1,19 @@
-"""Lay out the numbered steps of a counterexample as text, with one effect on each line."""
+"""Lay out the numbered steps of a counterexample as text, with one effect on each line.
+
+A *step* is one call of a node's handler. Its *head* describes the input, and its *results* are the effects
+and the state changes::
+
+    1  n1 → n2  Ping(1)  sends n1 Pong(1)
+                         state: count 0→1
+
+A counterexample is either a *schedule*, with every step of a short run, or an *excerpt* of a long run.
+"""
 
 from __future__ import annotations
 
 import textwrap
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from labkit.nodes import wording
 from labkit.nodes.effect_lines import EFFECTS_MAX, EffectLine, shortened
@@ -19,6 +28,9 @@ LINE_MAX = 109
 HEAD_MAX = 120
 """The width at which a line is wrapped."""
 INPUT_COLUMNS = 40
+"""The greatest width of the column of heads."""
+_SENT_MESSAGE_MAX = VALUE_MAX // 2
+"""A sent message with a longer text may be shown by its class alone."""
 DETAILS_MAX = 3
 """The usual number of lines for a step's state changes. With fewer, its effects are shortened too."""
 EXCERPT_EFFECTS = {1: 1, 2: 3}
@@ -27,47 +39,61 @@ SCHEDULE_EFFECTS = {1: 4, 2: 5}
 MARGIN = " " * 9
 
 
+class _NumberedMessage(NamedTuple):
+    """A message, and the number of the step that delivers it."""
+
+    number: int
+    message: Any
+
+
 def heads(steps: Numbered) -> list[str]:
     """Describe each step's input.
 
     A long message is shown as a diff against the previous long message of the same class.
     """
     texts = []
-    latest: dict[type, tuple[int, Any]] = {}
+    latest_by_class: dict[type, _NumberedMessage] = {}
     for number, formatted in steps:
         step = formatted.step
         if len(step.stored_values) > 1 and len(str(formatted)) > VALUE_MAX:
             texts.append(wording.starts(step.node, step.stored_values, one_per_line=True))
         elif step.kind == "deliver" and is_long(step.data) and not formatted.application:
-            earlier = latest.get(type(step.data))
-            texts.append(formatted.text(_compared(step.data, *earlier) if earlier else ""))
-            latest[type(step.data)] = number, step.data
+            earlier = latest_by_class.get(type(step.data))
+            comparison = _compared_with_earlier(step.data, earlier) if earlier else ""
+            texts.append(formatted.text(comparison))
+            latest_by_class[type(step.data)] = _NumberedMessage(number, step.data)
         else:
             texts.append(str(formatted))
     return texts
 
 
-def _compared(message: Any, number: int, earlier: Any) -> str:
-    """Describe `message` by how it differs from that of step `number`. Return "" if that is no shorter."""
-    same = f"{type(message).__name__} as in {number}"
-    if message == earlier:
-        return same
-    changed = difference(message, earlier)
-    is_clearer = len(changed) <= VALUE_MAX or brief(message) == brief(earlier)
-    return cut(f"{same}, but {changed}", 2 * VALUE_MAX) if changed and is_clearer else ""
+def _compared_with_earlier(message: Any, earlier: _NumberedMessage) -> str:
+    """Describe `message` by how it differs from an earlier one. Return "" if that is no shorter."""
+    reference = f"{type(message).__name__} as in {earlier.number}"
+    if message == earlier.message:
+        return reference
+    changed = difference(message, earlier.message)
+    is_clearer = len(changed) <= VALUE_MAX or brief(message) == brief(earlier.message)
+    if changed and is_clearer:
+        return cut(f"{reference}, but {changed}", 2 * VALUE_MAX)
+    return ""
 
 
 def listing(steps: Numbered, details: int, focus: FormattedStep | None) -> list[str]:
-    """Return the lines of `steps`. `details` is the room for each step except the `focus`."""
+    """Return the lines of `steps`.
+
+    Each step gets `details` lines for its state changes. The step in `focus` gets at least ``DETAILS_MAX``.
+    """
     inputs = heads(steps)
     width = min(INPUT_COLUMNS, max(map(len, inputs), default=0)) + len(MARGIN)
     lines = []
-    for place, (number, formatted) in enumerate(steps):
-        room = max(details, DETAILS_MAX) if formatted is focus else details
-        results = _effects(formatted, steps[place + 1 :], room) + _state(formatted, room)
+    for position, (number, formatted) in enumerate(steps):
+        state_lines = max(details, DETAILS_MAX) if formatted is focus else details
+        later_steps = steps[position + 1 :]
+        results = _effect_texts(formatted, later_steps, state_lines) + _state_texts(formatted, state_lines)
         if formatted.note:
             results.append(formatted.note)
-        lines += _arranged(f"  {number:>3}  {inputs[place]}", results, width)
+        lines += _arranged(f"  {number:>3}  {inputs[position]}", results, width)
         lines += [f"{MARGIN}printed: {line}" for line in formatted.printed]
     return lines
 
@@ -79,42 +105,48 @@ def index(steps: Numbered) -> list[str]:
         head = formatted.text(brief(formatted.step.message, VALUE_MAX))
         effects = [_by_class(line) for line in shortened(formatted.effects, 1)]
         results = [formatted.preface, *effects, formatted.state_text(1), formatted.note]
-        lines += _arranged(f"  {number:>3}  {head}", ["; ".join(filter(None, results))], 0)
+        summary = "; ".join(text for text in results if text)
+        lines += _arranged(f"  {number:>3}  {head}", [summary], width=0)
         lines += [f"{MARGIN}printed: {line}" for line in formatted.printed]
     return lines
 
 
 def _by_class(line: EffectLine) -> str:
-    is_long_message = len(line.message) > VALUE_MAX // 2
-    return wording.sends(line.peers, f"{line.message_class}(…)") if is_long_message else line.text
+    """Return the text of a line, with only the class of a long message."""
+    if len(line.message) > _SENT_MESSAGE_MAX:
+        return wording.sends(line.peers, f"{line.message_class}(…)")
+    return line.text
 
 
-def _effects(formatted: FormattedStep, later: Numbered, details: int) -> list[str]:
-    """Return a line for each effect that fits. A gap shares the line of the effect beside it."""
+def _effect_texts(formatted: FormattedStep, later: Numbered, details: int) -> list[str]:
+    """Return a line for each effect that fits. A gap (a count of omitted effects) joins its neighbour."""
     is_excerpt = formatted.number is not None  # otherwise the steps are few, and any effect may matter
     limits = EXCERPT_EFFECTS if is_excerpt else SCHEDULE_EFFECTS
     limit = limits.get(details, EFFECTS_MAX)
+
     rows: list[list[str]] = [[]]
     has_effect = False
     for line in shortened(formatted.effects, limit):
-        if has_effect and not line.is_gap:
-            rows.append([])
-        has_effect = has_effect or not line.is_gap
+        if not line.is_gap:
+            if has_effect:
+                rows.append([])
+            has_effect = True
         rows[-1].append(_with_reference(line, later))
+
     texts = [formatted.preface, *map("; ".join, rows)]
     return [text for text in texts if text]
 
 
 def _with_reference(line: EffectLine, later: Numbered) -> str:
     """Replace a long sent message by the number of the step that delivers this very message."""
-    if len(line.message) > VALUE_MAX // 2:
+    if len(line.message) > _SENT_MESSAGE_MAX:
         for number, delivery in later:
             if delivery.message_id in line.ids:
                 return wording.sends(line.peers, f"{line.message_class} (see {number})")
     return line.text
 
 
-def _state(formatted: FormattedStep, lines_max: int) -> list[str]:
+def _state_texts(formatted: FormattedStep, lines_max: int) -> list[str]:
     """Return as many state changes as fit on `lines_max` lines, but at least one, as one text."""
     if not formatted.change_texts():
         return []
@@ -129,7 +161,10 @@ def _arranged(head: str, results: Sequence[str], width: int) -> list[str]:
     """Put the results in a column beside the head if they fit there, and otherwise below it."""
     fits_beside = len(head) + 2 <= width and all(width + len(text) <= LINE_MAX for text in results)
     if results and fits_beside:
-        return [head.ljust(width) + results[0], *(" " * width + text for text in results[1:])]
+        lines = [head.ljust(width) + results[0]]
+        lines += [" " * width + text for text in results[1:]]
+        return lines
+
     first, *others = head.split("\n")
     lines = _wrapped(first)
     for text in others:

@@ -41,25 +41,28 @@ class TraceStep:
 def steps_in(trace: Trace) -> list[TraceStep]:
     """Return the steps of `trace`. Each event belongs to exactly one of them."""
     steps: list[TraceStep] = []
-    latest: dict[NodeId, TraceStep] = {}  # a real cluster interleaves the events of its nodes
+    latest_step_of: dict[NodeId, TraceStep] = {}  # a real cluster interleaves the events of its nodes
     for row, event in enumerate(trace):
         if event.kind == "drop":
             owner = steps[-1] if steps and _is_lost_in(steps[-1], event) else None
+        elif _begins_step(event):
+            owner = None
         else:
-            owner = None if _begins_step(event) else latest.get(event.node)
+            owner = latest_step_of.get(event.node)
+
         if owner:
             owner.effects.append(event)
             owner.rows.append(row)
             continue
         steps.append(TraceStep(event, [row]))
         if event.kind != "drop":
-            latest[event.node] = steps[-1]
+            latest_step_of[event.node] = steps[-1]
     return steps
 
 
 def _begins_step(event: Event) -> bool:
     if event.kind == "crash":
-        return bool(event.data != "within")
+        return bool(event.data != "within")  # a crash within a handler belongs to that handler's step
     return event.kind in HANDLERS or event.kind in FAULTS
 
 

@@ -1,4 +1,7 @@
-"""Track the unwritten exercises at which runs have stopped, so that a notebook can name them."""
+"""Track the unwritten exercises at which runs have stopped, so that a notebook can name them.
+
+An exercise is *unwritten* while it still has its *stub*, the placeholder that raises NotImplementedError.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +10,7 @@ from contextlib import contextmanager
 
 from labkit.nodes.legacy_text import read_stub
 
-_exercises: dict[str, None] = {}
+_exercises: dict[str, None] = {}  # an ordered set
 
 
 def report(message: str) -> None:
@@ -18,9 +21,9 @@ def report(message: str) -> None:
 
 def take() -> list[str]:
     """Return and clear the exercises at which runs have stopped."""
-    found = list(_exercises)
+    exercises = list(_exercises)
     _exercises.clear()
-    return found
+    return exercises
 
 
 @contextmanager

@@ -1,4 +1,7 @@
-"""Show what a handler writes to stdout or stderr under its step, like the output of ``print``."""
+"""Show what a handler writes to stdout or stderr under its step, like the output of ``print``.
+
+A *step* is one call of a node's handler. Its output is recorded as the effect ``("print", text)``.
+"""
 
 from __future__ import annotations
 
@@ -52,11 +55,14 @@ class StepStream:
         return getattr(object.__getattribute__(self, "_original"), name)
 
     def _record(self, node: Node, text: str) -> None:
-        effects, line = node._effects, text.removesuffix("\n")
+        """Add `text` to the node's unfinished line of output, or else begin a new "print" effect."""
+        effects = node._effects
+        line = text.removesuffix("\n")
         last = effects[-1] if effects else None
         if last and last[0] == "print" and last is self._unfinished:
             start = last[1]
-            effects[-1] = ("print", joined := (start + line)[:JOINED_MAX])
+            joined = (start + line)[:JOINED_MAX]
+            effects[-1] = ("print", joined)
             if sample := printing.sample.get():
                 sample.replace_last(start, joined)
         else:
@@ -75,10 +81,12 @@ def _is_in_handler() -> bool:
 @contextmanager
 def output_by_step() -> Iterator[None]:
     """Within the block, replace ``sys.stdout`` and ``sys.stderr`` with a ``StepStream`` each."""
-    before = sys.stdout, sys.stderr
-    out, err = StepStream(sys.stdout), StepStream(sys.stderr, OTHER_LINES_MAX)
-    sys.stdout, sys.stderr = out, err
+    original_streams = sys.stdout, sys.stderr
+    stdout = StepStream(sys.stdout)
+    stderr = StepStream(sys.stderr, OTHER_LINES_MAX)
+    sys.stdout = stdout
+    sys.stderr = stderr
     try:
         yield
     finally:
-        sys.stdout, sys.stderr = before
+        sys.stdout, sys.stderr = original_streams

@@ -63,16 +63,26 @@ class System:
         """
         if isinstance(nodes, int):
             nodes = [f"n{number}" for number in range(1, nodes + 1)]
-        pairs = tuple(nodes.items()) if isinstance(nodes, Mapping) else tuple((id, role) for id in nodes)
-        work = tuple((id, tuple(map(_call, calls))) for id, calls in (workload or {}).items())
-        return cls(pairs, tuple((id, client) for id, _ in work), work, gap_ms, fifo)
+        if isinstance(nodes, Mapping):
+            node_roles = tuple(nodes.items())
+        else:
+            node_roles = tuple((node_id, role) for node_id in nodes)
+
+        client_roles = []
+        client_calls = []
+        for client_id, operations in (workload or {}).items():
+            client_roles.append((client_id, client))
+            client_calls.append((client_id, tuple(map(_call, operations))))
+        return cls(node_roles, tuple(client_roles), tuple(client_calls), gap_ms, fifo)
 
     def __post_init__(self) -> None:
-        ids = [id for id, _ in (*self.nodes, *self.clients)]
-        twice = sorted({id for id in ids if ids.count(id) > 1})
-        if twice:
-            what = f"two nodes have the id {twice[0]!r}"
-            raise ValueError(f"{what}; give each node and client a unique id")
+        ids = [member_id for member_id, _ in (*self.nodes, *self.clients)]
+        duplicates = sorted({member_id for member_id in ids if ids.count(member_id) > 1})
+        if duplicates:
+            raise ValueError(
+                f"two nodes have the id {duplicates[0]!r}; give each node and client a unique id"
+            )
+
         roles: list[object] = [role for _, role in self.members]
         if classes := [role for role in roles if isinstance(role, type)]:
             raise TypeError(f'System takes class names: pass "{classes[0].__name__}", in quotes')
@@ -82,12 +92,12 @@ class System:
     @property
     def node_ids(self) -> tuple[NodeId, ...]:
         """The ids of the nodes, without the clients."""
-        return tuple(id for id, _ in self.nodes)
+        return tuple(member_id for member_id, _ in self.nodes)
 
     @property
     def client_ids(self) -> tuple[NodeId, ...]:
         """The ids of the clients."""
-        return tuple(id for id, _ in self.clients)
+        return tuple(member_id for member_id, _ in self.clients)
 
     @property
     def members(self) -> tuple[tuple[NodeId, str], ...]:
@@ -100,27 +110,32 @@ class System:
 
     def encoded(self) -> dict[str, Any]:
         """Return the system as JSON-compatible data, to be saved with a counterexample."""
-        return {
+        raw: dict[str, Any] = {
             "nodes": [list(pair) for pair in self.nodes],
             "clients": [list(pair) for pair in self.clients],
-            "workload": [[id, encode(calls)] for id, calls in self.workload],
+            "workload": [[member_id, encode(calls)] for member_id, calls in self.workload],
             "gap_ms": self.gap_ms,
-        } | ({"fifo": True} if self.fifo else {})
+        }
+        if self.fifo:
+            raw["fifo"] = True
+        return raw
 
     @classmethod
     def from_encoded(cls, raw: Mapping[str, Any], classes: Mapping[str, type]) -> System:
         """The inverse of ``encoded``."""
         return cls(
-            tuple((id, role) for id, role in raw["nodes"]),
-            tuple((id, role) for id, role in raw["clients"]),
-            tuple((id, decode(calls, classes)) for id, calls in raw["workload"]),
+            tuple((member_id, role) for member_id, role in raw["nodes"]),
+            tuple((member_id, role) for member_id, role in raw["clients"]),
+            tuple((member_id, decode(calls, classes)) for member_id, calls in raw["workload"]),
             raw["gap_ms"],
             raw.get("fifo", False),
         )
 
 
 def _call(parts: Sequence[Any]) -> Call:
-    f, key, value = (*((parts,) if isinstance(parts, str) else parts), None, None)[:3]
+    """Pad an operation to (f, key, value), and validate it."""
+    prefix = (parts,) if isinstance(parts, str) else parts
+    f, key, value = (*prefix, None, None)[:3]
     if not isinstance(f, str):
         raise TypeError(f"an operation is (f, key, value), where f is a string, but got {parts!r}")
     return f, plain(key, f"the key of {f}"), plain(value, f"the value of {f}")

@@ -119,8 +119,9 @@ class Trace:
         tail = Trace(self.nodes, self.rows[-count:] if count else [])
         skipped = len(self) - len(tail)
         tail.unlogged_heals = {row - skipped: heals for row, heals in self.unlogged_heals.items()}
-        earlier = {node: leads for row, node, leads in self.leadership if row <= skipped}
-        tail.leadership = [(0, node, True) for node, leads in earlier.items() if leads]
+
+        leads_at_start = {node: leads for row, node, leads in self.leadership if row <= skipped}
+        tail.leadership = [(0, node, True) for node, leads in leads_at_start.items() if leads]
         tail.leadership += [
             (row - skipped, node, leads) for row, node, leads in self.leadership if row > skipped
         ]
@@ -142,7 +143,10 @@ class Trace:
 
     def encoded(self) -> list[list[Any]]:
         """The events as plain JSON values, in order."""
-        return [[e.time_us, e.kind, e.node, e.peer, encode(_storable(e.data)), e.id] for e in self]
+        return [
+            [event.time_us, event.kind, event.node, event.peer, encode(_storable(event.data)), event.id]
+            for event in self
+        ]
 
     @classmethod
     def from_encoded(cls, nodes: Iterable[NodeId], events: Any, classes: Mapping[str, type]) -> Trace:
@@ -156,11 +160,17 @@ class Trace:
         """A pandas DataFrame with one row per event. Times are in milliseconds."""
         import pandas
 
-        rows = [(None if e.time_us is None else e.time_us / 1000, *e[1:]) for e in self]
+        rows = []
+        for time_us, *other_fields in self:
+            time_ms = None if time_us is None else time_us / 1000
+            rows.append((time_ms, *other_fields))
         return pandas.DataFrame(rows, columns=["time_ms", *Event._fields[1:]])
 
 
-def _row(time_us: Any, kind: Kind, node: str, peer: Any, data: Any, id: int, *, classes: Any) -> Row:
+def _row(
+    time_us: Any, kind: Kind, node: str, peer: Any, data: Any, id: int, *, classes: Mapping[str, type]
+) -> Row:
+    """Decode one event of ``Trace.encoded``. This reverses ``_storable``."""
     value = decode(data, classes)
     if kind == "save":
         value = dict(value)
@@ -170,6 +180,7 @@ def _row(time_us: Any, kind: Kind, node: str, peer: Any, data: Any, id: int, *, 
 
 
 def _storable(data: Any) -> Any:
+    """Convert an event's data to a value that ``encode`` accepts."""
     if isinstance(data, NetworkChange):
         return str(data)
     return tuple(sorted(data.items())) if isinstance(data, dict) else data

@@ -15,12 +15,13 @@ from types import MemberDescriptorType
 from typing import Any
 
 from labkit.nodes.history import Operation
-from labkit.nodes.message import canonical, encode
+from labkit.nodes.message import JSON_INT_LIMIT, canonical, encode
 from labkit.nodes.node import Node, Storage
 from labkit.nodes.plain import (
+    ALWAYS_PLAIN,
     BYTES_MAX,
-    DEPTH_MAX,
     INT_BITS_MAX,
+    NESTING_MAX,
     SHALLOW,
     is_viewable,
     nesting,
@@ -34,7 +35,6 @@ LEVELS_MAX = 120
 CUT_TEXT_MAX = 1 << 18
 """The length to which an oversized value is cut. That still exceeds the labs' memory limits."""
 
-_LEAVES = frozenset({type(None), bool, str, bytes})
 _COLLECTIONS = (tuple, list, dict, set, frozenset)
 _ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=[>;,]| \()")
 """Matches the memory address in a repr. Removing addresses makes a counterexample's hash reproducible."""
@@ -57,16 +57,19 @@ def view(value: Any, opened: set[int] | None = None) -> Any:
         shown = viewer.view(value)
     except Exception:  # for example, from a subclass of a collection
         return _placeholder(value)
-    return words(shown) if viewer.deepest > SHALLOW and nesting(shown) > 2 * DEPTH_MAX else shown
+    is_too_deep = viewer.deepest > SHALLOW and nesting(shown) > NESTING_MAX
+    return words(shown) if is_too_deep else shown
 
 
 def within_size_limit(views: Mapping[str, Any]) -> dict[str, Any]:
     """Return `views`, with the largest ones cut to text as far as is needed to fit in ``BYTES_MAX``."""
-    fitted, sizes = dict(views), {name: size_estimate(value) for name, value in views.items()}
+    fitted = dict(views)
+    sizes = {name: size_estimate(value) for name, value in views.items()}
     for name in sorted(sizes, key=sizes.__getitem__, reverse=True):
         if sum(sizes.values()) <= BYTES_MAX:
             break
-        fitted[name] = words(views[name])[: min(CUT_TEXT_MAX, BYTES_MAX // 8 // len(views))] + " ..."
+        length = min(CUT_TEXT_MAX, BYTES_MAX // 8 // len(views))  # leaves room even if every view is cut
+        fitted[name] = words(views[name])[:length] + " ..."
         sizes[name] = size_estimate(fitted[name])
     return fitted
 
@@ -74,9 +77,13 @@ def within_size_limit(views: Mapping[str, Any]) -> dict[str, Any]:
 def without_module_numbers(text: str) -> str:
     """Replace the unique names of loaded modules in `text`, which change on every load, with real names."""
 
-    def real_name(found: re.Match[str]) -> str:
-        own_file, other, dot = found.groups()
-        return own_file + dot if own_file else "" if dot else other
+    def real_name(match: re.Match[str]) -> str:
+        file_stem, generic_name, dot = match.groups()
+        if file_stem:  # "labkit_program_log_3.Entry" becomes "log.Entry"
+            return file_stem + dot
+        if dot:  # "labkit_program_3.Entry" becomes "Entry"
+            return ""
+        return generic_name
 
     return _LOADED_MODULE.sub(real_name, text)
 
@@ -85,67 +92,81 @@ class _Viewer:
     """Builds one view. ``deepest`` is the depth of its nested collections."""
 
     def __init__(self, opened: set[int] | None) -> None:
-        self._opened = opened
-        self._path: set[int] = set()
-        self._visited: dict[int, Any] = {}
+        self._expanded = opened  # the ids of the objects whose attributes are shown already
+        self._enclosing: set[int] = set()  # the ids of the collections around the current value
+        self._visited: dict[int, Any] = {}  # all collections so far; holding them keeps their ids unique
         self._has_cycle = False
-        self._objects = self.deepest = 0
+        self._object_depth = 0  # the number of expanded objects around the current value
+        self.deepest = 0
 
-    def view(self, value: Any, *, opens: bool = True) -> Any:
-        """Return the view of `value`. If `opens` is false, objects are not shown with their attributes."""
+    def view(self, value: Any, *, expand: bool = True) -> Any:
+        """Return the view of `value`. If `expand` is false, objects are not shown with their attributes."""
         kind = type(value)
-        if kind in _LEAVES or is_viewable(kind):
+        if kind in ALWAYS_PLAIN or is_viewable(kind):
             return value
         if isinstance(value, Enum):
             return f"{kind.__name__}.{words(value)}"
         if isinstance(value, (str, bytes, int, float)):
             return _scalar(value)
-        if len(self._path) + self._objects >= LEVELS_MAX:
+        if len(self._enclosing) + self._object_depth >= LEVELS_MAX:
             return "..."
-        return self._collection(value, opens) if isinstance(value, _COLLECTIONS) else self._text(value, opens)
+        if isinstance(value, _COLLECTIONS):
+            return self._collection(value, expand)
+        return self._text(value, expand)
 
-    def _collection(self, value: Any, opens: bool) -> Any:
+    def _collection(self, value: Any, expand: bool) -> Any:
         address = id(value)
         # In a cyclic value, each collection is shown once. Following every path could take exponential time.
-        if address in self._path or (self._has_cycle and address in self._visited and value):
+        if address in self._enclosing or (self._has_cycle and address in self._visited and value):
             self._has_cycle = True
             return "..."
-        self._path.add(address)
+
+        self._enclosing.add(address)
         self._visited[address] = value
-        if not self._objects:
-            self.deepest = max(self.deepest, len(self._path))
+        if not self._object_depth:
+            self.deepest = max(self.deepest, len(self._enclosing))
+
         shown: Any
         if isinstance(value, dict):
-            shown = self._sorted_pairs(value, opens)
+            shown = self._sorted_pairs(value, expand)
         elif isinstance(value, (set, frozenset)):
             shown = frozenset(value if surely_plain(value) else map(self._set_item, value))
+        elif surely_plain(value):
+            shown = tuple(value)
         else:
-            shown = tuple(value if surely_plain(value) else [self.view(one, opens=opens) for one in value])
-        self._path.remove(address)
+            shown = tuple([self.view(item, expand=expand) for item in value])
+
+        self._enclosing.remove(address)
         return shown
 
     def _set_item(self, item: Any) -> Any:
-        shown = self.view(item, opens=False)
+        shown = self.view(item, expand=False)
         return shown if surely_plain((shown,)) else words(shown)
 
-    def _sorted_pairs(self, items: dict[Any, Any], opens: bool) -> tuple[tuple[Any, Any], ...]:
+    def _sorted_pairs(self, items: dict[Any, Any], expand: bool) -> tuple[tuple[Any, Any], ...]:
         """Return a snapshot of a dict as (key, value) pairs, sorted by each key's canonical JSON."""
         pairs = list(items.items())
         if not (surely_plain(items.values()) and surely_plain(items)):
-            pairs = [(self.view(key, opens=False), self.view(item, opens=opens)) for key, item in pairs]
+            pairs = [(self.view(key, expand=False), self.view(item, expand=expand)) for key, item in pairs]
         pairs.sort(key=lambda pair: _json_of(pair[0]))
         return tuple(pairs)
 
-    def _text(self, value: Any, opens: bool) -> str:
+    def _text(self, value: Any, expand: bool) -> str:
+        """Describe an object that is neither plain data nor a collection."""
         if isinstance(value, Operation):
             return value.short_form()
         if isinstance(value, type):
             return value.__name__
-        if opens and self._opened is not None and id(value) not in self._opened and _has_default_repr(value):
-            self._opened.add(id(value))
-            self._objects += 1
+        if (
+            expand
+            and self._expanded is not None
+            and id(value) not in self._expanded
+            and _has_default_repr(value)
+        ):
+            self._expanded.add(id(value))
+            self._object_depth += 1
             shown = [f"{name}={_field_text(item, self.view(item))}" for name, item in _fields_of(value)]
-            self._objects -= 1
+            self._object_depth -= 1
             return f"{type(value).__name__}({', '.join(shown)})"
         try:
             return without_module_numbers(_ADDRESS.sub("", repr(value)))
@@ -175,14 +196,16 @@ def _has_default_repr(value: Any) -> bool:
 
 
 def _field_text(item: Any, shown: Any) -> str:
-    return shown if isinstance(shown, str) and not isinstance(item, str) else words(shown)
+    """Format `shown`, the view of an attribute's value `item`. Only a real string gets quotes."""
+    is_description = isinstance(shown, str) and not isinstance(item, str)
+    return shown if is_description else words(shown)
 
 
 def _fields_of(value: Any) -> Iterable[tuple[str, Any]]:
     """Return an object's attributes as (name, value) pairs, from both its ``__dict__`` and its slots."""
-    members = (item for kind in type(value).__mro__ for item in vars(kind).items())
-    slots = [name for name, member in members if isinstance(member, MemberDescriptorType)]
-    names = [*getattr(value, "__dict__", ()), *slots]
+    names = list(getattr(value, "__dict__", ()))
+    for cls in type(value).__mro__:
+        names += [name for name, member in vars(cls).items() if isinstance(member, MemberDescriptorType)]
     return [(name, getattr(value, name)) for name in names if hasattr(value, name)]
 
 
@@ -193,4 +216,6 @@ def _json_of(key: Any) -> str:
         return encode_basestring_ascii(key)
     if kind is tuple:
         return f"[{','.join(map(_json_of, key))}]"
-    return str(key) if kind is int and abs(key) < 1 << 53 else canonical(encode(key))
+    if kind is int and abs(key) < JSON_INT_LIMIT:
+        return str(key)
+    return canonical(encode(key))

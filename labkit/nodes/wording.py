@@ -1,6 +1,9 @@
 """The words for events and effects. Reports, diagrams, the debugger and oral sheets all get them here.
 
 Views differ in how much room they have, so each has a ``Wording`` that says how to format values.
+
+An event is a row of a trace: (time_us, kind, node, peer, data, id). ``trace.py`` explains these fields for
+each kind. A *given log* is a replicated log that a lab provides.
 """
 
 from __future__ import annotations
@@ -49,10 +52,10 @@ class Wording:
         >>> Wording(repr, repr).sentence((None, "deliver", "n1", "n2", "ping", 1))
         "n1 receives 'ping' from n2"
         """
-        _, kind, node, peer, data, id = event
+        _, kind, node, peer, data, incarnation = event
         match kind:
             case "start":
-                return f"{node} restarts" if id > 1 else f"{node} boots"
+                return f"{node} restarts" if incarnation > 1 else f"{node} boots"
             case "deliver":
                 return f"{node} receives {self.message(data)} from {peer}"
             case "timer":
@@ -62,7 +65,8 @@ class Wording:
             case "drop":
                 return f"{self.message(data)} from {peer} to {node} is lost"
             case "net" | "note":
-                return f"{node or 'network'}: {data}"
+                subject = node or "network"
+                return f"{subject}: {data}"
         return f"{node} {self.effect(event)}"
 
     def effect(self, event: Row) -> str:
@@ -71,7 +75,7 @@ class Wording:
         >>> Wording(repr, repr).effect((None, "save", "n1", None, {"term": 2}, 0))
         'saves term = 2'
         """
-        _, kind, _, peer, data, id = event
+        _, kind, _, peer, data, effects_done = event
         match kind:
             case "send":
                 return sends([peer], self.message(data))
@@ -90,7 +94,7 @@ class Wording:
             case "apply":
                 return self.application(data)
             case "crash":
-                return crashes_after(id) if data == "within" else "crashes"
+                return crashes_after(effects_done) if data == "within" else "crashes"
         return _TEMPLATES.get(kind, "{}").format(data)
 
     def firing(self, timer: Any) -> str:
@@ -99,9 +103,9 @@ class Wording:
 
     def call(self, call: Sequence[Any]) -> str:
         """Format a client's (f, key, value) as ``put('x', 1)``."""
-        f, *given = call
-        arguments = [self.value(argument) for argument in given if argument is not None]
-        return f"{f}({', '.join(arguments)})"
+        function, *key_and_value = call
+        arguments = [self.value(argument) for argument in key_and_value if argument is not None]
+        return f"{function}({', '.join(arguments)})"
 
     def ending(self, event: Row, call: Sequence[Any]) -> str:
         """Describe the end of the operation `call`, for a client that may have several in flight."""
@@ -113,16 +117,16 @@ class Wording:
 
     def numbered_effect(self, event: Row) -> str:
         """Like ``effect``, for the debugger, which refers to messages by number and lists saved values."""
-        _, kind, node, peer, data, id = event
+        _, kind, node, peer, data, number = event
         match kind:
             case "send":
-                return f"sends #{id} to {peer}: {self.message(data)}"
+                return f"sends #{number} to {peer}: {self.message(data)}"
             case "drop":
-                return f"message #{id} from {peer} to {node} is lost"
+                return f"message #{number} from {peer} to {node} is lost"
             case "save":
                 return saves(data)
             case "crash":
-                return f"{crashes_after(id)}; the handler's other effects never happen"
+                return f"{crashes_after(number)}; the handler's other effects never happen"
         return self.effect(event)
 
     def application(self, entries: Sequence[Any]) -> str:
@@ -148,7 +152,7 @@ class Wording:
 def is_report(key: Any, value: Any) -> bool:
     """Whether a fact comes from ``instrumentation.trace_report``, and not from the node's own ``facts``."""
     match key:
-        case str(), str(), int(), int():
+        case str(), str(), int(), int():  # (kind, node, incarnation, log index)
             return is_message(value)
     return False
 
@@ -160,15 +164,17 @@ def sends(peers: Iterable[NodeId], message: str) -> str:
 
 def saves(fields: Iterable[str]) -> str:
     """Describe one save of formatted fields."""
-    return f"saves {', '.join(fields) or 'no fields'}"
+    field_list = ", ".join(fields) or "no fields"
+    return f"saves {field_list}"
 
 
 def starts(node: NodeId, stored: Sequence[str], *, one_per_line: bool = False) -> str:
     """Describe a node's first start, with the formatted values that are `stored` on its disk."""
     if not stored:
         return f"{node} starts"
-    values = "\n" + "\n".join(stored) if one_per_line else " " + ", ".join(stored)
-    return f"{node} starts with{values}"
+    if one_per_line:
+        return "\n".join([f"{node} starts with", *stored])
+    return f"{node} starts with {', '.join(stored)}"
 
 
 def delivery(source: NodeId | None, node: NodeId, message: str) -> str:
@@ -188,7 +194,8 @@ def left_out(kind: Kind | None, count: int, *, follows_message: bool = False) ->
     if kind == "apply":
         return "(1 entry not shown)" if count == 1 else f"({count:,} entries and effects not shown)"
     nouns: dict[Kind | None, str] = {"send": "message", "save": "save", "set_timer": "timer", "fact": "fact"}
-    return f"({counted(count, nouns.get(kind, 'effect'))} not shown)"
+    noun = nouns.get(kind, "effect")
+    return f"({counted(count, noun)} not shown)"
 
 
 def not_done(effects: Iterable[str]) -> str:

@@ -1,0 +1,51 @@
+"""Format values, counts and differences for failure messages."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from enum import Enum
+from typing import Any
+
+_ALWAYS_REPR = frozenset({type(None), bool, str, bytes})
+
+
+def words(value: Any) -> str:
+    """Format a value deterministically. ``repr`` would order a set's items by the process's hash seed."""
+    kind = type(value)
+    if kind is int or kind in _ALWAYS_REPR:
+        return repr(value)
+    if kind is not tuple and isinstance(value, Enum):
+        if isinstance(value._value_, str):
+            return value._value_
+        return value._name_ or str(value._value_)  # an empty flag has no name
+    if isinstance(value, (frozenset, set)):
+        return "{" + ", ".join(sorted(map(words, value))) + "}"
+    if isinstance(value, tuple):
+        items = ", ".join(map(words, value))
+        return f"({items},)" if len(value) == 1 else f"({items})"
+    return repr(value)
+
+
+def counted(number: int, noun: str) -> str:
+    """Format a count with its noun: ``1 message``, ``2 messages``, ``3 crashes``."""
+    if number == 1:
+        return f"{number} {noun}"
+    plural_ending = "es" if noun[-1] in "hs" else "s"
+    return f"{number} {noun}{plural_ending}"
+
+
+def differences(got: Collection[object], wanted: Collection[object]) -> str:
+    """Describe the missing and extra items of a collection, for a failure message.
+
+    >>> differences([1, 2, 5], [1, 2, 3]), differences([1, 2], [2, 1])
+    ('is missing 3, and should not contain 5', 'is in the wrong order, or has duplicates')
+    """
+    missing = ", ".join(str(item) for item in wanted if item not in got)
+    extra = ", ".join(str(item) for item in got if item not in wanted)
+
+    problems = []
+    if missing:
+        problems.append(f"is missing {missing}")
+    if extra:
+        problems.append(f"should not contain {extra}")
+    return ", and ".join(problems) or "is in the wrong order, or has duplicates"
