@@ -1,4 +1,4 @@
-"""Run the judge and a program's processes on one core.
+"""Run the judge (the process that runs the checks) and a student program's processes on one core.
 
 They take turns, so only one of them runs at any time. Left alone, the scheduler wakes each on another core,
 which costs an interrupt per request and moves every message between the cores' caches.
@@ -14,6 +14,8 @@ from pathlib import Path
 
 _PROCESSOR = 36
 """The position of a thread's current core in its ``stat`` file, counted from the state. See proc(5)."""
+_THIS_THREAD = 0
+"""The pid by which the affinity calls refer to their caller."""
 
 
 def use_share_of_cores(number: int, shares: int) -> None:
@@ -22,9 +24,9 @@ def use_share_of_cores(number: int, shares: int) -> None:
     Do nothing if there are fewer cores than `shares`, or if the system has no CPU affinity.
     """
     with suppress(AttributeError, OSError):
-        cores = sorted(os.sched_getaffinity(0))
+        cores = sorted(os.sched_getaffinity(_THIS_THREAD))
         if shares <= len(cores):
-            _allow(0, set(cores[number::shares]))
+            _set_affinity(_THIS_THREAD, set(cores[number::shares]))
 
 
 @contextmanager
@@ -36,19 +38,26 @@ def on_one_core(pids: Iterable[int]) -> Iterator[None]:
     """
     time.sleep(0.0001)  # if another grader shares this core, the scheduler wakes the thread on an idle one
     try:
-        allowed = os.sched_getaffinity(0)
-        core = int(Path("/proc/thread-self/stat").read_bytes().rpartition(b")")[2].split()[_PROCESSOR])
+        allowed = os.sched_getaffinity(_THIS_THREAD)
+        core = _current_core()
     except (AttributeError, OSError):
         yield
         return
-    for pid in (0, *pids):
-        _allow(pid, {core})
+
+    for pid in (_THIS_THREAD, *pids):
+        _set_affinity(pid, {core})
     try:
         yield
     finally:
-        _allow(0, allowed)
+        _set_affinity(_THIS_THREAD, allowed)
 
 
-def _allow(pid: int, cores: set[int]) -> None:
+def _current_core() -> int:
+    stat = Path("/proc/thread-self/stat").read_bytes()
+    _, _, after_command_name = stat.rpartition(b")")
+    return int(after_command_name.split()[_PROCESSOR])
+
+
+def _set_affinity(pid: int, cores: set[int]) -> None:
     with suppress(OSError):  # the process has exited, or the call is not permitted
         os.sched_setaffinity(pid, cores)

@@ -25,7 +25,7 @@ from grading.untrusted.launch import (
     processes_allowed,
     require_fork,
 )
-from grading.untrusted.limits import ASLEEP, NOT_LOADED, SAMPLE_S, Meter, usage_of
+from grading.untrusted.limits import NOT_LOADED, RUNNING, SAMPLE_S, STOPPED, Meter, usage_of
 from labkit.loading.bundle import Bundle
 from labkit.nodes.program import ProgramError
 
@@ -44,7 +44,10 @@ START_S = 300.0
 READ_S = 0.01
 """The timeout of a blocking read from a node. Reading without ``poll`` saves a system call per request."""
 
-_HEADER, _HEADER_BYTES = wire.HEADER, wire.HEADER.size
+_HEADER = wire.HEADER
+_HEADER_BYTES = wire.HEADER.size
+_CREDENTIALS_BYTES = 12
+"""The size of Linux's ``struct ucred``: a pid, a user id and a group id."""
 
 
 class ProcessGone(Exception):
@@ -59,21 +62,30 @@ class HostFailed(BaseException):
 
 
 class Pipe:
-    """The judge's end of a socket to a template, zygote or node process."""
+    """The judge's end (`own`) of a socket to the process `pid`, which is 0 if it is unknown.
+
+    A node speaks in binary frames (``exchange``). The template and the zygotes speak in JSON lines (``send``
+    and ``receive``), and fork on request.
+    """
 
     def __init__(self, own: socket.socket, pid: int = 0) -> None:
-        self._socket, self.pid, self._descriptor = own, pid, own.fileno()
-        self._count = 0
+        self._socket = own
+        self._descriptor = own.fileno()
+        self.pid = pid
+        self._request_number = 0
         self._poller = select.poll()
         self._poller.register(own, select.POLLIN)
 
     def exchange(self, request: bytes, now_us: int | None, meter: Meter) -> bytes:
         """Send a request to a node and return its reply.
 
+        `now_us` is the node's clock, or None in an untimed run. `meter` is charged for the node's time.
         Raises ProcessGone if the node has ended, ValueError for a malformed frame, and LimitExceeded.
         """
-        self._count += 1
-        frame = _HEADER.pack(len(request), self._count, wire.NO_TIME if now_us is None else now_us) + request
+        # This runs for every event, so the usual case of a prompt, short reply is read without a helper.
+        self._request_number += 1
+        clock = wire.NO_TIME if now_us is None else now_us
+        frame = _HEADER.pack(len(request), self._request_number, clock) + request
         try:
             self._write(frame, meter)
             try:
@@ -82,18 +94,18 @@ class Pipe:
                 data = os.read(self._descriptor, wire.READ_BYTES)
             except BlockingIOError:  # the read timed out
                 data = b""
+
             while len(data) < _HEADER_BYTES:
                 data += self._read_more(meter)
             size, number, _ = _HEADER.unpack_from(data)
-            if number != self._count or size > wire.LINE_BYTES_MAX:
+            if number != self._request_number or size > wire.LINE_BYTES_MAX:
                 raise ValueError(
                     f"it is not the reply to this request, or exceeds {wire.LINE_BYTES_MAX:,} bytes"
                 )
-            if len(data) < (end := _HEADER_BYTES + size):
-                whole = bytearray(data)  # appending to bytes would take quadratic time
-                while len(whole) < end:
-                    whole += self._read_more(meter)
-                data = bytes(whole)
+
+            end = _HEADER_BYTES + size
+            if len(data) < end:
+                data = self._read_rest(data, end, meter)
         except OSError as error:
             raise ProcessGone(str(error)) from error
         return data[_HEADER_BYTES:end]
@@ -108,6 +120,12 @@ class Pipe:
                 self._wait(meter)
                 self._poller.modify(self._descriptor, select.POLLIN)
 
+    def _read_rest(self, beginning: bytes, frame_size: int, meter: Meter) -> bytes:
+        frame = bytearray(beginning)  # appending to bytes would take quadratic time
+        while len(frame) < frame_size:
+            frame += self._read_more(meter)
+        return bytes(frame)
+
     def _read_more(self, meter: Meter) -> bytes:
         self._wait(meter)
         if more := os.read(self._descriptor, wire.READ_BYTES):
@@ -116,21 +134,28 @@ class Pipe:
 
     def _wait(self, meter: Meter) -> None:
         """Wait until the socket is ready, counting the node's CPU and sleep time against its limits."""
-        started, first_cpu_s = time.monotonic(), None
+        started = time.monotonic()
+        first_cpu_s = None
         while True:
             wait_ms = (meter.next_sample - time.monotonic()) * 1000
             if wait_ms > 0 and self._poller.poll(wait_ms):
                 return
+
             usage = usage_of(self.pid)
             if self._poller.poll(0):  # the node has just replied, so do not charge it for being asleep
-                meter.charge(self.pid, usage and usage._replace(state="R"))
+                if usage is not None:
+                    usage = usage._replace(state=RUNNING)
+                meter.charge(self.pid, usage)
                 return
+
             meter.charge(self.pid, usage)
             if usage is None:
                 if time.monotonic() - started > CALL_S:
                     raise meter.exceed(f"a call did not return within {CALL_S:g} s")
-            elif usage.cpu_s - (first_cpu_s := first_cpu_s or usage.cpu_s) > COMPUTED_S:
-                raise meter.exceed(f"a call was still running after {COMPUTED_S:g} s of CPU time")
+            else:
+                first_cpu_s = first_cpu_s or usage.cpu_s
+                if usage.cpu_s - first_cpu_s > COMPUTED_S:
+                    raise meter.exceed(f"a call was still running after {COMPUTED_S:g} s of CPU time")
 
     def send(self, value: Any) -> None:
         """Send one JSON line to the template or a zygote. Raises ProcessGone if the socket is closed."""
@@ -155,22 +180,25 @@ class Pipe:
 
     def open(self, command: bytes) -> Pipe:
         """Send `command` and one end of a new socket pair to the other process. Return the local end."""
-        return Pipe(self._hand_over(command)[0])
+        local_end, _pid = self._send_new_socket(command)
+        return Pipe(local_end)
 
     def fork(self) -> Pipe:
         """Fork the other process, and return a pipe to its child. Raises ProcessGone if the fork fails."""
-        return Pipe(*self._hand_over(wire.FORK))
+        local_end, pid = self._send_new_socket(wire.FORK)
+        return Pipe(local_end, pid)
 
     def fork_node(self) -> Pipe:
         """Like ``fork``, for a pipe that is used with ``exchange``."""
         # With a stream socket, Linux also wakes a blocked reader when its peer consumes data, which would add
         # a context switch to every request. macOS has no SOCK_SEQPACKET.
         kind = socket.SOCK_SEQPACKET if sys.platform == "linux" else socket.SOCK_STREAM
-        own, pid = self._hand_over(wire.FORK, kind)
-        own.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 0, round(READ_S * 1e6)))
-        return Pipe(own, pid)
+        local_end, pid = self._send_new_socket(wire.FORK, kind)
+        timeout = struct.pack("ll", 0, round(READ_S * 1e6))  # struct timeval: seconds and microseconds
+        local_end.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, timeout)
+        return Pipe(local_end, pid)
 
-    def _hand_over(self, command: bytes, kind: int = socket.SOCK_STREAM) -> tuple[socket.socket, int]:
+    def _send_new_socket(self, command: bytes, kind: int = socket.SOCK_STREAM) -> tuple[socket.socket, int]:
         """Send `command` with a new socket. Return the local end, and the pid of the process that serves it.
 
         That process acknowledges the socket with its pid. On Linux, the pid comes from the kernel
@@ -178,19 +206,25 @@ class Pipe:
         """
         if hasattr(socket, "SO_PASSCRED"):
             self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
-        own, theirs = socket.socketpair(type=kind)
+        local_end, remote_end = socket.socketpair(type=kind)
         # Keep their end open until the acknowledgement: macOS can lose a descriptor that is closed in flight.
-        with theirs:
+        with remote_end:
             try:
-                socket.send_fds(self._socket, [command], [theirs.fileno()])
+                socket.send_fds(self._socket, [command], [remote_end.fileno()])
                 self._await_control(CALL_S if self.pid else START_S)
-                data, credentials, _, _ = self._socket.recvmsg(4, socket.CMSG_SPACE(12))
-                if not data:
+                pid_bytes, ancillary, _, _ = self._socket.recvmsg(
+                    wire.PID_BYTES, socket.CMSG_SPACE(_CREDENTIALS_BYTES)
+                )
+                if not pid_bytes:
                     raise OSError("it ended")
             except OSError as error:
-                own.close()
+                local_end.close()
                 raise ProcessGone(str(error)) from error
-        return own, int.from_bytes(credentials[0][2][:4] if credentials else data, sys.byteorder)
+
+        if ancillary:
+            _level, _type, credentials = ancillary[0]
+            pid_bytes = credentials[: wire.PID_BYTES]
+        return local_end, int.from_bytes(pid_bytes, sys.byteorder)
 
     def _await_control(self, allowed_s: float) -> None:
         """Wait for data from the template or a zygote. Raises TimeoutError.
@@ -200,9 +234,10 @@ class Pipe:
         """
         while not self._poller.poll(SAMPLE_S * 1000):
             usage = usage_of(self.pid)
-            allowed_s -= (
-                SAMPLE_S if usage is None or usage.state in ASLEEP[1:] else SAMPLE_S * CALL_S / START_S
-            )
+            if usage is None or usage.state in STOPPED:
+                allowed_s -= SAMPLE_S
+            else:
+                allowed_s -= SAMPLE_S * CALL_S / START_S
             if allowed_s < 0:
                 raise TimeoutError("it does not answer")
 
@@ -216,7 +251,8 @@ class Template:
 
     def __init__(self, *, hash_seed: int = 0, in_sandbox: bool = False) -> None:
         require_fork()
-        self._hash_seed, self._in_sandbox = hash_seed, in_sandbox
+        self._hash_seed = hash_seed
+        self._in_sandbox = in_sandbox
         self._launched: Launched | None = None
         self._given: Bundle | None = None
         self._control: Pipe
@@ -233,8 +269,8 @@ class Template:
         try:
             return self._fork(given)
         except (ProcessGone, OSError) as error:
-            last_words = self.output().strip().rpartition("\n")[2]
-            raise HostFailed(f"a process for the submission did not start: {last_words or error}") from error
+            last_line = self.output().strip().rpartition("\n")[2]
+            raise HostFailed(f"a process for the submission did not start: {last_line or error}") from error
 
     def restart(self) -> None:
         """Kill the template and its descendants. The next call to ``fork`` starts a new template."""
@@ -267,15 +303,17 @@ class Template:
         return self._control.fork()
 
     def _start(self) -> None:
-        own, theirs = socket.socketpair()
-        self._control = Pipe(own)
-        with theirs:
+        local_end, remote_end = socket.socketpair()
+        self._control = Pipe(local_end)
+        with remote_end:
             # Use -s -P because -I would ignore PYTHONHASHSEED. launch() already cleans the environment.
             argv = [sys.executable, "-s", "-P", str(Path(__file__).with_name("host.py"))]
-            argv += ["--sandboxed"] * self._in_sandbox
-            argv += [str(theirs.fileno()), str(processes_allowed() + THREADS_OF_OTHER_PROGRAMS)]
+            if self._in_sandbox:
+                argv.append("--sandboxed")
+            process_limit = processes_allowed() + THREADS_OF_OTHER_PROGRAMS
+            argv += [str(remote_end.fileno()), str(process_limit)]
             self._launched = launch(
-                argv, sockets=[theirs.fileno()], hash_seed=self._hash_seed, in_sandbox=self._in_sandbox
+                argv, sockets=[remote_end.fileno()], hash_seed=self._hash_seed, in_sandbox=self._in_sandbox
             )
 
 
@@ -283,7 +321,8 @@ class Zygote:
     """A process that has compiled a student's program, and forks node processes on request."""
 
     def __init__(self, host: Template, bundle: Bundle) -> None:
-        self._channel = host.fork(Bundle(bundle.given, (), bundle.bases))
+        provided_code = Bundle(bundle.given, (), bundle.bases)
+        self._channel = host.fork(provided_code)
         self.pid = self._channel.pid
         try:
             self._channel.send(Bundle(sections=bundle.sections, modules=bundle.modules).encoded())

@@ -4,6 +4,9 @@ It starts as a *template* that has loaded labkit and the code that the lab provi
 template forks a *zygote*, which compiles the learner's code without running it. The zygote forks
 one process for each incarnation of a node, and only that process runs the learner's code. So no
 file, pipe or memory that the learner's code creates is ever shared between nodes.
+
+An *incarnation* is a node's lifetime from a start to the next crash. A program consists of *sections*, such
+as notebook cells, and of the learner's own *modules*.
 """
 
 from __future__ import annotations
@@ -49,7 +52,7 @@ class Given:
 
     def replace(self, channel: socket.socket) -> None:
         """Load the lab's code and acknowledge it. The sender is the judge, the process that runs checks."""
-        self.loaded = Bundle.from_encoded(_request(channel)["bundle"]).load_given()
+        self.loaded = Bundle.from_encoded(_read_request(channel)["bundle"]).load_given()
         import_libraries(["from labkit import exercise"], ())  # every program needs it, and it takes 30 ms
         precompiled([])
         names = vars(self.loaded.given) if self.loaded.given else {}
@@ -70,25 +73,26 @@ def load(channel: socket.socket) -> NoReturn:
     os.setsid()
     signal.setitimer(signal.ITIMER_PROF, PREPARE_CPU_S)  # by default, the signal ends the process
     sections, modules = _compiled_program(channel)
-    own = [one for one in (*sections, *modules) if isinstance(one, Section)]
-    import_libraries([one.source for one in own], {one.name for one in own})
+    sources = [section for section in (*sections, *modules) if isinstance(section, Section)]
+    import_libraries([section.source for section in sources], {section.name for section in sources})
     signal.setitimer(signal.ITIMER_PROF, 0)
+
     gc.collect()
-    gc.freeze()
+    gc.freeze()  # so that garbage collection in a fork does not copy the shared memory pages
     channel.sendall(wire.to_line({}))
     fork_on_request(channel, partial(_become_node, _given.loaded, sections, modules))
 
 
 def _compiled_program(channel: socket.socket) -> tuple[list[Section | CodeType], Sequence[Section]]:
     """Receive a program's sections and modules. No reference to a reference solution's source is kept."""
-    program = Bundle.from_encoded(_request(channel))
+    program = Bundle.from_encoded(_read_request(channel))
     sections = precompiled(program.sections)
     if program.modules:
         precompile_files(filter(None, [main_file(sections), *program.modules]))
     return sections, program.modules
 
 
-def _request(channel: socket.socket) -> dict[str, Any]:
+def _read_request(channel: socket.socket) -> dict[str, Any]:
     with channel.makefile("rb") as lines:
         return wire.from_line(lines.readline())
 
@@ -97,9 +101,9 @@ def _become_node(
     loaded: Loaded, sections: list[Section | CodeType], modules: Sequence[Section], channel: socket.socket
 ) -> NoReturn:
     """Close every inherited file except the socket, and only then run the learner's code."""
-    own = channel.fileno()
-    os.closerange(0, own)
-    os.closerange(own + 1, FILES_MAX)
+    descriptor = channel.fileno()
+    os.closerange(0, descriptor)
+    os.closerange(descriptor + 1, FILES_MAX)
     for _ in range(3):  # reopen stdin, stdout and stderr, each with its own file offset
         os.open(os.devnull, os.O_RDWR)
     _given.seal()
@@ -117,10 +121,10 @@ def fork_on_request(control: socket.socket, then: Callable[[socket.socket], NoRe
     """
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # reap the children automatically
     while True:
-        command, received, _, _ = socket.recv_fds(control, 1, 1)
-        if not received:
+        command, descriptors, _, _ = socket.recv_fds(control, 1, 1)
+        if not descriptors:  # the judge has closed the connection
             os._exit(0)
-        with socket.socket(fileno=received[0]) as channel:
+        with socket.socket(fileno=descriptors[0]) as channel:
             if command == wire.LOAD_GIVEN:
                 _acknowledge(control)
                 _given.replace(channel)
@@ -131,31 +135,38 @@ def fork_on_request(control: socket.socket, then: Callable[[socket.socket], NoRe
 
 
 def _acknowledge(control: socket.socket) -> None:
-    control.sendall(os.getpid().to_bytes(4, sys.byteorder))
+    control.sendall(os.getpid().to_bytes(wire.PID_BYTES, sys.byteorder))
 
 
 def limit(processes: int) -> None:
     """Permanently lower the resource limits of this process and its children."""
     limits = {
-        "RLIMIT_AS": MEMORY_BYTES, "RLIMIT_FSIZE": FILE_BYTES, "RLIMIT_NOFILE": FILES_MAX,
-        "RLIMIT_CPU": PROCESS_CPU_S, "RLIMIT_CORE": 0, "RLIMIT_NPROC": processes,
-    }  # fmt: skip
+        "RLIMIT_AS": MEMORY_BYTES,
+        "RLIMIT_FSIZE": FILE_BYTES,
+        "RLIMIT_NOFILE": FILES_MAX,
+        "RLIMIT_CPU": PROCESS_CPU_S,
+        "RLIMIT_CORE": 0,
+        "RLIMIT_NPROC": processes,
+    }
     if sys.platform == "darwin":  # macOS rejects a limit below the hundreds of GiB that every process maps
         del limits["RLIMIT_AS"]
     for name, wanted in limits.items():
         kind = getattr(resource, name, None)
-        if kind is not None:
-            _, most = resource.getrlimit(kind)
-            wanted = wanted if most == resource.RLIM_INFINITY else min(wanted, most)
-            resource.setrlimit(kind, (wanted, wanted))
+        if kind is None:
+            continue
+        _, hard_limit = resource.getrlimit(kind)
+        if hard_limit != resource.RLIM_INFINITY:
+            wanted = min(wanted, hard_limit)
+        resource.setrlimit(kind, (wanted, wanted))
 
 
 def main() -> NoReturn:
     """``host.py [--sandboxed] FD PROCESSES``: run as a template on the socket FD."""
     if "--sandboxed" in sys.argv:
         _given.seal = seccomp.installer(seccomp.FORBIDDEN_IN_NODES)
-    limit(int(sys.argv[-1]))
-    fork_on_request(socket.socket(fileno=int(sys.argv[-2])), load)
+    descriptor, processes = sys.argv[-2:]
+    limit(int(processes))
+    fork_on_request(socket.socket(fileno=int(descriptor)), load)
 
 
 if __name__ == "__main__":

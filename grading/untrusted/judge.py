@@ -2,6 +2,9 @@
 
 Every check produces a verdict, however the program behaves. If the program cannot be loaded, its checks fail
 with the load error. A check that exceeds its time limit fails without affecting the other checks.
+
+A *bundle* is a program's source code. A *budget* names how much testing each check does. A verdict's *causes*
+classify a failure for the instructor, and its ``what`` is the message for the student.
 """
 
 from __future__ import annotations
@@ -47,16 +50,19 @@ class LabJudge:
     """Runs checks on one submission, in forks of `host` or, if `host` is None, in this process."""
 
     def __init__(self, lab: CourseLab, host: Template | None, limits: Limits | None = None) -> None:
-        self._lab, self._host, self._meter = lab, host, Meter(limits)
+        self._lab = lab
+        self._host = host
+        self._meter = Meter(limits)
 
     def verdicts(self, bundle: Bundle, names: Collection[str], seed: Seed, budget: str) -> list[Verdict]:
         """Run the checks listed in `names`, and return their verdicts in the order that the lab defines."""
         if self._host is None:
             program = TrustedProgram(bundle)
-            checks = _named(self._lab.checks_over(program.given), names)
+            checks = _select_checks(self._lab.checks_over(program.given), names)
             verdicts = (run_check(check, program, seed=seed(check), budget=budget) for check in checks)
-            return [_with_problems(verdict, program, bundle) for verdict in verdicts]
-        checks = _named(self._lab.checks, names)
+            return [_with_load_problems(verdict, program, bundle) for verdict in verdicts]
+
+        checks = _select_checks(self._lab.checks, names)
         if self._meter.is_exhausted:
             return [self._not_graded(check) for check in checks]
         try:
@@ -65,7 +71,7 @@ class LabJudge:
             return [Verdict(check, "failed", str(error), causes=self._load_causes(error)) for check in checks]
         with closing(remote):
             verdicts = (self._verdict(remote, check, seed(check), budget) for check in checks)
-            return [_with_problems(verdict, remote, bundle) for verdict in verdicts]
+            return [_with_load_problems(verdict, remote, bundle) for verdict in verdicts]
 
     def load(self, bundle: Bundle) -> RemoteProgram:
         """Load a program in the host's processes. The caller must close it. Raises ProgramError."""
@@ -85,7 +91,7 @@ class LabJudge:
         self._meter.start_check()
         verdict = _run(program, check, seed, budget, records_state=False)
         if self._meter.exceeded:  # a timeout fails the check even if the check caught LimitExceeded
-            return Verdict(check, "failed", self._meter.exceeded, causes=self._time_limit())
+            return Verdict(check, "failed", self._meter.exceeded, causes=self._time_limit_causes())
         if verdict.counterexample and verdict.counterexample.is_unit_test:
             detailed = _run(program, check, seed, budget, records_state=True)
             return detailed if detailed.what == verdict.what else verdict
@@ -93,15 +99,19 @@ class LabJudge:
 
     def _not_graded(self, check: Check) -> Verdict:
         limit_s = self._meter.limits.submission_s
-        what = f"{TIME_LIMIT}: not graded, the submission used up its {limit_s:g} s"
-        return Verdict(check, "unknown", what, causes={Cause.TIME_LIMIT: what})
+        message = f"{TIME_LIMIT}: not graded, the submission used up its {limit_s:g} s"
+        return Verdict(check, "unknown", message, causes={Cause.TIME_LIMIT: message})
 
-    def _time_limit(self) -> dict[Cause, str]:
+    def _time_limit_causes(self) -> dict[Cause, str]:
         """Return the limit that the current check exceeded, if any, without the advice to the student."""
-        return {Cause.TIME_LIMIT: self._meter.exceeded.partition(";")[0]} if self._meter.exceeded else {}
+        if not self._meter.exceeded:
+            return {}
+        limit, _, _advice = self._meter.exceeded.partition(";")
+        return {Cause.TIME_LIMIT: limit}
 
     def _load_causes(self, error: ProgramError) -> dict[Cause, str]:
-        causes = {Cause.NOT_LOADED: str(error), **self._time_limit()}
+        causes = {Cause.NOT_LOADED: str(error), **self._time_limit_causes()}
+        # If a process exits while it loads, ProcessGone causes NodeFailed, which causes this error.
         if error.__cause__ and isinstance(error.__cause__.__cause__, ProcessGone):
             causes[Cause.PROCESS_ENDED] = ENDED
         return causes
@@ -122,16 +132,18 @@ def judging(lab: CourseLab, host: str, limits: Limits | None = None) -> Iterator
         return
     if host == "sandbox":
         require()
-    with Template(in_sandbox=host == "sandbox") as running:
-        yield LabJudge(lab, running, limits)
+    with Template(in_sandbox=host == "sandbox") as template:
+        yield LabJudge(lab, template, limits)
 
 
-def _named(checks: Iterable[Check], names: Collection[str]) -> list[Check]:
+def _select_checks(checks: Iterable[Check], names: Collection[str]) -> list[Check]:
     return [check for check in checks if check.name in names]
 
 
 def _run(program: RemoteProgram, check: Check, seed: str, budget: str, *, records_state: bool) -> Verdict:
-    program.records_state, program.has_ended_process = records_state, False
+    """Run a check once, add the causes that the nodes' processes report, and release the nodes."""
+    program.records_state = records_state
+    program.has_ended_process = False
     try:
         with on_one_core(program.process_ids()):
             verdict = run_check(check, program, seed=seed, budget=budget)
@@ -144,13 +156,17 @@ def _run(program: RemoteProgram, check: Check, seed: str, budget: str, *, record
         program.reset()
 
 
-def _with_problems(verdict: Verdict, program: Judged, bundle: Bundle) -> Verdict:
+def _with_load_problems(verdict: Verdict, program: Judged, bundle: Bundle) -> Verdict:
     """Replace a failure with the load error that caused it, or append the first one as a possible cause."""
     if not program.problems or verdict.passed:
         return verdict
+
+    # An omission is a statement that was skipped on purpose, and not an error.
     errors = [problem for problem in program.problems if not isinstance(problem, Omission)]
-    if (replaced := with_load_error(verdict, errors, bundle.sections)) is not verdict:
+    replaced = with_load_error(verdict, errors, bundle.sections)
+    if replaced is not verdict:
         return replaced
+
     problem = program.problems[0]
     place = "the file" if is_in_file(problem) else "a cell"
     cause = Cause.OMISSION if isinstance(problem, Omission) else Cause.PARTLY_LOADED

@@ -25,8 +25,10 @@ from grading.untrusted.sandbox_advice import ON_WINDOWS
 from labkit.notebook.course.lab import CourseError
 
 MARK = "LABKIT_SUBMISSION"
+"""The environment variable whose random value identifies the processes of one submission."""
 OUTPUT_BYTES_MAX = 64 << 10
 PROCESSES_MORE = 64
+"""The margin in ``processes_allowed``."""
 THREADS_OF_OTHER_PROGRAMS = 2048
 """Headroom in RLIMIT_NPROC. That limit also counts the user's other programs, such as a browser.
 
@@ -52,7 +54,7 @@ class Launched:
         if self.process.poll() is None:
             kill_group(self.process.pid)
         self.process.wait()
-        while stragglers := _marked(self.mark):
+        while stragglers := _marked_processes(self.mark):
             for pid in stragglers:
                 _kill(pid)
         shutil.rmtree(self.scratch, ignore_errors=True)
@@ -76,8 +78,9 @@ def launch(
     with ExitStack() as files:
         output = files.enter_context((scratch / "output").open("wb"))
         if in_sandbox:
-            rules = files.enter_context(forbidding()).fileno()
-            argv, sockets = sandboxed(argv, scratch, rules), [*sockets, rules]
+            seccomp_filter = files.enter_context(forbidding()).fileno()
+            argv = sandboxed(argv, scratch, seccomp_filter)
+            sockets = [*sockets, seccomp_filter]
         process = subprocess.Popen(
             argv,
             cwd=scratch,
@@ -104,8 +107,8 @@ def processes_allowed() -> int:
 
     The limit applies per user, not per submission, so it must allow for processes that are already running.
     """
-    mine = (path for path in Path("/proc").glob("[0-9]*/task") if _owner(path) == os.getuid())
-    return sum(_count(path) for path in mine) + PROCESSES_MORE
+    task_folders = (path for path in Path("/proc").glob("[0-9]*/task") if _owner(path) == os.getuid())
+    return sum(_count(path) for path in task_folders) + PROCESSES_MORE
 
 
 def _environment(scratch: Path, hash_seed: int) -> dict[str, str]:
@@ -121,17 +124,17 @@ def _environment(scratch: Path, hash_seed: int) -> dict[str, str]:
     }
 
 
-def _marked(mark: str) -> list[int]:
+def _marked_processes(mark: str) -> list[int]:
     """Return the pids of all live processes whose environment contains the marker `mark`."""
-    wanted = f"{MARK}={mark}".encode()
-    found = []
+    variable = f"{MARK}={mark}".encode()
+    pids = []
     for path in Path("/proc").glob("[0-9]*/environ"):
         try:
-            if wanted in path.read_bytes():
-                found.append(int(path.parent.name))
+            if variable in path.read_bytes():
+                pids.append(int(path.parent.name))
         except OSError:  # the process has just exited, or belongs to another user
             continue
-    return found
+    return pids
 
 
 def _kill(pid: int) -> None:
@@ -149,6 +152,7 @@ def _owner(path: Path) -> int:
 
 
 def _count(path: Path) -> int:
+    """Count the threads in a process's ``task`` folder. Return 0 if the process has exited."""
     try:
         return sum(1 for _ in path.iterdir())
     except OSError:

@@ -3,6 +3,9 @@
 Before the first node starts, ``LeftoverState`` visits every object that a program's globals lead to, and
 records which objects each one holds. Before each reuse, it compares them with that record. To be safe, an
 object of an unknown type, such as a NumPy array or an iterator, counts as changed.
+
+To *watch* an object is to record it for that comparison. A *fixed* object cannot hold a node's state, and is
+not watched. The names of a loaded program's modules start with ``labkit_``.
 """
 
 from __future__ import annotations
@@ -44,27 +47,33 @@ class LeftoverState:
     """A record of a program's global state, which is everything outside its node instances."""
 
     def __init__(self, names: Mapping[str, Any]) -> None:
-        self._names: list[Mapping[str, Any]] = []
-        self._recorded_names: list[dict[str, Any]] = []
-        self._empty_names: list[Mapping[str, Any]] = []
-        self._objects: list[Any] = []
-        self._caches: list[Any] = []
-        self._is_known = True
-        waiting = [value for module in namespaces_of(names) for value in self._watch_names(module)]
+        """Record everything that is reachable from `names`, the program's globals."""
+        self._namespaces: list[Mapping[str, Any]] = []  # the live ones of modules, classes and functions
+        self._recorded_namespaces: list[dict[str, Any]] = []  # a copy of each, in the same order
+        self._empty_namespaces: list[Mapping[str, Any]] = []  # these must stay empty, so they need no copy
+        self._mutable_objects: list[Any] = []
+        self._caches: list[Any] = []  # the program's functions under ``functools.lru_cache``
+        self._knows_all_types = True
+
+        unvisited = []
+        for module in namespaces_of(names):
+            unvisited += self._watch_namespace(module)
         seen: dict[int, Any] = {}  # this keeps the objects alive, so that their ids stay unique
         try:
-            while waiting:
-                value = waiting.pop()
-                if id(value) not in seen:
-                    seen[id(value)] = value
-                    waiting += () if _is_fixed(value) else self._watch(value)
-            dicts = [one for one in self._objects if isinstance(one, dict)]
-            self._references = References(self._objects, dicts)
+            while unvisited:
+                value = unvisited.pop()
+                if id(value) in seen:
+                    continue
+                seen[id(value)] = value
+                if not _is_fixed(value):
+                    unvisited += self._watch(value)
+            dicts = [value for value in self._mutable_objects if isinstance(value, dict)]
+            self._references = References(self._mutable_objects, dicts)
         except Exception:
-            self._is_known = False
+            self._knows_all_types = False
 
     def nothing(self) -> bool:
-        """Whether the global state is unchanged, so that a new or restarted node can reuse this process.
+        """Whether nothing is left over in the global state, so that another node can reuse this process.
 
         This empties the program's caches, so it must not be called while a node that uses one is running.
         """
@@ -73,27 +82,32 @@ class LeftoverState:
                 return False
             cached.cache_clear()
         try:
-            if not self._is_known or any(self._empty_names) or not self._references.are_unchanged():
+            if (
+                not self._knows_all_types
+                or any(self._empty_namespaces)
+                or not self._references.are_unchanged()
+            ):
                 return False
-            if self._names == self._recorded_names:
+            if self._namespaces == self._recorded_namespaces:
                 return True
             self._record_managed_names()
-            return self._names == self._recorded_names
+            return self._namespaces == self._recorded_namespaces
         except Exception:  # a name now refers to an object whose ``==`` raises
             return False
 
     def _record_managed_names(self) -> None:
         """Accept the current values of the names that Python manages."""
-        for place, (now, record) in enumerate(zip(self._names, self._recorded_names, strict=True)):
-            if now != record:
-                managed = {name: now[name] for name in now.keys() - _plain_names(now).keys()}
-                self._recorded_names[place] = managed | _plain_names(record)
+        for index, (current, recorded) in enumerate(
+            zip(self._namespaces, self._recorded_namespaces, strict=True)
+        ):
+            if current != recorded:
+                managed = {name: current[name] for name in current.keys() - _unmanaged_names(current).keys()}
+                self._recorded_namespaces[index] = managed | _unmanaged_names(recorded)
 
     def _watch(self, value: Any) -> list[Any]:
         """Record an object's state, and return the objects that it holds. Raises TypeError if unknown."""
         if isinstance(value, type):
-            bases = [base for base in value.__mro__[1:] if is_in_program(base)]
-            return [type(value), *bases, *self._watch_names(vars(value))] if _is_ours(value) else []
+            return self._watch_class(value)
         if isinstance(value, types.FunctionType):
             return self._watch_function(value)
         if isinstance(value, types.BuiltinFunctionType):
@@ -102,34 +116,49 @@ class LeftoverState:
             return list(filter(_is_not_a_lock, vars(value).values()))
         if isinstance(value, functools._lru_cache_wrapper) and isinstance(value.__wrapped__, CachedFunction):
             self._caches.append(value)
-            return [value.__wrapped__.__wrapped__]
+            return [value.__wrapped__.__wrapped__]  # the function itself, inside the kit's CachedFunction
+
         if not all(map(_has_no_hidden_state, type(value).__mro__)):
             raise TypeError(f"cannot check a value of type {type(value).__name__} for leftover state")
         if isinstance(value, Enum):
-            return [value.value, *self._watch_names(vars(value))]
+            return [value.value, *self._watch_namespace(vars(value))]
         held = _held_by(value)
         if type(value) not in _IMMUTABLE:
-            self._objects.append(value)
+            self._mutable_objects.append(value)
         return held
 
-    def _watch_function(self, function: types.FunctionType) -> list[Any]:
-        if not str(function.__globals__.get("__name__")).startswith("labkit_"):
-            # A library's decorator, such as contextmanager or singledispatch, may wrap the program's code.
-            wrapped = [vars(function).get("__wrapped__"), *vars(function).get("registry", {}).values()]
-            return [one for one in wrapped if isinstance(one, types.FunctionType)]
-        kept = [function.__defaults__, function.__kwdefaults__, vars(function).get("__wrapped__")]
-        return [*kept, *(function.__closure__ or ()), *self._watch_names(vars(function))]
+    def _watch_class(self, cls: type) -> list[Any]:
+        bases = [base for base in cls.__mro__[1:] if is_in_program(base)]
+        if not _is_from_kit_or_program(cls):
+            return []
+        return [type(cls), *bases, *self._watch_namespace(vars(cls))]
 
-    def _watch_names(self, names: Mapping[str, Any]) -> list[Any]:
+    def _watch_function(self, function: types.FunctionType) -> list[Any]:
+        is_from_program = str(function.__globals__.get("__name__")).startswith("labkit_")
+        attributes = vars(function)
+        if not is_from_program:
+            # A library's decorator, such as contextmanager or singledispatch, may wrap the program's code.
+            wrapped = [attributes.get("__wrapped__"), *attributes.get("registry", {}).values()]
+            return [inner for inner in wrapped if isinstance(inner, types.FunctionType)]
+
+        held: list[Any] = [function.__defaults__, function.__kwdefaults__, attributes.get("__wrapped__")]
+        held += function.__closure__ or ()
+        held += self._watch_namespace(attributes)
+        return held
+
+    def _watch_namespace(self, names: Mapping[str, Any]) -> list[Any]:
         """Record a namespace, and return its values. Of a special method, only the defaults are returned."""
         if not names:  # as for most functions
-            self._empty_names.append(names)
+            self._empty_namespaces.append(names)
             return []
-        self._names.append(names)
-        self._recorded_names.append(dict(names))
-        functions = [one for one in names.values() if isinstance(one, types.FunctionType)]
-        defaults = [one for function in functions for one in (function.__defaults__, function.__kwdefaults__)]
-        return [*_plain_names(names).values(), *defaults]
+        self._namespaces.append(names)
+        self._recorded_namespaces.append(dict(names))
+
+        defaults: list[Any] = []
+        for value in names.values():
+            if isinstance(value, types.FunctionType):
+                defaults += (value.__defaults__, value.__kwdefaults__)
+        return [*_unmanaged_names(names).values(), *defaults]
 
 
 def _held_by(value: Any) -> list[Any]:
@@ -139,20 +168,23 @@ def _held_by(value: Any) -> list[Any]:
     return [attributes, *keys, *gc.get_referents(value)]
 
 
-def _is_ours(thing: Any) -> bool:
+def _is_from_kit_or_program(definition: Any) -> bool:
     """Whether a class comes from labkit or the loaded program, rather than another library."""
-    return str(thing.__module__).startswith("labkit")
+    return str(definition.__module__).startswith("labkit")
 
 
-def _plain_names(holder: Mapping[str, Any]) -> dict[str, Any]:
+def _unmanaged_names(holder: Mapping[str, Any]) -> dict[str, Any]:
     """Copy `holder` without the names that Python manages, such as ``__init__`` and an Enum's caches.
 
     A message class replaces ``__init__`` on first use, and a Flag remembers its combinations.
     """
-    return {n: value for n, value in holder.items() if not (len(n) > 2 and n[0] == n[-1] == "_")}
+    return {
+        name: value for name, value in holder.items() if not (len(name) > 2 and name[0] == name[-1] == "_")
+    }
 
 
 def _is_fixed(value: Any) -> bool:
+    """Whether a value cannot hold a node's state, so that it need not be watched."""
     kind = type(value)
     if kind is types.FunctionType or kind is type:  # the commonest cases
         return False
@@ -163,16 +195,17 @@ def _is_fixed(value: Any) -> bool:
     if isinstance(value, type):
         return False
     if isinstance(value, functools._lru_cache_wrapper):  # the lab's and the kit's caches hold no node state
-        return not isinstance(value.__wrapped__, CachedFunction) and _is_ours(value)
-    if _is_ours(kind):
+        return not isinstance(value.__wrapped__, CachedFunction) and _is_from_kit_or_program(value)
+    if _is_from_kit_or_program(kind):
         return is_logging(value)
-    is_named = kind.__name__ in FIXED_NAMES or kind.__module__ in FIXED_MODULES
-    return is_named or isinstance(value, Enum) or is_logging(value)
+    is_listed = kind.__name__ in FIXED_NAMES or kind.__module__ in FIXED_MODULES
+    return is_listed or isinstance(value, Enum) or is_logging(value)
 
 
 def _has_no_hidden_state(kind: type) -> bool:
+    """Whether the state that this class adds to an instance consists only of the objects that it holds."""
     is_data = kind.__module__ in _DATA_MODULES and not hasattr(kind, "__next__")
-    return is_data or kind in _DATA or _is_ours(kind)
+    return is_data or kind in _DATA or _is_from_kit_or_program(kind)
 
 
 def _is_not_a_lock(value: Any) -> bool:

@@ -18,12 +18,23 @@ from typing import NamedTuple
 from labkit.nodes.program import ProgramError
 
 SAMPLE_S = 0.1
+"""The interval, in seconds, at which the judge samples the usage of a node that it is waiting for."""
 BLOCKED_S = 2.0
 """The maximum total time, in seconds, that nodes may sleep during one check while a reply is outstanding."""
-ASLEEP = "STt"
-"""Process states in proc(5): sleeping, stopped, and stopped by a tracer."""
-TIME_LIMIT, NOT_LOADED, ENDED = "time limit", "the program cannot be loaded", "ended its process"
-"""Phrases that several failure messages share."""
+
+# Process states, as the letters of proc(5).
+RUNNING = "R"
+STOPPED = "Tt"  # by a signal, or by a tracer
+ASLEEP = "S" + STOPPED
+
+# Positions among the fields that follow the state in a process's ``stat`` file.
+_USER_TICKS = 10
+_SYSTEM_TICKS = 11
+
+# Phrases that several failure messages share.
+TIME_LIMIT = "time limit"
+NOT_LOADED = "the program cannot be loaded"
+ENDED = "ended its process"
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,10 +59,13 @@ class Meter:
         self.exceeded = ""
         """The failure message if the current check has exceeded a limit, otherwise empty."""
         self.next_sample = 0.0
-        self._judge_started_s, self._nodes_s = time.process_time(), 0.0
-        self._check_started_s, self._blocked_s = 0.0, 0.0
+        """When the next sample is due, on the clock of ``time.monotonic``."""
+        self._judge_started_s = time.process_time()
+        self._nodes_s = 0.0  # the CPU time and sleep of all nodes
+        self._check_started_s = 0.0  # the value of ``used_s`` when the current check started
+        self._blocked_s = 0.0  # how long the nodes have slept during the current check
         self._started_at = self._check_started_at = time.monotonic()
-        self._cpu_s: dict[int, float] = {}
+        self._cpu_s: dict[int, float] = {}  # the CPU time of each pid at its last sample
 
     @property
     def used_s(self) -> float:
@@ -66,7 +80,9 @@ class Meter:
 
     def start_check(self) -> None:
         """Reset the limits that apply to a single check."""
-        self.exceeded, self._check_started_s, self._blocked_s = "", self.used_s, 0.0
+        self.exceeded = ""
+        self._check_started_s = self.used_s
+        self._blocked_s = 0.0
         self._check_started_at = time.monotonic()
 
     def charge(self, pid: int, usage: Usage | None) -> None:
@@ -80,7 +96,7 @@ class Meter:
             if usage.state in ASLEEP:
                 self._nodes_s += SAMPLE_S
                 self._blocked_s += SAMPLE_S
-        if reason := self._reason():
+        if reason := self._exceeded_limit():
             raise self.exceed(reason)
 
     def exceed(self, reason: str) -> LimitExceeded:
@@ -88,7 +104,8 @@ class Meter:
         self.exceeded = self.exceeded or f"{TIME_LIMIT}: {reason}"
         return LimitExceeded(self.exceeded)
 
-    def _reason(self) -> str:
+    def _exceeded_limit(self) -> str:
+        """Describe the first limit that is exceeded, or return "" if there is none."""
         if self._blocked_s > BLOCKED_S:
             return (
                 f"the code was blocked for more than {BLOCKED_S:g} s; a handler must return without waiting"
@@ -114,7 +131,9 @@ class Usage(NamedTuple):
 def usage_of(pid: int) -> Usage | None:
     """Read a process's usage from ``/proc``. Return None if the process or ``/proc`` does not exist."""
     try:
-        state, *fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
+        _, _, after_command_name = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")
+        state, *fields = after_command_name.split()
     except (OSError, ValueError):
         return None
-    return Usage(state.decode(), (int(fields[10]) + int(fields[11])) / os.sysconf("SC_CLK_TCK"))
+    ticks = int(fields[_USER_TICKS]) + int(fields[_SYSTEM_TICKS])
+    return Usage(state.decode(), ticks / os.sysconf("SC_CLK_TCK"))

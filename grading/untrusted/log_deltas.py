@@ -1,54 +1,70 @@
 """Delta encoding for saved logs. Here, a *log* is any long tuple in a node's storage.
 
-A node saves its whole log after each append, so sending every save in full would take quadratic time. The
-effect ``("append", fields, kept)`` is a save in which a log holds only its new entries. `kept` gives the
-number of entries that come from the log's previous value. The judge takes those from its own copy.
+A node reports each action to the judge, the process that runs the checks, as an *effect*: a tuple such as
+``("save", fields)``. It saves its whole log after each append, so sending every save in full would take
+quadratic time. The effect ``("append", fields, prefix_lengths)`` is a save in which a log holds only its new
+entries. `prefix_lengths` gives the number of entries that come from each log's previous value. The judge
+takes those from its own copy.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from operator import is_
-from typing import Any
+from typing import Any, Literal
 
 from grading.untrusted.wire import LINE_BYTES_MAX
 from labkit.nodes.node import LOG_MIN, Effect
 
 Logs = dict[str, tuple[Any, ...]]
 """The last value that one incarnation of a node has sent for each log. Both sides keep such a table."""
+AppendEffect = tuple[Literal["append"], dict[str, Any], dict[str, Any]]
+"""An append as the judge receives it. Its prefix lengths are not validated yet."""
 
 
 def compressed(fields: Mapping[str, Any], logs: Logs) -> list[Any]:
     """Return the wire form of a save, and update `logs`."""
-    pairs, kept = [], []
+    pairs = []
+    prefix_lengths = []
     for field, value in fields.items():
         name = str.__str__(field)  # it may be a member of a StrEnum
-        if type(value) is tuple and len(value) >= LOG_MIN:
-            old, logs[name] = logs.get(name, ()), value
-            # Compare by identity, because equal values can differ, as 1 and True do.
-            count = min(len(old), len(value)) if value is old or all(map(is_, old, value)) else 0
-            kept.append([name, count])
-            pairs.append([name, value[count:]])
-        else:
+        is_log = type(value) is tuple and len(value) >= LOG_MIN
+        if not is_log:
             pairs.append([name, value])
-    return ["append", pairs, kept] if kept else ["save", pairs]
+            continue
+
+        previous = logs.get(name, ())
+        logs[name] = value
+        # Compare by identity, because equal values can differ, as 1 and True do.
+        shares_prefix = value is previous or all(map(is_, previous, value))
+        length = min(len(previous), len(value)) if shares_prefix else 0
+        prefix_lengths.append([name, length])
+        pairs.append([name, value[length:]])
+
+    if prefix_lengths:
+        return ["append", pairs, prefix_lengths]
+    return ["save", pairs]
 
 
-def expanded(effects: list[Effect], logs: Logs) -> list[Effect]:
+def expanded(effects: Sequence[Effect | AppendEffect], logs: Logs) -> list[Effect]:
     """Replace each append in one reply with the full save, and update `logs`. Raises ValueError."""
-    found, entries = [], 0
+    full_effects: list[Effect] = []
+    copied_entries = 0
     for effect in effects:
         if effect[0] != "append":
-            found.append(effect)
+            full_effects.append(effect)
             continue
-        _, fields, kept = effect
-        for name, count in kept.items():
-            old, new = logs.get(name, ()), fields.get(name)
-            if type(count) is not int or not 0 <= count <= len(old) or type(new) is not tuple:
+
+        _, fields, prefix_lengths = effect
+        for name, length in prefix_lengths.items():
+            previous = logs.get(name, ())
+            new_entries = fields.get(name)
+            is_valid_length = type(length) is int and 0 <= length <= len(previous)
+            if not is_valid_length or type(new_entries) is not tuple:
                 raise ValueError("answered with a save that does not continue its log")
-            entries += count
-            if entries > LINE_BYTES_MAX:  # no uncompressed reply could hold more
+            copied_entries += length
+            if copied_entries > LINE_BYTES_MAX:  # no uncompressed reply could hold more
                 raise ValueError(f"saved more than {LINE_BYTES_MAX:,} log entries in one call of a handler")
-            fields[name] = logs[name] = old[:count] + new
-        found.append(("save", fields))
-    return found
+            fields[name] = logs[name] = previous[:length] + new_entries
+        full_effects.append(("save", fields))
+    return full_effects

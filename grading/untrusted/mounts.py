@@ -16,36 +16,50 @@ def mount_options(
 ) -> list[str]:
     """Return bwrap's options for a read-only file system, with the empty `folder` as working directory.
 
-    Of the paths in `reached`, only the links on the way are added, and never their targets.
+    The paths in `shown` are bind-mounted. Those in `secret` that lie inside one of them are *masked*: covered
+    by an empty mount. Of the paths in `reached`, only the links on the way are added, never their targets.
     """
-    bound = _real(shown)
-    masked = {path for path in _real(secret) - bound if not bound.isdisjoint(path.parents)}
-    mounts = bound | masked
-    steps = {step for path in (*shown, *reached, folder) if os.path.exists(path) for step in _steps(path)}
+    bound = _real_paths(shown)
+    masked = {path for path in _real_paths(secret) - bound if not bound.isdisjoint(path.parents)}
+    waypoints: set[Path] = set()
+    for path in (*shown, *reached, folder):
+        if os.path.exists(path):
+            waypoints.update(_waypoints(path))
+
     options = []
-    for path in sorted(mounts | steps):  # sorted so that a folder is mounted before its contents
-        enclosing = next((parent for parent in path.parents if parent in mounts), None)
-        if path in bound:
-            options += ["--ro-bind", str(path), str(path)]
-        elif path in masked:
-            options += ["--tmpfs", str(path)] if path.is_dir() else ["--ro-bind", "/dev/null", str(path)]
-        elif enclosing in bound:
-            continue  # it is already visible
-        elif path.is_symlink():
-            options += ["--symlink", str(path.readlink()), str(path)]
-        else:
-            options += ["--dir", str(path)]
+    for path in sorted(bound | masked | waypoints):  # sorted so that a folder is mounted before its contents
+        options += _options_for(path, bound, masked)
     options += ["--dir", str(folder.resolve()), "--chdir", str(folder.resolve())]
-    for path in (*sorted(filter(Path.is_dir, masked)), Path("/")):
+
+    masked_folders = sorted(filter(Path.is_dir, masked))
+    for path in (*masked_folders, Path("/")):
         options += ["--remount-ro", str(path)]
     return options
 
 
-def _real(paths: Collection[Path]) -> set[Path]:
+def _options_for(path: Path, bound: set[Path], masked: set[Path]) -> list[str]:
+    """Return the options that mount or mask `path`, or recreate it if it is only on the way to a mount."""
+    if path in bound:
+        return ["--ro-bind", str(path), str(path)]
+    if path in masked:
+        if path.is_dir():
+            return ["--tmpfs", str(path)]
+        return ["--ro-bind", "/dev/null", str(path)]
+
+    mounts = bound | masked
+    enclosing_mount = next((parent for parent in path.parents if parent in mounts), None)
+    if enclosing_mount in bound:
+        return []  # it is already visible
+    if path.is_symlink():
+        return ["--symlink", str(path.readlink()), str(path)]
+    return ["--dir", str(path)]
+
+
+def _real_paths(paths: Collection[Path]) -> set[Path]:
     return {path.resolve() for path in paths if os.path.exists(path)}
 
 
-def _steps(path: Path) -> Iterator[Path]:
+def _waypoints(path: Path) -> Iterator[Path]:
     """Yield each link that is followed to resolve `path`, and each folder that is left through ``..``."""
     current = Path("/")
     for part in path.absolute().parts[1:]:
@@ -56,5 +70,5 @@ def _steps(path: Path) -> Iterator[Path]:
         current /= part
         if current.is_symlink():
             yield current
-            yield from _steps(current.parent / current.readlink())
+            yield from _waypoints(current.parent / current.readlink())
             current = current.resolve()

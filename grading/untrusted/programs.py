@@ -22,7 +22,8 @@ class TrustedProgram(LocalProgram):
     def __init__(self, bundle: Bundle) -> None:
         loaded = bundle.load()
         super().__init__(loaded.namespace)
-        self.given, self.problems = loaded.given, [*loaded.omissions, *loaded.problems]
+        self.given = loaded.given  # the module with the code that the lab provides
+        self.problems = [*loaded.omissions, *loaded.problems]
 
     def reset(self) -> None:
         """Do nothing: there are no processes to release."""
@@ -39,4 +40,5 @@ def remote_program(
     `given` is the module with the lab's provided code, as loaded in this process.
     Raises ProgramError if the bundle cannot be loaded at all.
     """
-    return RemoteProgram(host, bundle, classes_of(vars(given)) if given else {}, meter)
+    provided_classes = classes_of(vars(given)) if given else {}
+    return RemoteProgram(host, bundle, provided_classes, meter)

@@ -2,6 +2,10 @@
 
 Every node's process loads the program again. Without pruning, a cell that imports a chart library or assigns
 the result of a slow experiment to a variable would run hundreds of times.
+
+A ``Bundle`` is a program's source: its ``sections`` (notebook cells, or a main file), the student's other
+``modules``, and its ``bases``, the programs of earlier labs that it builds on. A ``Uses`` is a top-level
+statement with the global names that it defines (``made``) and that it reads when it runs (``needed``).
 """
 
 from __future__ import annotations
@@ -10,6 +14,7 @@ import ast
 import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
+from itertools import chain
 
 from labkit.loading.bundle import Bundle, Section, main_file, own_sources
 from labkit.loading.mutations import ANSWER, Mutations
@@ -17,6 +22,7 @@ from labkit.loading.selection import Choice, closure, defined_answers, select
 from labkit.loading.statements import ASSIGNMENTS, IMPORTS, Uses, imported_names, parsed, rewritten
 
 DYNAMIC_LOOKUPS = frozenset({"globals", "eval", "exec"})
+"""A program that needs one of these can read any global, so it is not pruned."""
 ANNOTATION_READERS = frozenset(
     {"get_annotations", "get_type_hints", "singledispatch", "singledispatchmethod"}
 )
@@ -28,55 +34,94 @@ def pruned(bundle: Bundle) -> Bundle:
 
     The files of a program that has several are not pruned, because each may use any name of another.
     """
-    bundle = replace(bundle, bases=tuple((id, pruned(base)) for id, base in bundle.bases))
+    bases = tuple((lab_id, pruned(base)) for lab_id, base in bundle.bases)
+    bundle = replace(bundle, bases=bases)
     if bundle.modules and main_file(bundle.sections):
         return bundle
+
     choices = select(own_sources(bundle.sections)).choices
-    cells = [_candidates(*pair) for pair in zip(bundle.sections, choices, strict=True)]
-    every = [use for cell in cells for use in cell]
-    mutations = Mutations(every)
-    affected = {id(use): use.made | mutations.changed(use) for use in every}
-    factories = {name for use in every if _is_decorated_factory(use.statement) for name in use.made}
-
-    # Importing a student's module can change another one, so these imports and their order must stay.
-    files = {module.name for module in bundle.modules}
-    imported = {name for use in every if _imports_any(use.statement, files) for name in use.made}
-
-    def matters(use: Uses, needed: set[str]) -> bool:
-        return bool(affected[id(use)] & needed or use.needed & factories) or _is_root(use.statement)
-
-    roots = {ANSWER, "*", *defined_answers(every), *_evaluated_strings(every), *imported}
-    needed = closure(every, roots, matters)
-    if needed & DYNAMIC_LOOKUPS or any(
-        _reads_globals(use.statement) for use in every if matters(use, needed)
-    ):
+    cells = [_candidates(section, choice) for section, choice in zip(bundle.sections, choices, strict=True)]
+    program = list(chain.from_iterable(cells))
+    liveness = _StatementLiveness(program)
+    needed_names = closure(program, _root_names(program, bundle.modules), liveness.is_live)
+    if needed_names & DYNAMIC_LOOKUPS:
         return bundle
-    kept = [{use.statement for use in cell if matters(use, needed)} for cell in cells]
-    sections = (_pruned_section(*pair, needed) for pair in zip(bundle.sections, kept, strict=True))
+    if any(map(_reads_globals, liveness.live_statements(program, needed_names))):
+        return bundle
+
+    sections = []
+    for section, cell in zip(bundle.sections, cells, strict=True):
+        live_statements = liveness.live_statements(cell, needed_names)
+        sections.append(_pruned_section(section, live_statements, needed_names))
     return replace(bundle, sections=tuple(sections))
 
 
+class _StatementLiveness:
+    """Decides which statements of a program are *live*, which means that they must be kept."""
+
+    def __init__(self, program: list[Uses]) -> None:
+        mutations = Mutations(program)
+        self._affected_names = {id(use): use.made | mutations.changed(use) for use in program}
+        self._class_factories: set[str] = set()
+        for use in program:
+            if _is_decorated_factory(use.statement):
+                self._class_factories.update(use.made)
+
+    def is_live(self, use: Uses, needed_names: set[str]) -> bool:
+        """Whether a statement defines or mutates a needed name, or has a lasting effect of its own."""
+        affects_needed_name = bool(self._affected_names[id(use)] & needed_names)
+        uses_class_factory = bool(use.needed & self._class_factories)
+        return affects_needed_name or uses_class_factory or _is_root(use.statement)
+
+    def live_statements(self, uses: list[Uses], needed_names: set[str]) -> set[ast.stmt]:
+        """Return the statements among `uses` that are live."""
+        return {use.statement for use in uses if self.is_live(use, needed_names)}
+
+
+def _root_names(program: list[Uses], modules: Collection[Section]) -> set[str]:
+    """Return the names that are needed even if no statement reads them."""
+    # Two pseudo-variables: every answer changes ANSWER, and star imports and logging setup change "*".
+    roots = {ANSWER, "*", *defined_answers(program), *_names_in_evaluated_annotations(program)}
+
+    # Importing a student's module can change another one, so these imports and their order must stay.
+    files = {module.name for module in modules}
+    for use in program:
+        if _imports_any(use.statement, files):
+            roots.update(use.made)
+    return roots
+
+
 def _candidates(section: Section, choices: Mapping[int, Choice]) -> list[Uses]:
-    """Return the statements that the node's process would either run or report as skipped."""
+    """Return the statements that the node's process would either run or report as skipped.
+
+    `choices` has the loader's exceptions to its default, by the index of the statement.
+    """
     cell = parsed(section.source)
-    kept = {id(use) for use in cell.kept}
-    return [
-        use
-        for index, use in enumerate(cell.every)
-        if (choices[index].run or choices[index].reason if index in choices else id(use) in kept)
-    ]
+    loaded_by_default = {id(use) for use in cell.kept}
+    candidates = []
+    for index, use in enumerate(cell.every):
+        if index in choices:
+            is_candidate = bool(choices[index].run or choices[index].reason)
+        else:
+            is_candidate = id(use) in loaded_by_default
+        if is_candidate:
+            candidates.append(use)
+    return candidates
 
 
 def _imports_any(statement: ast.stmt, files: Collection[str]) -> bool:
     return isinstance(statement, IMPORTS) and any(f"{name}.py" in files for name in imported_names(statement))
 
 
-def _evaluated_strings(every: list[Uses]) -> Iterator[str]:
+def _names_in_evaluated_annotations(program: list[Uses]) -> Iterator[str]:
     """Yield the names in the program's annotations, if it may evaluate those that are strings."""
-    nodes = [node for use in every for node in ast.walk(use.statement)]
-    names = {getattr(node, field, None) for node in nodes for field in ("id", "attr", "name")}
-    for node in () if ANNOTATION_READERS.isdisjoint(names) else nodes:
-        if annotation := getattr(node, "annotation", None) or getattr(node, "returns", None):
+    nodes = [node for use in program for node in ast.walk(use.statement)]
+    identifiers = {getattr(node, field, None) for node in nodes for field in ("id", "attr", "name")}
+    if ANNOTATION_READERS.isdisjoint(identifiers):
+        return
+    for node in nodes:
+        annotation = getattr(node, "annotation", None) or getattr(node, "returns", None)
+        if annotation:
             yield from re.findall(r"\w+", ast.unparse(annotation))
 
 
@@ -96,12 +141,12 @@ def _is_decorated_factory(statement: ast.stmt) -> bool:
 
 def _reads_globals(statement: ast.stmt) -> bool:
     """Whether a statement can look up globals by name, through ``sys.modules[__name__]`` or ``vars()``."""
-    is_function = isinstance(statement, ast.FunctionDef | ast.ClassDef)  # there, ``vars()`` is local
+    has_local_scope = isinstance(statement, ast.FunctionDef | ast.ClassDef)  # there, ``vars()`` is local
     for node in ast.walk(statement):
         match node:
             case ast.Subscript(slice=ast.Name("__name__")):
                 return True
-            case ast.Call(ast.Name("vars" | "locals"), []) if not is_function:
+            case ast.Call(ast.Name("vars" | "locals"), []) if not has_local_scope:
                 return True
     return False
 
@@ -111,20 +156,41 @@ def _is_root(statement: ast.stmt) -> bool:
     if isinstance(statement, ast.ImportFrom):
         return statement.module == "__future__" or statement.names[0].name == "*"
     if isinstance(statement, ASSIGNMENTS):
-        stores = [node for node in ast.walk(statement) if isinstance(getattr(node, "ctx", None), ast.Store)]
-        changes_an_object = any(isinstance(node, ast.Attribute | ast.Subscript) for node in stores)
-        has_side_effect = changes_an_object or any(map(_creates_class, ast.walk(statement)))
-        return has_side_effect or any(getattr(node, "id", "") == "_" for node in stores)
+        return _is_root_assignment(statement)
     return isinstance(statement, ast.ClassDef) or bool(getattr(statement, "decorator_list", None))
 
 
-def _pruned_section(section: Section, kept: Collection[ast.stmt], needed: set[str]) -> Section:
+def _is_root_assignment(assignment: ast.stmt) -> bool:
+    """Whether an assignment has a side effect, or suggests one by discarding its value into ``_``."""
+    nodes = list(ast.walk(assignment))
+    targets = [node for node in nodes if isinstance(getattr(node, "ctx", None), ast.Store)]
+    changes_an_object = any(isinstance(target, ast.Attribute | ast.Subscript) for target in targets)
+    discards_value = any(getattr(target, "id", "") == "_" for target in targets)
+    return changes_an_object or discards_value or any(map(_creates_class, nodes))
+
+
+def _pruned_section(
+    section: Section, live_statements: Collection[ast.stmt], needed_names: set[str]
+) -> Section:
     replacements: dict[ast.stmt, str] = {}
-    for statement in (use.statement for use in parsed(section.source).every):
-        if statement not in kept:
+    for use in parsed(section.source).every:
+        statement = use.statement
+        if statement not in live_statements:
             replacements[statement] = "pass"
         elif isinstance(statement, IMPORTS) and not _is_root(statement):
-            names = [one for one in statement.names if (one.asname or one.name).partition(".")[0] in needed]
-            shorter = type(statement)(**{**dict(ast.iter_fields(statement)), "names": names})
-            replacements[statement] = ast.unparse(shorter) if names else "pass"
+            replacements[statement] = _pruned_import(statement, needed_names)
     return Section(section.name, rewritten(section.source, replacements))
+
+
+def _pruned_import(statement: ast.Import | ast.ImportFrom, needed_names: set[str]) -> str:
+    """Return the source of an import statement without its unused names."""
+    aliases = []
+    for alias in statement.names:
+        bound_name, _, _ = (alias.asname or alias.name).partition(".")
+        if bound_name in needed_names:
+            aliases.append(alias)
+    if not aliases:
+        return "pass"
+    if isinstance(statement, ast.Import):
+        return ast.unparse(ast.Import(aliases))
+    return ast.unparse(ast.ImportFrom(statement.module, aliases, statement.level))

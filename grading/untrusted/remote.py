@@ -4,6 +4,10 @@
 nothing: ``wire`` validates every reply. A node that dies or sends an invalid reply is treated like a handler
 that raised. The judge (this process) never loads a student's classes; it builds stubs with the same fields.
 Nodes are forked from a *zygote*, a process that has compiled the program.
+
+A ``RemoteNode`` is one such process. A ``RemoteHandle`` is a node as a check sees it, and takes another
+process for each *incarnation*, the time from a start to the next crash. It answers each event with *effects*:
+tuples such as ``("send", peer, message)``, which start with their kind. ``PROTOCOL.md`` lists the requests.
 """
 
 from __future__ import annotations
@@ -37,10 +41,15 @@ LOST_MAX = 20
 OPEN_MAX = 32
 """The maximum number of processes that are kept for later checks, or for the incarnations of one node."""
 
-_USED = b"\x92\xa4used\xc0"
+_NOT_REUSABLE = b"\x92\xa4used\xc0"
 """The msgpack encoding of ``["used", None]``, the reply of a process that must not be reused."""
-_REVIEWED = frozenset({"append", "fact", "ok", "fail", "info"})
+_UNCACHEABLE_KINDS = frozenset({"append", "fact", "ok", "fail", "info"})
 """Kinds of effects whose handling depends on earlier events. Replies that contain them are not cached."""
+_CACHE_ENTRY_BYTES = 100
+"""The assumed overhead of a cached reply."""
+
+ReplyCache = dict[bytes, tuple[Effect, ...]]
+"""Maps an encoded reply to its validated effects."""
 
 
 class RemoteProgram:
@@ -49,21 +58,28 @@ class RemoteProgram:
     def __init__(
         self, host: Template, bundle: Bundle, given: Mapping[str, type], meter: Meter | None = None
     ) -> None:
-        self._host, self._bundle, self.meter = host, bundle, meter or Meter()
+        self._host = host
+        self._bundle = bundle
+        self.meter = meter or Meter()
         self.records_state = True
         """Whether step-by-step checks (``node_harness``) record a node's attributes for counterexamples."""
         self._zygote = Zygote(host, bundle)
-        self._open: dict[RemoteNode, None] = {}
-        self._functions: RemoteNode | None = None
-        self._ran: dict[RemoteNode, None] = {}  # the processes that have run code during this check
+        # The two dicts of processes serve as ordered sets.
+        self._open_nodes: dict[RemoteNode, None] = {}
+        self._used_nodes: dict[RemoteNode, None] = {}  # the processes that have run code during this check
+        self._function_node: RemoteNode | None = None  # the process that serves ``call``
         self._causes: dict[Cause, str] = {}
-        self._replies: dict[frozenset[str], dict[bytes, Any]] = {}
-        self._lost = self._cached_bytes = 0
+        self._replies: dict[frozenset[str], ReplyCache] = {}
+        self._cached_bytes = 0
+        self._lost_zygotes = 0
         self.has_ended_process = False  # whether a node's process has exited instead of replying
+
+        # Ask a first process for the program's classes and load errors. That reply needs no classes.
         self.codec = Codec({})
         try:
-            first = self.node("")
-            contents = wire.from_line(first.read(first.ask(["contents"], None), "contents", "loading"))
+            node = self.node("")
+            reply = node.ask(["contents"], None)
+            contents = wire.from_line(node.read(reply, "contents", "loading"))
             classes = wire.read_classes(contents.get("classes"), given)
             omissions = map(Omission, wire.read_texts(contents.get("omissions", [])))
             self.problems = [*omissions, *wire.read_texts(contents.get("problems"))]
@@ -78,37 +94,49 @@ class RemoteProgram:
         self, role: str, id: NodeId, peers: Iterable[NodeId], system: Iterable[NodeId], seed: str
     ) -> RemoteHandle:
         """Return a handle on a node that has not started yet. The node only learns a hash of `seed`."""
-        fixed = {"role": role, "id": id, "peers": list(peers), "system": sorted(system)}
-        return RemoteHandle(self, fixed | {"seed": hashed(seed)})
+        identity = {
+            "role": role,
+            "id": id,
+            "peers": list(peers),
+            "system": sorted(system),
+            "seed": hashed(seed),
+        }
+        return RemoteHandle(self, identity)
 
     def call(self, function: str, *given: Any) -> Any:
         """Call one of the program's top-level functions. Raises Unwritten or ProgramError."""
-        node = self._functions = self._functions or self.node("")
-        self._ran[node], node.owner = None, weakref.ref(self)
+        if self._function_node is None:
+            self._function_node = self.node("")
+        node = self._function_node
+        self._used_nodes[node] = None
+        node.owner = weakref.ref(self)
         try:
-            return self.codec.checked_view(
-                node.read(node.ask(["call", function, given], None), "result", function)
-            )
+            reply = node.ask(["call", function, given], None)
+            return self.codec.checked_view(node.read(reply, "result", function))
         except (NodeFailed, ValueError) as error:
-            self._functions = None
+            self._function_node = None
             raise ProgramError(f"{function} gave no readable result: it {error}") from error
 
     def start(self, slot: str, request: list[Any], now_us: int | None) -> tuple[RemoteNode, bytes | str]:
         """Start a node incarnation. Reuse an idle process if its global state is unchanged, or else fork.
 
-        Returns the process and its reply, or the reason why there is no reply.
+        `slot` is the node's id. Returns the process and its reply, or the reason why there is no reply.
         """
         # Prefer the oldest processes: a small set stays warm, and few must be asked for causes.
-        for node in [one for one in self._open if one.owner() is None]:
+        idle_nodes = [node for node in self._open_nodes if node.owner() is None]
+        for node in idle_nodes:
             with suppress(NodeFailed):
-                if (reply := node.ask(["start", True, *request], now_us)) != _USED:
-                    self._ran[node] = None
+                reply = node.ask(["start", True, *request], now_us)  # True: the process is reused
+                if reply != _NOT_REUSABLE:
+                    self._used_nodes[node] = None
                     return node, reply
-                if node in self._ran and Cause.SHARED_STATE not in self._causes:
+                # Its leftover state may explain a failure, so ask before closing it.
+                if node in self._used_nodes and Cause.SHARED_STATE not in self._causes:
                     self._ask_for_causes(node, has_failed=False)
             node.close()
+
         node = self.node(slot)
-        self._ran[node] = None
+        self._used_nodes[node] = None
         try:
             return node, node.ask(["start", False, *request], now_us)
         except NodeFailed as failed:
@@ -117,14 +145,15 @@ class RemoteProgram:
     def causes(self, *, has_failed: bool) -> dict[Cause, str]:
         """Return the misuse of Python that the nodes' processes have observed during this check."""
         # One process that has run a node is enough to analyze the source code.
-        analyst = next((node for node in self._ran if node is not self._functions), None)
-        for node in list(self._ran):
+        analyst = next((node for node in self._used_nodes if node is not self._function_node), None)
+        for node in list(self._used_nodes):
             self._ask_for_causes(node, has_failed=has_failed and node is analyst)
         return self._causes
 
     def _ask_for_causes(self, node: RemoteNode, *, has_failed: bool) -> None:
         with suppress(NodeFailed, ProgramError, TypeError, ValueError):  # the verdict stands without them
-            for cause, text in node.read(node.ask(["causes", has_failed], None), "causes", "the program"):
+            reply = node.ask(["causes", has_failed], None)
+            for cause, text in node.read(reply, "causes", "the program"):
                 if Cause(cause) in INSPECTED:
                     self._causes.setdefault(Cause(cause), wire.read_text(text))
 
@@ -140,21 +169,21 @@ class RemoteProgram:
         except ProcessGone:
             channel = self._fork_from_new_zygote(slot)
         node = RemoteNode(self, slot, channel)
-        self._open[node] = None
+        self._open_nodes[node] = None
         return node
 
     def forget(self, node: RemoteNode) -> None:
         """Stop tracking a process whose socket the judge has closed."""
-        self._open.pop(node, None)
-        self._ran.pop(node, None)
+        self._open_nodes.pop(node, None)
+        self._used_nodes.pop(node, None)
 
-    def replies(self, system: frozenset[str]) -> dict[bytes, Any]:
-        """Return the cache for the cluster with these node ids. It maps raw replies to validated effects."""
+    def replies(self, system: frozenset[str]) -> ReplyCache:
+        """Return the cache for the cluster with these node ids, on which a reply's validity depends."""
         return self._replies.setdefault(system, {})
 
     def count_cached(self, reply: bytes) -> None:
         """Add the size of a newly cached reply to the total, and clear the reply caches if they are full."""
-        self._cached_bytes += len(reply) + 100
+        self._cached_bytes += len(reply) + _CACHE_ENTRY_BYTES
         if self._cached_bytes > CACHE_BYTES_MAX:
             self._cached_bytes = 0
             for cache in self._replies.values():
@@ -162,21 +191,23 @@ class RemoteProgram:
 
     def reset(self) -> None:
         """Release all nodes. Called between checks."""
-        if self._functions is not None:
-            self._functions.close()
-        for node in list(self._open)[OPEN_MAX:]:
+        if self._function_node is not None:
+            self._function_node.close()
+        for node in list(self._open_nodes)[OPEN_MAX:]:
             node.close()
-        self.rest(self._open)
-        self._functions, self._lost = None, 0
-        self._ran, self._causes = {}, {}
+        self.rest(self._open_nodes)
+        self._function_node = None
+        self._lost_zygotes = 0
+        self._used_nodes = {}
+        self._causes = {}
 
     def process_ids(self) -> list[int]:
         """Return the ids of the zygote and of the nodes' processes."""
-        return [self._zygote.pid, *(node.pid for node in self._open)]
+        return [self._zygote.pid, *(node.pid for node in self._open_nodes)]
 
     def close(self) -> None:
         """Kill all processes of this program."""
-        for node in list(self._open):
+        for node in list(self._open_nodes):
             node.close()
         self._zygote.kill()
 
@@ -186,13 +217,14 @@ class RemoteProgram:
         try:
             channel = self._zygote.fork()
         except ProcessGone as gone:  # not the student's fault: the new zygote has run none of their code
-            raise HostFailed(
-                f"a process for the submission did not start: {self._host.output()[-200:]}"
-            ) from gone
-        self._lost += 1
-        if self._lost > LOST_MAX:
+            last_output = self._host.output()[-200:]
+            raise HostFailed(f"a process for the submission did not start: {last_output}") from gone
+
+        self._lost_zygotes += 1
+        if self._lost_zygotes > LOST_MAX:
             channel.close()
-            raise ProgramError(f"{slot or 'a node'} cannot start: the program killed its parent process")
+            node_name = slot or "a node"
+            raise ProgramError(f"{node_name} cannot start: the program killed its parent process")
         return channel
 
 
@@ -208,15 +240,18 @@ class RemoteNode:
     """A connection to one node process, which sends one reply to each request."""
 
     def __init__(self, program: RemoteProgram, slot: str, channel: Pipe) -> None:
-        self._program, self._slot, self._channel, self.pid = program, slot, channel, channel.pid
-        self._failed = ""
+        self._program = program
+        self._slot = slot
+        self._channel = channel
+        self.pid = channel.pid
+        self._failure = ""  # why the process can no longer be asked, or "" while it can
         self.owner: Callable[[], object] = _nobody
         """A weak reference to the process's user. The process is idle when that no longer exists."""
 
     def ask(self, request: list[Any], now_us: int | None) -> bytes:
         """Send a request and return the encoded reply. Raises NodeFailed or LimitExceeded."""
-        if self._failed:
-            raise NodeFailed(self._failed)
+        if self._failure:
+            raise NodeFailed(self._failure)
         program = self._program
         try:
             body = program.codec.pack(request)
@@ -233,7 +268,10 @@ class RemoteNode:
             raise self._fail(f"sent an unreadable reply: {error}") from error
 
     def read(self, reply: bytes, wanted: str, caller: str) -> Any:
-        """Return the reply's content if its kind is `wanted`. Raise an exception for any other reply."""
+        """Return the reply's content if its kind is `wanted`. Raise an exception for any other reply.
+
+        `caller` names the code that ran, for the message about a timeout.
+        """
         match self._program.codec.unpack(reply):
             case (kind, content) if kind == wanted:
                 return content
@@ -247,41 +285,50 @@ class RemoteNode:
 
     def close(self) -> None:
         """Close the connection, which makes the process exit."""
-        self._failed = self._failed or "was stopped"
+        self._failure = self._failure or "was stopped"
         self._channel.close()
         self._program.forget(self)
 
     def _fail(self, text: str) -> NodeFailed:
-        self._failed = text
+        self._failure = text
         self.close()
         return NodeFailed(text)
 
 
 class RemoteHandle:
-    """An implementation of labkit's ``Handle`` for a node in another process."""
+    """An implementation of labkit's ``Handle`` for a node in another process.
+
+    `fixed` holds what all incarnations share: the node's role (its class), id, peers, system (the ids of all
+    nodes) and seed.
+    """
 
     def __init__(self, program: RemoteProgram, fixed: dict[str, Any]) -> None:
-        self._program, self._id = program, fixed["id"]
-        self._fixed = [fixed[name] for name in ("role", "id", "peers", "system", "seed")]
-        self._node: RemoteNode
+        self._program = program
+        self._id = fixed["id"]
+        self._identity = [fixed[name] for name in ("role", "id", "peers", "system", "seed")]
+        self._node: RemoteNode  # the process of the current incarnation
         self._incarnations: list[RemoteNode] = []  # one process per incarnation, never reused within a run
         self._invoked: set[int] = set()
         system = frozenset(fixed["system"])
         self._expected = wire.Expected(program.classes, system, self._invoked, program.codec.checked)
         self._replies = program.replies(system)
-        self._stated: dict[Any, Any] = {}
+        self._facts: dict[Any, Any] = {}
         self._logs: Logs = {}
 
     def start(self, storage: Mapping[str, Any], life: int, now_us: int | None) -> list[Effect]:
-        if (
-            len(self._incarnations) >= OPEN_MAX
-        ):  # crashed incarnations' processes stay reserved, up to this limit
+        """Start incarnation number `life`, with the contents of the node's stable storage."""
+        # The processes of crashed incarnations stay reserved, up to this limit.
+        if len(self._incarnations) >= OPEN_MAX:
             self._incarnations.pop(0).close()
-        request = [self._fixed, [[*pair] for pair in storage.items()], life]
-        self._node, reply = self._program.start(self._id, request, now_us)
-        self._node.owner, self._logs = weakref.ref(self), {}
+
+        stored_pairs = [[name, value] for name, value in storage.items()]
+        self._node, reply = self._program.start(self._id, [self._identity, stored_pairs, life], now_us)
+        self._node.owner = weakref.ref(self)
+        self._logs = {}
         self._incarnations.append(self._node)
-        return [("error", f"{self._id} {reply}")] if isinstance(reply, str) else self._read(reply, "on_start")
+        if isinstance(reply, str):
+            return [("error", f"{self._id} {reply}")]
+        return self._read_effects(reply, "on_start")
 
     def deliver(self, source: NodeId, message: Any, now_us: int | None) -> list[Effect]:
         return self._handle_event(["deliver", source, message], now_us, "on_message")
@@ -315,10 +362,13 @@ class RemoteHandle:
             reply = self._node.ask(request, now_us)
         except NodeFailed as failed:
             return [("error", f"{self._id} {failed}")]
-        known = self._replies.get(reply)  # most replies repeat, so avoid validating them again
-        return [*known] if known is not None else self._read(reply, handler)
+        cached_effects = self._replies.get(reply)  # most replies repeat, so avoid validating them again
+        if cached_effects is not None:
+            return [*cached_effects]
+        return self._read_effects(reply, handler)
 
-    def _read(self, reply: bytes, handler: str) -> list[Effect]:
+    def _read_effects(self, reply: bytes, handler: str) -> list[Effect]:
+        """Validate a reply, cache it if possible, and return its effects without duplicate facts."""
         try:
             raw = self._node.read(reply, "effects", f"{self._id}'s {handler}")
             effects = wire.read_effects(raw, self._expected)
@@ -327,23 +377,34 @@ class RemoteHandle:
                 effects = expanded(effects, self._logs)
         except (NodeFailed, ValueError) as failed:
             return [("error", f"{self._id} {failed}")]
-        if _REVIEWED.isdisjoint(kinds):
+
+        if _UNCACHEABLE_KINDS.isdisjoint(kinds):
             self._program.count_cached(reply)
-            self._replies[reply] = (*effects,)
+            self._replies[reply] = tuple(effects)
         if "fact" not in kinds:
             return effects
-        return [effect for effect in effects if effect[0] != "fact" or self._is_new(effect[1], effect[2])]
 
-    def _is_new(self, key: Any, value: Any) -> bool:
+        new_effects = []
+        for effect in effects:
+            if effect[0] == "fact":
+                _, key, value = effect
+                if not self._record_fact(key, value):
+                    continue
+            new_effects.append(effect)
+        return new_effects
+
+    def _record_fact(self, key: Any, value: Any) -> bool:
         """Record a fact for invariant checking. Return False for a duplicate, which a restart can cause."""
-        if key in self._stated and self._stated[key] == value:
+        if key in self._facts and self._facts[key] == value:
             return False
-        self._stated[key] = value
+        self._facts[key] = value
         return True
 
     def _look(self, request: str) -> dict[str, Any]:
+        """Ask for a view of the node's state, as named values. It is empty if the process has failed."""
         try:
-            raw = self._node.read(self._node.ask([request], None), "view", f"{self._id}'s {request}")
+            reply = self._node.ask([request], None)
+            raw = self._node.read(reply, "view", f"{self._id}'s {request}")
             return wire.read_pairs(raw, self._program.classes, self._program.codec.checked_view)
         except NodeFailed:
             return {}

@@ -1,6 +1,8 @@
 """The request loop of a node's process: load the learner's code, then serve the judge's requests.
 
-The judge is the trusted process that runs the checks. See ``PROTOCOL.md``.
+The judge is the trusted process that runs the checks. A request is either a query, or an event for the node.
+The reply to an event lists its *effects*: tuples such as ``("send", peer, message)``, which start with their
+kind. An *incarnation* is a node's lifetime from a start to the next crash. See ``PROTOCOL.md``.
 """
 
 from __future__ import annotations
@@ -32,6 +34,7 @@ from labkit.nodes.views import within_size_limit
 CPU_S = 2.0
 """The CPU time limit for one reply, and for loading the program."""
 TICK_S = 0.25
+"""The CPU time between two ticks of the ``Stopwatch``."""
 PROCESS_CPU_S = 120
 """The CPU seconds after which the OS kills a process. A process is not reused after half this time."""
 
@@ -47,7 +50,7 @@ class Stopwatch:
     """
 
     def __init__(self) -> None:
-        self.ticks = 0
+        self.ticks = 0  # since the start of the current request; the first may come at once
         signal.signal(signal.SIGPROF, self._tick)
         signal.setitimer(signal.ITIMER_PROF, TICK_S, TICK_S)
 
@@ -66,13 +69,17 @@ class ServedNode:
     """Handles requests for one incarnation of a node, or for calls to the program's top-level functions."""
 
     def __init__(self, program: LocalProgram, remains: LeftoverState, problems: Sequence[str] = ()) -> None:
-        self.program, self.leftover_state, self.problems = program, remains, problems
+        self.program = program
+        self.leftover_state = remains
+        self.problems = problems  # load errors, and statements that were skipped (``Omission``)
         self.codec = NodeCodec(program.classes)
         self.handle: LocalHandle  # set by each "start" request
         self._inspector = Inspector(program.namespace)
         self._logs: Logs = {}
-        # For a strict codec, a peer that is a StrEnum member or of another subclass is converted to str.
-        self._rewritten = {"save", "print", "error", "unwritten", *["send"] * self.codec.is_strict}
+        # The kinds of effects that ``_pack_effects`` cannot pass to the codec as they are.
+        self._converted_kinds = {"save", "print", "error", "unwritten"}
+        if self.codec.is_strict:  # a peer that is a StrEnum member or of another subclass must become a str
+            self._converted_kinds.add("send")
 
     def reply(self, request: bytes, now_us: int | None) -> bytes:
         """Handle one encoded request, and return the encoded reply."""
@@ -90,13 +97,12 @@ class ServedNode:
                     effects = self._start(node, storage, incarnation, now_us)
                 case name, *arguments:
                     return self._queries[name](self, *arguments)
-            reply = self._effects(effects)
+
+            reply = self._pack_effects(effects)
             if len(reply) > wire.LINE_BYTES_MAX:
-                self._logs.clear()  # the judge does not get this reply
-                effects = [effect for effect in effects if effect[0] != "print"]
-                return self._effects(unless_oversized(self.handle.node.id, effects))
+                return self._replace_oversized_reply(effects)
             return reply
-        except Unwritten as unwritten:
+        except Unwritten as unwritten:  # the learner has not answered an exercise
             return self.failure("unwritten", str(unwritten))
         except ProgramError as error:
             return self.failure("error", str(error))
@@ -108,21 +114,27 @@ class ServedNode:
         self._logs.clear()  # it may have entries that were never sent
         return self.codec.pack([kind, wire.encodable(text)])
 
+    def _replace_oversized_reply(self, effects: list[Effect]) -> bytes:
+        """Encode the effects without their printed output, or an error if they are still too large."""
+        self._logs.clear()  # the judge does not get the original reply
+        effects = [effect for effect in effects if effect[0] != "print"]
+        return self._pack_effects(unless_oversized(self.handle.node.id, effects))
+
     def _is_reusable(self) -> bool:
         return self.leftover_state.nothing() and time.process_time() < PROCESS_CPU_S / 2
 
     def _start(self, node: Any, storage: Any, incarnation: int, now_us: int | None) -> list[Effect]:
-        role, id, peers, system, seed = node
-        random.seed(f"{seed}/{id}/{incarnation}")  # keep runs deterministic if code bypasses self.random
+        role, node_id, peers, system, seed = node
+        random.seed(f"{seed}/{node_id}/{incarnation}")  # keep runs deterministic if code bypasses self.random
         self._logs.clear()
-        self.handle = self.program.handle(role, id, peers, system, seed)
+        self.handle = self.program.handle(role, node_id, peers, system, seed)
         return self.handle.start(dict(storage), incarnation, now_us)
 
-    def _effects(self, effects: list[Any]) -> bytes:
+    def _pack_effects(self, effects: list[Any]) -> bytes:
         encoded: list[Any] = []
         for effect in effects:
             kind = effect[0]
-            if kind not in self._rewritten:
+            if kind not in self._converted_kinds:
                 encoded.append(effect)
             elif kind == "save":
                 encoded.append(compressed(effect[1], self._logs))
@@ -132,7 +144,7 @@ class ServedNode:
                 encoded.append([kind, wire.encodable(effect[1])])
         return self.codec.pack(["effects", encoded])
 
-    def _view(self, values: Mapping[str, Any]) -> bytes:
+    def _pack_view(self, values: Mapping[str, Any]) -> bytes:
         reply = self.codec.pack(["view", list(values.items())])
         if len(reply) > wire.LINE_BYTES_MAX:
             return self.codec.pack(["view", list(within_size_limit(values).items())])
@@ -147,25 +159,30 @@ class ServedNode:
         return self.codec.pack(["contents", wire.to_line(contents)])
 
     def _observe(self) -> bytes:
-        return self._view(self.handle.observe())
+        return self._pack_view(self.handle.observe())
 
     def _attributes(self) -> bytes:
-        return self._view(self.handle.attributes())
+        return self._pack_view(self.handle.attributes())
 
     def _snapshot(self) -> bytes:
-        return self._view(state_codec.encoded(snapshot_of(self.handle)))
+        return self._pack_view(state_codec.encoded(snapshot_of(self.handle)))
 
-    def _call(self, function: str, given: tuple[Any, ...]) -> bytes:
-        return self.codec.pack(["result", self.program.call(function, *given)])
+    def _call(self, function: str, arguments: tuple[Any, ...]) -> bytes:
+        return self.codec.pack(["result", self.program.call(function, *arguments)])
 
     def _causes(self, has_failed: bool) -> bytes:
-        found = self._inspector.causes(ran_nodes=self.program.nodes > 0, has_failed=has_failed)
-        return self.codec.pack(["causes", [[one.value, wire.encodable(text)] for one, text in found.items()]])
+        causes = self._inspector.causes(ran_nodes=self.program.nodes > 0, has_failed=has_failed)
+        pairs = [[cause.value, wire.encodable(text)] for cause, text in causes.items()]
+        return self.codec.pack(["causes", pairs])
 
     _queries: ClassVar[dict[str, Callable[..., bytes]]] = {
-        "contents": _contents, "observe": _observe, "attributes": _attributes, "snapshot": _snapshot,
-        "call": _call, "causes": _causes,
-    }  # fmt: skip
+        "contents": _contents,
+        "observe": _observe,
+        "attributes": _attributes,
+        "snapshot": _snapshot,
+        "call": _call,
+        "causes": _causes,
+    }
 
 
 def run(
@@ -178,12 +195,15 @@ def run(
     with blocking.forbidden():
         stopwatch = Stopwatch()
         loaded.add(sections, modules=modules)
-        if stopwatch.is_over:
+        if stopwatch.is_over:  # report only the timeout
             loaded.problems[:] = [text for text in loaded.problems if TooLong.__name__ in text]
-        is_late, stopwatch.ticks = stopwatch.is_over, 0
+        timed_out = stopwatch.is_over
+        stopwatch.ticks = 0
+
         problems = [*loaded.omissions, *loaded.problems]
         node = ServedNode(LocalProgram(loaded.namespace), LeftoverState(loaded.namespace), problems)
-        serve(channel, node, stopwatch, "; ".join(loaded.problems) if is_late else None)
+        timeout_message = "; ".join(loaded.problems) if timed_out else None
+        serve(channel, node, stopwatch, timeout_message)
 
 
 def serve(
@@ -194,31 +214,42 @@ def serve(
     `late` is the error message if loading the program timed out. It is then sent in reply to every request.
     """
     stopwatch = stopwatch or Stopwatch()
-    header, start, descriptor = wire.HEADER, wire.HEADER.size, channel.fileno()
+    header = wire.HEADER
+    header_size = header.size
+    descriptor = channel.fileno()
     while data := os.read(descriptor, wire.READ_BYTES):
-        size, number, now_us = header.unpack_from(data)
-        if len(data) < start + size:
-            data = _read_rest(descriptor, data, start + size)
+        body_size, request_number, now_us = header.unpack_from(data)
+        if len(data) < header_size + body_size:
+            data = _read_rest(descriptor, data, header_size + body_size)
+
         stopwatch.ticks = 0
-        body = node.reply(data[start:], None if now_us == wire.NO_TIME else now_us)
+        body = node.reply(data[header_size:], None if now_us == wire.NO_TIME else now_us)
+        # Testing ``ticks`` first saves a call for nearly every request.
         if late is not None or (stopwatch.ticks and stopwatch.is_over):
             stopwatch.ticks = 0
             reason = late or _last_error(node.codec.unpack(body))
             body = node.failure("late", reason.replace(f"{TooLong.__name__}: ", ""))
-        frame, sent = header.pack(len(body), number, 0) + body, 0
+
+        frame = header.pack(len(body), request_number, 0) + body
+        sent = 0
         while sent < len(frame):
             sent += os.write(descriptor, frame[sent : sent + wire.READ_BYTES])
     os._exit(0)
 
 
-def _read_rest(descriptor: int, start: bytes, size: int) -> bytes:
-    whole = bytearray(start)
-    while len(whole) < size:
-        whole += os.read(descriptor, wire.READ_BYTES) or os._exit(0)
-    return bytes(whole)
+def _read_rest(descriptor: int, beginning: bytes, frame_size: int) -> bytes:
+    """Complete a frame that did not fit in one read. Exit if the judge has disconnected."""
+    frame = bytearray(beginning)
+    while len(frame) < frame_size:
+        more = os.read(descriptor, wire.READ_BYTES)
+        if not more:
+            os._exit(0)
+        frame += more
+    return bytes(frame)
 
 
 def _last_error(reply: Any) -> str:
+    """Return the text of an error reply, or of the error that ends a reply's effects, or else ""."""
     match reply:
         case ("error", str(text)) | ("effects", [*_, ("error", str(text))]):
             return text

@@ -36,7 +36,8 @@ SYSTEM = ("/usr", "/bin", "/lib", "/lib64", "/etc/ld.so.cache")
 DEVICES = ("/dev/null", "/dev/zero", "/dev/urandom")
 NAMESPACES = ("user", "pid", "net", "ipc", "uts", "cgroup-try")
 
-_private: list[Path] = []
+_hidden_paths: list[Path] = []
+"""The paths of all active ``hiding`` blocks."""
 
 
 @functools.cache
@@ -46,31 +47,36 @@ def lacking() -> str:
         return f"there is no sandbox for {sys.platform} on {platform.machine()}"
     if shutil.which("bwrap") is None:
         return "bubblewrap is not installed"
+
     load_host = "import runpy, sys; runpy.run_path(sys.argv[1])"
-    if error := _error_of([sys.executable, "-s", "-P", "-c", load_host, str(HOST)]):
-        return _error_of(["/bin/true"]) or f"{NO_PYTHON}: {error.splitlines()[-1]}"
-    return ""
+    python_error = _error_of([sys.executable, "-s", "-P", "-c", load_host, str(HOST)])
+    if not python_error:
+        return ""
+    if sandbox_error := _error_of(["/bin/true"]):  # not even a trivial program runs
+        return sandbox_error
+    last_line = python_error.splitlines()[-1]
+    return f"{NO_PYTHON}: {last_line}"
 
 
 def _error_of(argv: Sequence[str]) -> str:
     """Run `argv` in a sandbox, without the user's environment. Return its error, or "" if it succeeds."""
     with forbidding() as rules:
         command = sandboxed(argv, Path("/tmp/labkit"), rules.fileno())
-        tried = subprocess.run(
+        result = subprocess.run(
             command, env={"LANG": "C.UTF-8"}, pass_fds=[rules.fileno()], capture_output=True, check=False
         )
-    if tried.returncode == 0:
+    if result.returncode == 0:
         return ""
-    return tried.stderr.decode(errors="replace").strip() or f"bwrap exited with status {tried.returncode}"
+    return result.stderr.decode(errors="replace").strip() or f"bwrap exited with status {result.returncode}"
 
 
 def require() -> None:
     """Raise CourseError, with the cause and the remedy, if this machine cannot create a sandbox."""
     if sys.platform == "win32":
         raise CourseError(ON_WINDOWS)
-    if why := lacking():
+    if reason := lacking():
         raise CourseError(
-            f"Submissions cannot be sandboxed on this machine ({why}).\n{advice(why, read_system())}\n"
+            f"Submissions cannot be sandboxed on this machine ({reason}).\n{advice(reason, read_system())}\n"
             "To grade without a sandbox, pass --host process. Submitted code can then read and change "
             "everything that you can, including solutions and grades."
         )
@@ -79,11 +85,11 @@ def require() -> None:
 @contextmanager
 def hiding(*paths: Path) -> Iterator[None]:
     """Keep these files and folders out of sandboxes, even if they are inside Python's own folders."""
-    _private.extend(path.resolve() for path in paths)
+    _hidden_paths.extend(path.resolve() for path in paths)
     try:
         yield
     finally:
-        del _private[len(_private) - len(paths) :]
+        del _hidden_paths[len(_hidden_paths) - len(paths) :]
 
 
 def sandboxed(argv: Sequence[str], folder: Path, rules: int) -> list[str]:
@@ -92,19 +98,35 @@ def sandboxed(argv: Sequence[str], folder: Path, rules: int) -> list[str]:
     `rules` is the descriptor of the seccomp filter file from ``forbidding``.
     """
     command = [shutil.which("bwrap") or "bwrap", "--die-with-parent", "--new-session", "--disable-userns"]
-    command += ["--cap-drop", "ALL", *(f"--unshare-{name}" for name in NAMESPACES)]
-    libraries = [Path(path) for path in sys.path if path.endswith(("site-packages", "dist-packages"))]
-    user_site = Path(site.getusersitepackages())
-    libraries = [path for path in libraries if path != user_site or path.resolve() == ROOT]
-    shown = {*map(Path, (*SYSTEM, sys.base_prefix, sys.prefix)), *libraries, Path(labkit.__file__).parent}
-    shown |= {ROOT / name for name in KIT}
-    secret = {ROOT, ROOT / "grading", *(place / SOLUTIONS.name for place in libraries), *_private}
-    # A virtual environment finds the standard library through the Python that created it.
-    base_python = getattr(sys, "_base_executable", sys.executable)
+    command += ["--cap-drop", "ALL"]
+    command += [f"--unshare-{name}" for name in NAMESPACES]
     for device in DEVICES:
         command += ["--dev-bind", device, device]
-    command += mount_options(shown, secret, [Path(sys.executable), Path(base_python), HOST], folder)
+    command += _file_system_options(folder)
     return [*command, "--seccomp", str(rules), "--", *argv]
+
+
+def _file_system_options(folder: Path) -> list[str]:
+    """Return the options that show Python and the kit, and hide the solutions and the rest of the grader."""
+    libraries = _library_folders()
+    shown = {Path(path) for path in (*SYSTEM, sys.base_prefix, sys.prefix)}
+    shown.update(libraries)
+    shown.add(Path(labkit.__file__).parent)
+    shown.update(ROOT / name for name in KIT)
+
+    secret = {ROOT, ROOT / "grading", *_hidden_paths}
+    secret.update(library / SOLUTIONS.name for library in libraries)
+
+    # A virtual environment finds the standard library through the Python that created it.
+    base_python = getattr(sys, "_base_executable", sys.executable)
+    return mount_options(shown, secret, [Path(sys.executable), Path(base_python), HOST], folder)
+
+
+def _library_folders() -> list[Path]:
+    """Return the folders of installed packages. The user's own counts only if the grader is in it."""
+    folders = [Path(path) for path in sys.path if path.endswith(("site-packages", "dist-packages"))]
+    user_site = Path(site.getusersitepackages())
+    return [folder for folder in folders if folder != user_site or folder.resolve() == ROOT]
 
 
 def forbidding() -> IO[bytes]:

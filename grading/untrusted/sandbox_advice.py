@@ -14,7 +14,9 @@ from pathlib import Path
 
 from grading.untrusted.seccomp import MACHINES
 
-CLONE, MAXIMUM = "kernel.unprivileged_userns_clone", "user.max_user_namespaces"
+# The kernel settings (sysctl) that can forbid the user namespaces that bubblewrap needs.
+CLONE = "kernel.unprivileged_userns_clone"
+MAXIMUM = "user.max_user_namespaces"
 APPARMOR = "kernel.apparmor_restrict_unprivileged_userns"
 UNREADABLE = "unreadable"
 """The placeholder value for a kernel setting that exists but that this user is not allowed to read."""
@@ -57,7 +59,7 @@ class System:
 
 def read_system() -> System:
     """Detect this system's platform, container runtime, kernel settings and bubblewrap version."""
-    marks = {
+    containers = {
         "Kubernetes": "KUBERNETES_SERVICE_HOST" in os.environ,
         "Podman": os.path.exists("/run/.containerenv"),
         "Docker": os.path.exists("/.dockerenv"),
@@ -66,7 +68,7 @@ def read_system() -> System:
         is_linux=sys.platform == "linux",
         has_bubblewrap=shutil.which("bwrap") is not None,
         package_manager=next(filter(shutil.which, INSTALL), ""),
-        container=next((name for name, found in marks.items() if found), ""),
+        container=next((name for name, is_detected in containers.items() if is_detected), ""),
         sysctl={name: _sysctl(name) for name in (CLONE, MAXIMUM, APPARMOR)},
         has_supported_cpu=platform.machine() in MACHINES,
         bubblewrap_version=_bubblewrap_version(),
@@ -128,5 +130,5 @@ def _bubblewrap_version() -> tuple[int, int] | None:
         output = subprocess.run(["bwrap", "--version"], capture_output=True, timeout=5, check=False).stdout
     except (OSError, subprocess.TimeoutExpired):
         return None
-    found = re.search(rb"(\d+)\.(\d+)", output)
-    return (int(found[1]), int(found[2])) if found else None
+    version = re.search(rb"(\d+)\.(\d+)", output)
+    return (int(version[1]), int(version[2])) if version else None

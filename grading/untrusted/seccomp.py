@@ -7,12 +7,22 @@ import errno
 import platform
 import struct
 from collections.abc import Callable, Mapping
+from typing import NamedTuple
 
 Calls = Mapping[str, tuple[int | None, int | None]]
 """Maps a system call's name to its numbers on x86_64 and aarch64. None means that the call does not exist."""
 
-MACHINES = {"x86_64": (0xC000003E, 0), "aarch64": (0xC00000B7, 1)}
-"""The kernel's number for each architecture (linux/audit.h), and its column in the tables below."""
+
+class CpuArchitecture(NamedTuple):
+    """An architecture that the filters support."""
+
+    audit_number: int
+    """The kernel's number for it (linux/audit.h)."""
+    column: int
+    """The position of its system call numbers in a ``Calls`` table."""
+
+
+MACHINES = {"x86_64": CpuArchitecture(0xC000003E, column=0), "aarch64": CpuArchitecture(0xC00000B7, column=1)}
 
 FORBIDDEN: Calls = {
     "socket": (41, 198), "ptrace": (101, 117), "process_vm_readv": (310, 270),
@@ -40,7 +50,26 @@ FORBIDDEN_IN_NODES: Calls = {
     "sched_setattr": (314, 274),
 }  # fmt: skip
 
-_PR_SET_SECCOMP, _SECCOMP_MODE_FILTER = 22, 2
+_PR_SET_SECCOMP = 22
+_SECCOMP_MODE_FILTER = 2
+
+# The opcodes of classic BPF (linux/bpf_common.h).
+_LOAD = 0x20
+_JUMP_IF_EQUAL = 0x15
+_JUMP_IF_AT_LEAST = 0x35
+_RETURN = 0x06
+
+# The offsets in a filter's input, ``struct seccomp_data``, and the filter's results (linux/seccomp.h).
+_CALL_NUMBER_OFFSET = 0
+_ARCHITECTURE_OFFSET = 4
+_KILL = 0
+_ALLOW = 0x7FFF0000
+_FAIL_WITH_EPERM = 0x00050000 | errno.EPERM
+
+_FIRST_X32_CALL = 0x40000000
+"""From this number on, the x32 ABI has aliases of the system calls. All of them are blocked."""
+_INSTRUCTION = struct.Struct("=HBBI")
+"""``struct sock_filter``, as defined in linux/filter.h."""
 
 
 class _Filter(ctypes.Structure):
@@ -51,20 +80,35 @@ class _Filter(ctypes.Structure):
 
 def filter_for(calls: Calls) -> bytes:
     """Return a classic BPF program that makes the given system calls fail with EPERM."""
-    machine, column = MACHINES[platform.machine()]
-    numbers = [number for row in calls.values() if (number := row[column]) is not None]
-    load, is_equal, is_above, answer = 0x20, 0x15, 0x35, 0x06
-    steps = [(load, 0, 0, 4), (is_equal, 1, 0, machine), (answer, 0, 0, 0), (load, 0, 0, 0)]
-    steps += [(is_above, len(numbers) + 1, 0, 0x40000000)]  # block the x32 ABI's aliases of these calls
-    steps += [(is_equal, len(numbers) - place, 0, number) for place, number in enumerate(numbers)]
-    steps += [(answer, 0, 0, 0x7FFF0000), (answer, 0, 0, 0x00050000 | errno.EPERM)]
-    return b"".join(struct.pack("=HBBI", *step) for step in steps)
+    architecture = MACHINES[platform.machine()]
+    numbers = [row[architecture.column] for row in calls.values()]
+    blocked = [number for number in numbers if number is not None]
+
+    program = [
+        # Another architecture numbers its calls differently, and would bypass the filter.
+        _instruction(_LOAD, _ARCHITECTURE_OFFSET),
+        _instruction(_JUMP_IF_EQUAL, architecture.audit_number, skip_if_true=1),
+        _instruction(_RETURN, _KILL),
+        # Every jump from here on leads to the last instruction.
+        _instruction(_LOAD, _CALL_NUMBER_OFFSET),
+        _instruction(_JUMP_IF_AT_LEAST, _FIRST_X32_CALL, skip_if_true=len(blocked) + 1),
+    ]
+    for index, number in enumerate(blocked):
+        program.append(_instruction(_JUMP_IF_EQUAL, number, skip_if_true=len(blocked) - index))
+    program.append(_instruction(_RETURN, _ALLOW))
+    program.append(_instruction(_RETURN, _FAIL_WITH_EPERM))
+    return b"".join(program)
+
+
+def _instruction(opcode: int, operand: int, *, skip_if_true: int = 0) -> bytes:
+    """Encode a BPF instruction. A jump skips `skip_if_true` instructions, or none if its test fails."""
+    return _INSTRUCTION.pack(opcode, skip_if_true, 0, operand)
 
 
 def installer(calls: Calls) -> Callable[[], None]:
     """Return a function that permanently blocks `calls` in its own process. Use it only in the sandbox."""
     instructions = filter_for(calls)
-    program = _Filter(len(instructions) // 8, instructions)
+    program = _Filter(len(instructions) // _INSTRUCTION.size, instructions)
     prctl = ctypes.CDLL(None, use_errno=True).prctl
 
     def install() -> None:

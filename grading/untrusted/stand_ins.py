@@ -1,7 +1,8 @@
 """Stand-ins for a submission's message and Enum classes, because the judge must not load the real ones.
 
-A node describes its classes as JSON. The judge validates the description and builds classes without code,
-whose instances compare, print and measure like the originals. See ``PROTOCOL.md``.
+The judge is the trusted process that runs the checks. A node describes its classes to it as JSON. The judge
+validates the description and builds classes without code, whose instances compare, print and measure like the
+originals. The *known* classes are those that the lab provides, which need no stand-in. See ``PROTOCOL.md``.
 """
 
 from __future__ import annotations
@@ -32,7 +33,9 @@ def write_classes(classes: Mapping[str, type]) -> dict[str, list[Any]]:
 
 def describe_member(member: Enum) -> list[Any]:
     """Describe an Enum member as [key, value, name, repr, str]. An unusual value is replaced by the name."""
-    name, value = member._name_, member._value_
+    name = member._name_
+    value = member._value_
+    # Call the built-in type's method, because the learner's class may override it.
     if isinstance(member, str):
         value = str.__str__(member)
     elif isinstance(member, int):
@@ -52,8 +55,8 @@ def _description(cls: type) -> list[Any]:
         return ["enum", [describe_member(member) for member in cls.__members__.values()], details]
     declared = fields(cast(Any, cls))
     details["bases"] = [name_of(base) for base in cls.__mro__[1:] if is_value_class(base)]
-    details["uncompared"] = [one.name for one in declared if not one.compare]
-    return ["message", [one.name for one in declared], details]
+    details["uncompared"] = [attribute.name for attribute in declared if not attribute.compare]
+    return ["message", [attribute.name for attribute in declared], details]
 
 
 def _text(convert: Callable[[Any], str], member: Enum) -> str:
@@ -82,6 +85,7 @@ class StandInEnumType(EnumType):
 
 class _StandInEnum(Enum, metaclass=StandInEnumType):
     _texts: tuple[str, str]
+    """The ``repr`` and the ``str`` of the original member."""
 
     def __repr__(self) -> str:
         return self._texts[0]
@@ -101,44 +105,64 @@ def read_classes(raw: Any, known: Mapping[str, type]) -> dict[str, type]:
 
 
 def add_member(cls: Any, description: Any) -> Enum:
-    """Return the member of a stand-in Enum that `description` identifies. Create the member if it is new."""
+    """Return the member of a stand-in Enum that `description` identifies. Create the member if it is new.
+
+    `description` is the untrusted result of ``describe_member``, or just [name, value].
+    """
     match description:
         case [str(name), int() | str() as value]:
             key: str | int = name
             texts = f"<{cls.__name__}.{name}: {value!r}>", f"{cls.__name__}.{name}"
-        case [str() | int() as key, int() | str() as value, str() | None as name, str(shown), str(text)]:
-            texts = shown, text
+        case [str() | int() as key, int() | str() as value, str() | None as name, str(as_repr), str(as_str)]:
+            texts = as_repr, as_str
         case _:
             raise ValueError(_INVALID)
     if isinstance(value, int) and value.bit_length() > INT_BITS_MAX:
         raise ValueError(_INVALID)
+
     # A combination of flags has no name of its own. Its key is its value.
     members = cls._member_map_ if isinstance(key, str) else cls._value2member_map_
     if key not in members:
-        mixin = cls._member_type_
-        member = object.__new__(cls) if mixin is object else mixin.__new__(cls, value)
+        member = _new_member(cls, key, value)
         member._name_ = key if isinstance(key, str) else name
-        member._value_ = float(value) if mixin is float else value if isinstance(key, str) else key
         member._texts = tuple(map(printable, texts))
         members[key] = member
     return cast(Enum, members[key])
 
 
+def _new_member(cls: Any, key: str | int, value: str | int) -> Any:
+    """Create an instance of a stand-in Enum, with a value but no name yet."""
+    mixin = cls._member_type_
+    member = object.__new__(cls) if mixin is object else mixin.__new__(cls, value)
+    if mixin is float:
+        member._value_ = float(value)
+    elif isinstance(key, str):
+        member._value_ = value
+    else:
+        member._value_ = key
+    return member
+
+
 def printable(text: str) -> str:
     """Escape the control characters in `text`, except for line breaks."""
-    return "".join(c if c.isprintable() or c == "\n" else repr(c)[1:-1] for c in text)
+    return "".join(char if char.isprintable() or char == "\n" else repr(char)[1:-1] for char in text)
 
 
 def _stand_in(name: str, body: Any, known: Mapping[str, type]) -> type:
+    """Validate the description `body` of one class (see ``write_classes``), and build its stand-in."""
     if not name.isidentifier() or len(name) > NAME_MAX:
         raise ValueError(f"named a class {name[:NAME_MAX]!r}, which is not an identifier")
     match body:
-        case ["enum" | "message" as kind, list(members), *rest] if [*map(type, rest)] in ([], [dict]):
-            details = rest[0] if rest else {}
+        case ["enum" | "message" as kind, list(members)]:
+            details: dict[str, Any] = {}
+        case ["enum" | "message" as kind, list(members), details] if type(details) is dict:
+            pass
         case _:
             raise ValueError(_INVALID)
-    cls = _enum(details) if kind == "enum" else _message(members, details, known)
-    cls.__name__ = cls.__qualname__ = printable(str(details.get("name", name))[:NAME_MAX])
+
+    cls = _enum_class(details) if kind == "enum" else _message_class(members, details, known)
+    displayed_name = str(details.get("name", name))[:NAME_MAX]
+    cls.__name__ = cls.__qualname__ = printable(displayed_name)
     set_name(cls, name)
     if kind == "enum":
         for member in members:
@@ -146,31 +170,43 @@ def _stand_in(name: str, body: Any, known: Mapping[str, type]) -> type:
     return cls
 
 
-def _enum(details: Mapping[str, Any]) -> type:
+def _enum_class(details: Mapping[str, Any]) -> type:
     """Return an Enum class without members."""
     mixin = MIXINS.get(details.get("mixin", ""))
     bases = (mixin, _StandInEnum) if mixin else (_StandInEnum,)
     body = StandInEnumType.__prepare__("StandIn", bases)
     body["__module__"] = __name__
-    body["__repr__"], body["__str__"] = _StandInEnum.__repr__, _StandInEnum.__str__
+    body["__repr__"] = _StandInEnum.__repr__
+    body["__str__"] = _StandInEnum.__str__
     return StandInEnumType("StandIn", bases, body)
 
 
-def _message(names: list[Any], details: Mapping[str, Any], known: Mapping[str, type]) -> type:
+def _message_class(names: list[Any], details: Mapping[str, Any], known: Mapping[str, type]) -> type:
     """Return a message class. If it extends one of the lab's classes, it keeps that class's type checks."""
-    if len(names) > FIELDS_MAX or not all(map(_is_field_name, names)) or len({*names}) < len(names):
+    if len(names) > FIELDS_MAX or not all(map(_is_field_name, names)) or len(set(names)) < len(names):
         raise ValueError("described a class with invalid fields")
-    bases = (known.get(name) for name in details.get("bases", ()))
-    base: Any = next((one for one in bases if one and hasattr(one, "__message_checks__")), object)
+
+    base = _known_base(details, known)
     inherited = list(getattr(base, "__message_fields__", ()))
     if names[: len(inherited)] != inherited:  # several bases contribute fields
-        base, inherited = object, []
-    own = names[len(inherited) :]
-    body: dict[str, Any] = {"__module__": __name__, "__annotations__": dict.fromkeys(own, Validated)}
+        base = object
+        inherited = []
+
+    new_fields = names[len(inherited) :]
+    body: dict[str, Any] = {"__module__": __name__, "__annotations__": dict.fromkeys(new_fields, Validated)}
     uncompared = {*details.get("uncompared", ())}
     if inherited or uncompared:  # a field needs a default if an inherited field has one
-        body |= {name: field(default=None, compare=name not in uncompared) for name in own}
+        body |= {name: field(default=None, compare=name not in uncompared) for name in new_fields}
     return message(type("StandIn", (base,), body))
+
+
+def _known_base(details: Mapping[str, Any], known: Mapping[str, type]) -> type:
+    """Return the first of the described bases that is a message class of the lab, or else ``object``."""
+    for name in details.get("bases", ()):
+        base = known.get(name)
+        if base and hasattr(base, "__message_checks__"):
+            return base
+    return object
 
 
 def _is_field_name(name: Any) -> bool:

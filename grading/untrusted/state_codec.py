@@ -1,7 +1,16 @@
 """Send a node's snapshot (``labkit.state``) from the sandbox to the judge, as tagged plain data.
 
-A container is a tuple whose first item names its type. The judge only displays a snapshot, so it replaces a
-malformed or oversized one with an empty one.
+A *snapshot* is a copy of a node's attributes, with the node's declaration of how to display them. The judge,
+the process that runs the checks, only displays it, so it replaces a malformed or oversized one with an empty
+one.
+
+A scalar is sent as it is. Other values become tuples that start with a tag::
+
+    ("list", item, ...)                  and likewise "tuple", "set" and "frozenset"
+    ("dict", key, value, ...)
+    ("object", class name, private names, name, value, ...)
+    ("extended", container, object)      a list, dict or set that also has attributes
+    ("text", text)                       a value that can only be shown as text
 """
 
 from __future__ import annotations
@@ -15,8 +24,11 @@ from labkit.state.declaration import FIELDS_MAX, NAME_MAX, Field, Show, Snapshot
 from labkit.state.text import cut, printable, readable
 from labkit.state.values import DEPTH_MAX, Extended, Instance, Text, contents, extended, fields_of
 
-VALUES_MAX, TEXT_MAX = 100_000, 2_000
-"""The maximum number of values in a snapshot, and the maximum length of a value that is sent as text."""
+VALUES_MAX = 100_000
+"""The maximum number of values in a snapshot."""
+TEXT_MAX = 2_000
+"""The maximum length of a value that is sent as text."""
+_DECLARATION_KEY = ""
 TOO_LARGE = ("text", "(too large to show)")
 
 
@@ -25,12 +37,15 @@ class _TooLarge(ValueError):
 
 
 class _Budget:
+    """Counts the values that may still be encoded or decoded."""
+
     def __init__(self) -> None:
-        self.left = VALUES_MAX
+        self.remaining = VALUES_MAX
 
     def spend(self, depth: int) -> None:
-        self.left -= 1
-        if self.left < 0 or depth > DEPTH_MAX + 2:
+        """Count one value at this nesting depth. Raises _TooLarge."""
+        self.remaining -= 1
+        if self.remaining < 0 or depth > DEPTH_MAX + 2:
             raise _TooLarge
 
 
@@ -41,47 +56,54 @@ def encoded(state: Snapshot) -> dict[str, Any]:
     values: dict[str, Any] = {}
     budget = _Budget()
     for name, value in attributes.items():
-        left = budget.left
+        remaining_before = budget.remaining
         try:
             values[name] = _encoded(value, budget, 0)
         except _TooLarge:
-            values[name], budget.left = TOO_LARGE, left // 2  # the attempt took time, too
-    return values | {"": (private, tuple(map(tuple, display.fields.values())), display.leads)}
+            values[name] = TOO_LARGE
+            budget.remaining = remaining_before // 2  # the attempt took time, too
+
+    fields = tuple(tuple(field) for field in display.fields.values())
+    values[_DECLARATION_KEY] = (private, fields, display.leads)
+    return values
 
 
 def _encoded(value: Any, budget: _Budget, depth: int) -> Any:
     budget.spend(depth)
 
-    def parts(items: Iterable[Any]) -> list[Any]:
+    def encode_all(items: Iterable[Any]) -> list[Any]:
         return [_encoded(item, budget, depth + 1) for item in items]
 
     if isinstance(value, Extended):
         return "extended", _encoded(contents(value), budget, depth), _encoded(value.attributes, budget, depth)
     if isinstance(value, Instance):
-        names = (value.class_name, tuple(sorted(value.private)))
-        return "object", *names, *parts(chain.from_iterable(value.items()))
-    if isinstance(value, tuple) and (fields := fields_of(value)):
-        return "object", type(value).__name__, (), *parts(chain.from_iterable(fields.items()))
+        private = tuple(sorted(value.private))
+        return "object", value.class_name, private, *encode_all(chain.from_iterable(value.items()))
+    if isinstance(value, tuple) and (fields := fields_of(value)):  # a named tuple
+        return "object", type(value).__name__, (), *encode_all(chain.from_iterable(fields.items()))
     if isinstance(value, dict):
-        return "dict", *parts(chain.from_iterable(value.items()))
+        return "dict", *encode_all(chain.from_iterable(value.items()))
     for kind in (list, tuple, set, frozenset):
         if isinstance(value, kind):
-            return kind.__name__, *parts(value)
-    plain = view(value)
-    return plain if plain is value else ("text", readable(value, TEXT_MAX))
+            return kind.__name__, *encode_all(value)
+    is_plain_data = view(value) is value
+    return value if is_plain_data else ("text", readable(value, TEXT_MAX))
 
 
 def decoded(values: Mapping[str, Any]) -> Snapshot:
     """Rebuild a snapshot from untrusted plain data. Return an empty one if the data is malformed."""
-    budget, show = _Budget(), Show()
+    budget = _Budget()
+    declaration = Show()
     try:
-        private, fields, leads = values[""]
-        for field in islice(fields, FIELDS_MAX):
-            *parts, facts = Field(*field)
-            show.add(Field._make([*parts, tuple(facts)]))
-        show.leads(leads)
+        private, fields, leads = values[_DECLARATION_KEY]
+        for raw_field in islice(fields, FIELDS_MAX):
+            field = Field(*raw_field)
+            declaration.add(field._replace(facts=tuple(field.facts)))
+        declaration.leads(leads)
+
         attributes = {_name(name): _decoded(value, budget, 0) for name, value in values.items() if name}
-        return Snapshot(Instance(attributes, "", frozenset(map(_name, private))), show.display())
+        private_names = frozenset(map(_name, private))
+        return Snapshot(Instance(attributes, "", private_names), declaration.display())
     except (KeyError, TypeError, ValueError):
         return Snapshot()
 
@@ -91,23 +113,28 @@ def _decoded(raw: Any, budget: _Budget, depth: int) -> Any:
     if type(raw) is not tuple:
         return raw
 
-    def parts(items: Iterable[Any]) -> list[Any]:
+    def decode_all(items: Iterable[Any]) -> list[Any]:
         return [_decoded(item, budget, depth + 1) for item in items]
 
     match raw:
         case "text", str(text):
             return Text(printable(cut(text, TEXT_MAX)))
         case "object", class_name, tuple(private), *items:
-            fields = zip(map(_name, items[::2]), parts(items[1::2]), strict=True)
+            fields = zip(map(_name, items[::2]), decode_all(items[1::2]), strict=True)
             return Instance(fields, _name(class_name), frozenset(map(_name, private)))
         case "extended", ("list" | "dict" | "set", *_) as container, ("object", *_) as attributes:
             return extended(_decoded(container, budget, depth), _decoded(attributes, budget, depth))
         case "dict", *items:
-            return dict(zip(map(_hashable, parts(items[::2])), parts(items[1::2]), strict=True))
-        case "list" | "tuple" as kind, *items:
-            return parts(items) if kind == "list" else tuple(parts(items))
-        case "set" | "frozenset" as kind, *items:
-            return (set if kind == "set" else frozenset)(map(_hashable, parts(items)))
+            keys = map(_hashable, decode_all(items[::2]))
+            return dict(zip(keys, decode_all(items[1::2]), strict=True))
+        case "list", *items:
+            return decode_all(items)
+        case "tuple", *items:
+            return tuple(decode_all(items))
+        case "set", *items:
+            return set(map(_hashable, decode_all(items)))
+        case "frozenset", *items:
+            return frozenset(map(_hashable, decode_all(items)))
     raise ValueError("a value has no valid tag")
 
 

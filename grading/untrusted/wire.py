@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import json
 import struct
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from typing import Any, NoReturn
 
@@ -28,15 +28,22 @@ __all__ = ["CLASSES_MAX", "NAME_MAX", "read_classes", "write_classes"]  # releas
 
 LINE_BYTES_MAX = 2 * BYTES_MAX
 """The limit for a reply. It has room for anything whose ``size_estimate`` is within the kit's limit."""
-TEXT_MAX, TEXTS_MAX = 4_000, 50
+TEXT_MAX = 4_000
+"""The number of characters after which a text, such as an error message, is truncated."""
+TEXTS_MAX = 50
 MEMBERS_MAX = FIELDS_MAX
 READ_BYTES = 1 << 14
 """The size of a read. No write to a node's socket may be larger, because a read would truncate it."""
 HEADER = struct.Struct("<IIq")
 """The header of each request and reply: body size, sequence number, and the node's clock in microseconds."""
 NO_TIME = -(1 << 63)
-FORK, LOAD_GIVEN = b"f", b"g"
-"""Commands for the fork server (``host.py``): fork, or load the lab's code. Each is sent with a socket."""
+"""The clock in a header if the run is untimed."""
+
+# Commands for the fork server (``host.py``). Each is sent with a socket, and acknowledged with a pid.
+FORK = b"f"
+LOAD_GIVEN = b"g"  # load the code that the lab provides
+PID_BYTES = 4
+
 _SEQUENCES = (list, tuple)
 
 
@@ -83,19 +90,19 @@ def encodable(text: str) -> str:
 
 def write_effect(effect: Effect) -> list[Any]:
     """Encode an effect as a list of JSON values."""
-    kind = effect[0]
-    rest: Sequence[Any] = effect[1:]
-    if kind == "send":
-        return [kind, rest[0], encode(rest[1])]
-    if kind == "save":
-        return [kind, write_pairs(rest[0])]
-    if kind == "set_timer":
-        return [kind, encode(rest[0]), rest[1], rest[2]]
-    if kind in ("fail", "info", "print", "error", "unwritten"):
-        return [kind, rest[0]]
-    if kind == "ok":
-        return [kind, rest[0], encode(rest[1])]
-    return [kind, *(encode(value) for value in rest)]
+    match effect:
+        case "send", peer, message:
+            return ["send", peer, encode(message)]
+        case "save", fields:
+            return ["save", write_pairs(fields)]
+        case "set_timer", name, min_delay_us, max_delay_us:
+            return ["set_timer", encode(name), min_delay_us, max_delay_us]
+        case "ok", operation_id, result:
+            return ["ok", operation_id, encode(result)]
+        case "fail" | "info" | "print" | "error" | "unwritten", _:  # an operation's id, or a text
+            return list(effect)
+    kind, *arguments = effect
+    return [kind, *map(encode, arguments)]
 
 
 def write_pairs(values: Mapping[str, Any]) -> list[list[Any]]:
@@ -105,14 +112,15 @@ def write_pairs(values: Mapping[str, Any]) -> list[list[Any]]:
 
 def read_operation(raw: list[Any], classes: Mapping[str, type]) -> Operation:
     """Decode an operation that the judge invokes."""
-    id, client, process, f, key, value = raw
-    return Operation(id, client, process, f, decode(key, classes), decode(value, classes))
+    operation_id, client, process, function, key, value = raw
+    return Operation(operation_id, client, process, function, decode(key, classes), decode(value, classes))
 
 
 def write_operation(operation: Operation) -> list[Any]:
     """Encode the fields of an operation that a client needs."""
-    given = encode(operation.key), encode(operation.value)
-    return [operation.id, operation.client, operation.process, operation.f, *given]
+    key = encode(operation.key)
+    value = encode(operation.value)
+    return [operation.id, operation.client, operation.process, operation.f, key, value]
 
 
 # -- validation, on the judge's side ----------------------------------------------------------
@@ -140,13 +148,16 @@ def read_effects(raw: Any, expected: Expected) -> list[Effect]:
     """
     if type(raw) not in _SEQUENCES:
         raise ValueError("answered without a list of effects")
-    value, effects = expected.checked or expected.value, []
+    read_value = expected.checked or expected.value  # using ``checked`` directly saves a call per value
+    effects = []
     for item in raw:
         try:
-            effect = _read_effect(item, expected, value)
+            effect = _read_effect(item, expected, read_value)
         except ValueError as error:
             raise ValueError(f"answered with a {item[0]} that is invalid: {error}") from error
-        effects.append(effect or _refuse_effect(item))
+        if effect is None:
+            _refuse_effect(item)
+        effects.append(effect)
     return effects
 
 
@@ -171,8 +182,8 @@ def read_text(raw: Any) -> str:
     """Validate a string for display: truncate it and escape control characters."""
     if type(raw) is not str:
         raise ValueError("gave something other than a string")
-    kept = raw if len(raw) <= TEXT_MAX else raw[:TEXT_MAX] + " ..."
-    return printable(kept)
+    truncated = raw if len(raw) <= TEXT_MAX else raw[:TEXT_MAX] + " ..."
+    return printable(truncated)
 
 
 def read_texts(raw: Any) -> list[str]:
@@ -189,27 +200,29 @@ def read_name(raw: Any) -> str:
     return raw
 
 
-def _read_effect(raw: Any, expected: Expected, value: Callable[[Any], Any]) -> Any:
+def _read_effect(raw: Any, expected: Expected, read_value: Callable[[Any], Any]) -> Any:
     """Validate an effect's arguments. Return None if its kind or its number of arguments is wrong."""
     match raw:
         case "send", peer, body:
             if type(peer) is not str or peer not in expected.system:
                 raise ValueError(f"there is no {read_name(peer)!r} to send to")
             # The codec validates a message when it builds it.
-            return "send", peer, body if isinstance(body, Message) else _as_message(value(body))
-        case "set_timer", name, least, most:
-            _check_delay(least, most)
-            return "set_timer", value(name), least, most
+            message = body if isinstance(body, Message) else _as_message(read_value(body))
+            return "send", peer, message
+        case "set_timer", name, min_delay_us, max_delay_us:
+            _check_delay(min_delay_us, max_delay_us)
+            return "set_timer", read_value(name), min_delay_us, max_delay_us
         case "cancel_timer", name:
-            return "cancel_timer", value(name)
+            return "cancel_timer", read_value(name)
         case "fact", key, claim:
-            return "fact", value(key), value(claim)
+            return "fact", read_value(key), read_value(claim)
         case "save", fields:
-            return "save", read_pairs(fields, expected.classes, value)
-        case "append", fields, kept:  # see log_deltas
-            return "append", read_pairs(fields, expected.classes, value), read_pairs(kept, {}, value)
+            return "save", read_pairs(fields, expected.classes, read_value)
+        case "append", fields, prefix_lengths:  # see log_deltas
+            saved = read_pairs(fields, expected.classes, read_value)
+            return "append", saved, read_pairs(prefix_lengths, {}, read_value)
         case "ok", operation, result:
-            return "ok", _read_operation_id(operation, expected), value(result)
+            return "ok", _read_operation_id(operation, expected), read_value(result)
         case ("fail" | "info") as kind, operation if type(kind) is str:
             return kind, _read_operation_id(operation, expected)
         case ("print" | "error" | "unwritten") as kind, text if type(kind) is str:
@@ -225,12 +238,12 @@ def _as_message(value: Any) -> Message:
     return value
 
 
-def _check_delay(least: Any, most: Any) -> None:
-    if type(least) is not int or type(most) is not int:
+def _check_delay(min_delay_us: Any, max_delay_us: Any) -> None:
+    if type(min_delay_us) is not int or type(max_delay_us) is not int:
         raise ValueError("a timer's time is a whole number of microseconds")
-    if not 0 <= least <= most <= TIMER_MS_MAX * 1000:
+    if not 0 <= min_delay_us <= max_delay_us <= TIMER_MS_MAX * 1000:
         raise ValueError(
-            f"the timer's delay is {least} to {most} microseconds; "
+            f"the timer's delay is {min_delay_us} to {max_delay_us} microseconds; "
             f"use a range with 0 <= minimum <= maximum <= {TIMER_MS_MAX * 1000}"
         )
 
@@ -242,15 +255,18 @@ def _read_operation_id(raw: Any, expected: Expected) -> int:
 
 
 def _refuse_effect(raw: Any) -> NoReturn:
-    if type(raw) not in _SEQUENCES or not raw or type(raw[0]) is not str or raw[0] not in _ARGUMENTS:
+    """Raise ValueError for an effect whose kind is unknown, or whose number of arguments is wrong."""
+    has_kind = type(raw) in _SEQUENCES and len(raw) > 0 and type(raw[0]) is str
+    if not has_kind or raw[0] not in _ARGUMENT_COUNTS:
         raise ValueError("answered with an unknown effect")
-    kind, *rest = raw
+    kind, *arguments = raw
     raise ValueError(
-        f"answered with the wrong number of arguments for {kind!r}: {len(rest)}, not {_ARGUMENTS[kind]}"
+        f"answered with the wrong number of arguments for {kind!r}: "
+        f"{len(arguments)}, not {_ARGUMENT_COUNTS[kind]}"
     )
 
 
-_ARGUMENTS = {
+_ARGUMENT_COUNTS = {
     "send": 2, "save": 1, "append": 2, "sync": 0, "set_timer": 3, "cancel_timer": 1, "ok": 2, "fail": 1,
     "info": 1, "fact": 2, "print": 1, "error": 1, "unwritten": 1,
 }  # fmt: skip
