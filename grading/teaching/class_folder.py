@@ -1,4 +1,8 @@
-"""Create a class's settings file and the secret used to derive the random seeds for grading."""
+"""Create a class's settings file and the secret used to derive the random seeds for grading.
+
+A *class folder* holds both. `root` is the course that the grader uses: a Git clone, or ``PACKED``, the copy
+in the installed package.
+"""
 
 from __future__ import annotations
 
@@ -21,20 +25,28 @@ def initialise_here(root: Path, *, new_secret: bool = False) -> Iterator[str]:
     Without a ``course.toml``, a folder uses the settings and the secret of the grader's clone. Both are
     copied, so that a class that relied on them keeps its due dates and, unless `new_secret`, its seeds.
     """
-    file, shared = Path("course.toml"), sources_of(root) / "course.toml"
-    if root == PACKED or not shared.is_file():
+    file = Path("course.toml")
+    clone_file = sources_of(root) / "course.toml"
+    if root == PACKED or not clone_file.is_file():
         yield from initialise(root, file)
         return
-    if Path.cwd().resolve() in (root.resolve(), shared.parent.resolve()):
+    if Path.cwd().resolve() in (root.resolve(), clone_file.parent.resolve()):
         yield from initialise(root, settings_file(root))  # the clone itself is the class folder
         return
-    earlier = read_settings(root, file=shared)
+
+    clone_settings = read_settings(root, file=clone_file)
     if not file.exists():
-        file.write_text(_with_own_secret(shared), encoding="utf-8")
+        file.write_text(_with_own_secret(clone_file), encoding="utf-8")
         yield f"Created {file}. Add the due dates and your late policy there."
-        if earlier != Settings(earlier.secret):
-            yield f"It has the settings of {shared}, which applied here until now. Check that they still fit."
-    yield from initialise(root, file, earlier.secret_file if earlier.is_secret and not new_secret else None)
+        has_only_defaults = clone_settings == Settings(clone_settings.secret)
+        if not has_only_defaults:
+            yield (
+                f"It has the settings of {clone_file}, which applied here until now. "
+                "Check that they still fit."
+            )
+
+    copies_secret = clone_settings.is_secret and not new_secret
+    yield from initialise(root, file, clone_settings.secret_file if copies_secret else None)
 
 
 def initialise(root: Path, file: Path, earlier_secret: Path | None = None) -> Iterator[str]:
@@ -48,19 +60,17 @@ def initialise(root: Path, file: Path, earlier_secret: Path | None = None) -> It
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_text(default_settings(), encoding="utf-8")
             yield f"Created {file}. Add the due dates and your late policy there."
+
         secret = named_secret(root, file)
         if secret is None:
             raise CourseError(f'{file} names no secret. Add secret = "course-secret" under [grading].')
         if secret.exists() and secret.read_bytes().strip():
             yield f"{secret} already exists and was kept, because another secret could change grades."
             return
-        secret.parent.mkdir(parents=True, exist_ok=True)
-        content = earlier_secret.read_bytes() if earlier_secret else f"{secrets.token_hex(32)}\n".encode()
-        secret.unlink(missing_ok=True)
-        with open(secret, "xb", opener=lambda path, flags: os.open(path, flags, 0o600)) as new:
-            new.write(content)
+        _write_secret(secret, earlier_secret)
     except OSError as error:
         raise CourseError(f"{error.filename} cannot be created: {error.strerror}") from error
+
     yield f"Created {secret}. Do not share it with students, and keep it until all grades are final."
     if earlier_secret:
         yield (
@@ -72,6 +82,15 @@ def initialise(root: Path, file: Path, earlier_secret: Path | None = None) -> It
 def default_settings() -> str:
     """Return the text of a new ``course.toml``, with comments that explain every setting."""
     return _with_own_secret(GRADING / "course.toml")
+
+
+def _write_secret(secret: Path, earlier_secret: Path | None) -> None:
+    """Write a copy of `earlier_secret`, or a random secret, to a new file that only its owner can read."""
+    secret.parent.mkdir(parents=True, exist_ok=True)
+    content = earlier_secret.read_bytes() if earlier_secret else f"{secrets.token_hex(32)}\n".encode()
+    secret.unlink(missing_ok=True)
+    with open(secret, "xb", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
+        file.write(content)
 
 
 def _with_own_secret(file: Path) -> str:

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import argparse
 import shlex
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
 
-from grading.classroom.record import lab_of
+from grading.classroom.record import Record, lab_of
 from grading.classroom.report import printable, replacing
 from grading.classroom.results import RunDetails, one_student, read_results, students_of
-from grading.classroom.settings import read_adaptation, read_hint_policy, read_settings
+from grading.classroom.settings import Item, Settings, read_adaptation, read_hint_policy, read_settings
 from grading.content.course import open_lab
 from grading.lms.roster import Roster
 from grading.teaching import feedback, marker_folders
@@ -49,7 +49,7 @@ The oral command needs the sandbox, and takes several minutes.
 The cp command stands in for the markers, who fill in the sheets in marks/."""
 
 
-def add_to(commands: Any) -> None:
+def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
     """Add this module's commands to a parser's subcommands."""
     parser = commands.add_parser("init", help="create course.toml and the course's secret")
     parser.add_argument("--settings", type=Path, metavar="FILE", help="the course.toml to use or create")
@@ -119,105 +119,147 @@ def add_to(commands: Any) -> None:
     parser.set_defaults(run=_sample)
 
 
-def _init(given: argparse.Namespace) -> int:
-    root, file = given.root, given.settings
-    for line in initialise(root, file) if file else initialise_here(root, new_secret=given.new_secret):
+def _init(arguments: argparse.Namespace) -> int:
+    if arguments.settings:
+        lines = initialise(arguments.root, arguments.settings)
+    else:
+        lines = initialise_here(arguments.root, new_secret=arguments.new_secret)
+    for line in lines:
         print(line)
     return 0
 
 
-def _handout(given: argparse.Namespace) -> int:
-    adaptation = read_adaptation(given.root, given.settings)
-    hints = read_hint_policy(given.root, given.settings)
-    for line in hand_out(
-        given.root,
-        given.folder,
-        given.labs,
-        given.solutions,
+def _handout(arguments: argparse.Namespace) -> int:
+    adaptation = read_adaptation(arguments.root, arguments.settings)
+    hints = read_hint_policy(arguments.root, arguments.settings)
+    lines = hand_out(
+        arguments.root,
+        arguments.folder,
+        arguments.labs,
+        arguments.solutions,
         hints,
-        replace=given.replace,
+        replace=arguments.replace,
         adaptation=adaptation,
-    ):
+    )
+    for line in lines:
         print(line)
     return 0
 
 
-def _release(given: argparse.Namespace) -> int:
-    for name in given.labs:
-        print(release_solutions(given.root, name, given.to or given.root))
+def _release(arguments: argparse.Namespace) -> int:
+    for name in arguments.labs:
+        print(release_solutions(arguments.root, name, arguments.to or arguments.root))
     return 0
 
 
-def _marks(given: argparse.Namespace) -> int:
-    lab, settings = open_lab(given.lab, given.root), read_settings(given.root, file=given.settings)
-    items = [item for item in settings.items(lab.id) if given.item in ("", item.name)]
-    if not items:
-        raise CourseError(
-            f"Lab {lab.id} has no item {f'{given.item!r}' if given.item else 'to mark'}. Declare it in "
-            f"course.toml, and run grade:\n[labs.{lab.id}.items]\n{given.item or 'design'} = {{ max = 20 }}"
-        )
-    records = read_results(given.grades, lab.id)
-    roster = Roster(given.roster) if given.roster else None
-    if not given.marker_column:
-        markers, assigned = given.markers or ["marks"], {}
+def _marks(arguments: argparse.Namespace) -> int:
+    lab = open_lab(arguments.lab, arguments.root)
+    settings = read_settings(arguments.root, file=arguments.settings)
+    items = _items_to_mark(settings, lab.id, arguments.item)
+    records = read_results(arguments.grades, lab.id)
+    roster = _read_roster(arguments)
+
+    if not arguments.marker_column:
+        markers = arguments.markers or ["marks"]
+        assigned = {}
     elif roster:
-        markers, assigned = given.markers, markers_in(roster, given.marker_column, records)
+        markers = arguments.markers
+        assigned = markers_in(roster, arguments.marker_column, records)
     else:
         raise CourseError("--marker-column needs a roster. Pass --roster, or set roster in course.toml.")
+
     names = feedback.display_names(records, roster)
     for line in add_sheets(settings, items, records, names, markers, assigned):
         print(printable(line))
+
     rubric_file = lab.own / "rubric.md"
     rubric = rubric_file.read_text(encoding="utf-8") if rubric_file.is_file() else ""
     marker_folders.write_pages(settings, lab.id, records, names, rubric)
-    for line in marker_folders.copy_oral_sheets(settings, lab.id, given.grades):
+    for line in marker_folders.copy_oral_sheets(settings, lab.id, arguments.grades):
         print(printable(line))
+
     if folders := marker_folders.folders_of(settings, lab.id):
-        print(f"Send each marker their folder, in which they open index.html: {', '.join(map(str, folders))}")
+        folder_list = ", ".join(map(str, folders))
+        print(f"Send each marker their folder, in which they open index.html: {folder_list}")
     print("Fill in the columns mark and comment, save each sheet as CSV UTF-8, put it back, and run grade.")
     return 0
 
 
-def _feedback(given: argparse.Namespace) -> int:
-    records, folder = read_results(given.grades, given.lab), given.grades / "feedback"
-    names = feedback.display_names(records, Roster(given.roster) if given.roster else None)
-    if chosen := {one_student(students_of(records), text) for text in given.student}:
-        records = [record for record in records if record["student"] in chosen]
-    details = RunDetails.read(given.grades)
+def _items_to_mark(settings: Settings, lab_id: str, name: str) -> list[Item]:
+    """Return the lab's hand-marked item with this name, or all of them if `name` is empty."""
+    items = [item for item in settings.items(lab_id) if name in ("", item.name)]
+    if items:
+        return items
+    description = repr(name) if name else "to mark"
+    example = name or "design"
+    raise CourseError(
+        f"Lab {lab_id} has no item {description}. Declare it in course.toml, and run grade:\n"
+        f"[labs.{lab_id}.items]\n{example} = {{ max = 20 }}"
+    )
+
+
+def _read_roster(arguments: argparse.Namespace) -> Roster | None:
+    return Roster(arguments.roster) if arguments.roster else None
+
+
+def _feedback(arguments: argparse.Namespace) -> int:
+    records = read_results(arguments.grades, arguments.lab)
+    names = feedback.display_names(records, _read_roster(arguments))
+    if arguments.student:
+        students = {one_student(students_of(records), text) for text in arguments.student}
+        records = [record for record in records if record["student"] in students]
+
+    folder = arguments.grades / "feedback"
+    details = RunDetails.read(arguments.grades)
     pages = feedback.write_pages(records, folder, names, details.title)
     print(f"Wrote {counted(len(pages), 'page')} to {folder}")
-    items = {f"{lab_of(record)}-{name}" for record in records for name in record.get("items", ())}
-    for id, message in details.unused_marks:
-        if id in items or (items and not id):
-            print(printable(f"! Mark left out: {message}"))
-    if given.zip:
-        feedback.write_archive(records, pages, given.zip)
-        print(f"Wrote {given.zip}")
+    _warn_of_unused_marks(records, details)
+
+    if arguments.zip:
+        feedback.write_archive(records, pages, arguments.zip)
+        print(f"Wrote {arguments.zip}")
     return 0
 
 
-def _overview(given: argparse.Namespace) -> int:
+def _warn_of_unused_marks(records: Sequence[Record], details: RunDetails) -> None:
+    """Print the marks that grading left out, if they may belong to a hand-marked item of these records."""
+    item_ids = {f"{lab_of(record)}-{name}" for record in records for name in record.get("items", ())}
+    if not item_ids:
+        return
+    for item_id, message in details.unused_marks:
+        if not item_id or item_id in item_ids:
+            print(printable(f"! Mark left out: {message}"))
+
+
+def _overview(arguments: argparse.Namespace) -> int:
     from grading.teaching import overview  # pandas takes a second to import
 
-    records, roster = read_results(given.grades, given.lab), Roster(given.roster) if given.roster else None
-    details = RunDetails.read(given.grades)
+    records = read_results(arguments.grades, arguments.lab)
+    roster = _read_roster(arguments)
+    details = RunDetails.read(arguments.grades)
+    names = feedback.display_names(records, roster)
     # Write the linked pages to their own folder, so that they do not overwrite the pages in feedback/ that
     # the instructor is about to send to students.
-    linked = feedback.write_pages(
-        records, given.grades / overview.PAGES, feedback.display_names(records, roster), details.title
-    )
-    warnings = [*details.warnings, *(f"Mark left out: {message}" for _, message in details.unused_marks)]
+    linked = feedback.write_pages(records, arguments.grades / overview.PAGES, names, details.title)
+
+    warnings = list(details.warnings)
+    warnings += [f"Mark left out: {message}" for _, message in details.unused_marks]
     page = overview.page(records, roster, warnings, linked, details.title)
-    with replacing(given.grades / "overview.html") as file:
+    path = arguments.grades / "overview.html"
+    with replacing(path) as file:
         file.write(page)
-    print(f"Wrote {given.grades / 'overview.html'}")
+    print(f"Wrote {path}")
     return 0
 
 
-def _sample(given: argparse.Namespace) -> int:
-    lab = open_lab(given.lab, given.root)
-    write_sample(lab, given.folder, given.students)
-    print(SAMPLE_STEPS.format(students=given.students, folder=shlex.quote(str(given.folder)), lab=lab.id))
+def _sample(arguments: argparse.Namespace) -> int:
+    lab = open_lab(arguments.lab, arguments.root)
+    write_sample(lab, arguments.folder, arguments.students)
+    print(
+        SAMPLE_STEPS.format(
+            students=arguments.students, folder=shlex.quote(str(arguments.folder)), lab=lab.id
+        )
+    )
     if project_beside(lab):
         print(PROJECT_STEPS)
     return 0

@@ -1,4 +1,8 @@
-"""Lay out a student's document for the marker: tables and figures are drawn, and the rest stays as typed."""
+"""Lay out a student's document for the marker: tables and figures are drawn, and the rest stays as typed.
+
+The document is in the submission's grading ``Record``: ``prose`` has the text of each Markdown cell, and
+``figures`` has the images in order, each with the number of its cell and its span in that cell's text.
+"""
 
 from __future__ import annotations
 
@@ -21,8 +25,11 @@ TABLE = re.compile(
     """,
     re.VERBOSE | re.MULTILINE,
 )
+"""Matches a Markdown table. It also matches a code block, so that a table inside one is skipped."""
 ROW = re.compile(r"^[ \t]*\|?(.*\S|)", re.MULTILINE)
+"""Captures a row without its leading pipe and its trailing whitespace."""
 TABLE_CELL = re.compile(r"(?!$)((?:\\.|[^|])*)\|?")
+"""Captures the text up to the next pipe that is not escaped."""
 
 Content = list[str | Figure]
 
@@ -39,16 +46,18 @@ def blocks_of(record: Record) -> Iterator[Block]:
     for number, text in enumerate(record.get("prose", ())):
         figures = [figure for figure in record.get("figures", ()) if figure["cell"] == number]
         start = 0
-        for found in TABLE.finditer(text):
-            if found["table"]:
-                yield Block(_content(text, figures, start, found.start()), [])
-                header, _rule, *body = _rows(text, figures, *found.span())
-                yield Block([], [header, *body])
-                start = found.end()
-        yield Block(_content(text, figures, start, len(text)), [])
+        for match in TABLE.finditer(text):
+            if not match["table"]:  # a code block
+                continue
+            yield Block(content=_content(text, figures, start, match.start()), rows=[])
+            header, _rule, *body = _rows(text, figures, match.start(), match.end())
+            yield Block(content=[], rows=[header, *body])
+            start = match.end()
+        yield Block(content=_content(text, figures, start, len(text)), rows=[])
 
 
 def _rows(text: str, figures: Sequence[Figure], start: int, end: int) -> Iterator[list[Content]]:
+    """Yield the cells of each row of the table in ``text[start:end]``."""
     for row in ROW.finditer(text, start, end):
         cells = TABLE_CELL.finditer(text, *row.span(1))
         yield [_content(text, figures, *cell.span(1)) for cell in cells]
@@ -57,7 +66,8 @@ def _rows(text: str, figures: Sequence[Figure], start: int, end: int) -> Iterato
 def _content(text: str, figures: Sequence[Figure], start: int, end: int) -> Content:
     """Split ``text[start:end]`` into its figures and the text between them."""
     parts: Content = []
-    first, last = (bisect_left(figures, at, key=lambda figure: figure["start"]) for at in (start, end))
+    first = bisect_left(figures, start, key=lambda figure: figure["start"])
+    last = bisect_left(figures, end, key=lambda figure: figure["start"])
     for figure in figures[first:last]:
         parts += [text[start : figure["start"]].strip("\n"), figure]
         start = figure["end"]

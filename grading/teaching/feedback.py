@@ -1,4 +1,8 @@
-"""Write each student's HTML feedback page: failed checks, counterexamples and replay instructions."""
+"""Write each student's HTML feedback page: failed checks, counterexamples and replay instructions.
+
+A ``Record`` is the result of grading one student's submission for one lab. A check's status is "unwritten" if
+its exercise has no answer, and "waits" if it needs another exercise that has none.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +37,8 @@ STEPS_MAX = 60
 class Failure:
     """A check that did not pass. `diagram` and `file` are data URLs, and `replicas` is escaped HTML.
 
-    Pages use `check`, `file` and `views`, the counterexample as escaped HTML. The other fields are released.
+    Pages use `check`, `file` and `views`, the counterexample as escaped HTML. The other fields remain for
+    compatibility with earlier releases.
     """
 
     check: CheckResult
@@ -68,10 +73,14 @@ def write_pages(
     by_student: dict[str, list[Record]] = {}
     for record in records:
         by_student.setdefault(record["student"], []).append(record)
-    for student, own in by_student.items():
-        with replacing(folder / f"{student}.html") as file:
-            file.write(page(own, (names or {}).get(student, ""), title))
-    return {student: folder / f"{student}.html" for student in by_student}
+
+    names = names or {}
+    paths = {}
+    for student, student_records in by_student.items():
+        paths[student] = folder / f"{student}.html"
+        with replacing(paths[student]) as file:
+            file.write(page(student_records, names.get(student, ""), title))
+    return paths
 
 
 def write_archive(records: Sequence[Record], pages: dict[str, Path], path: Path) -> None:
@@ -86,24 +95,25 @@ def write_archive(records: Sequence[Record], pages: dict[str, Path], path: Path)
 
 def page(records: Sequence[Record], name: str = "", title: str = "") -> str:
     """Render one student's feedback page. `title` is that of the course."""
-    labs = [_lab(for_student(record)) for record in records]
+    labs = [_lab_section(for_student(record)) for record in records]
     style = "".join(map(stylesheet, ("base", "report", "replicas")))
-    name = name or _own_name(records[0])
+    name = name or _submitter_name(records[0])
     return render("feedback.html", name=name, labs=labs, report_style=style, course=title)
 
 
 def display_names(records: Sequence[Record], roster: Roster | None) -> dict[str, str]:
     """Map each student to a display name. The roster's name is used only if the match is certain."""
-    names = {record["student"]: _own_name(record) for record in records}
+    names = {record["student"]: _submitter_name(record) for record in records}
     if roster:
         matches = match_class(records, roster)
         for record in records:
-            if (match := matches[label(record)]).row is not None and not match.doubt:
+            match = matches[label(record)]
+            if match.row is not None and not match.doubt:
                 names[record["student"]] = roster.name(roster.rows[match.row])
     return names
 
 
-def _own_name(record: Record) -> str:
+def _submitter_name(record: Record) -> str:
     """Return the submitter's name. If it is missing or Canvas removed its spaces, use the folder name."""
     origin = record.get("origin", {})
     name: str = origin.get("name", "")
@@ -117,64 +127,87 @@ def lab_title(assignment: str) -> str:
     >>> lab_title("01_messages_and_failures")
     'Lab 01 (messages and failures)'
     """
-    return f"Lab {assignment[:2]} ({assignment[3:].replace('_', ' ')})"
+    number = assignment[:2]
+    subject = assignment[3:].replace("_", " ")
+    return f"Lab {number} ({subject})"
 
 
-def _lab(record: Record) -> dict[str, Any]:
-    due, submitted = (
-        datetime.fromisoformat(record["due"]) if record.get("due") else None,
-        submitted_at(record),
-    )
-    submitted = submitted.astimezone(due.tzinfo) if submitted and due else submitted
-    ids = sorted({*record["questions"], *record.get("overrides", ())}, key=question_order)
+def _lab_section(record: Record) -> dict[str, Any]:
+    """Return the template's values for one lab."""
+    due = datetime.fromisoformat(record["due"]) if record.get("due") else None
+    submitted = submitted_at(record)
+    if submitted and due:
+        submitted = submitted.astimezone(due.tzinfo)
+    question_ids = sorted({*record["questions"], *record.get("overrides", ())}, key=question_order)
     return {
         "record": record,
         "title": lab_title(record["assignment"]),
         "score": final_score(record),
-        "submitted": submitted and f"{submitted:%Y-%m-%d %H:%M %Z}",
-        "due": due and f"{due:%Y-%m-%d %H:%M %Z}",
+        "submitted": _time_text(submitted),
+        "due": _time_text(due),
         "lateness": lateness_text(record),
-        "questions": [_question(id, record) for id in ids],
+        "questions": [_question(question_id, record) for question_id in question_ids],
     }
 
 
-def _question(id: str, record: Record) -> Question:
-    about, override = record["questions"].get(id), record.get("overrides", {}).get(id, {})
-    checks = about["checks"] if about else []
+def _time_text(time: datetime | None) -> str | None:
+    return f"{time:%Y-%m-%d %H:%M %Z}" if time else None
+
+
+def _question(question_id: str, record: Record) -> Question:
+    """Describe a question that the checks have graded, or that the instructor has overridden, or both."""
+    graded = record["questions"].get(question_id)
+    override = record.get("overrides", {}).get(question_id, {})
+    checks = graded["checks"] if graded else []
     failed = [check for check in checks if check["status"] not in ("passed", "unwritten", "waits")]
+    # Definite failures come before inconclusive results.
     failed.sort(key=lambda check: (check["status"] != "failed", check.get("rank", 0)))
-    result = _result(checks, failed)
-    if "points" in override:
-        result = "set by your instructor" + (
-            f"; the checks gave {about['points']:g} ({result})" if about else ""
-        )
-    points, maximum = question_points(record).get(id, 0), about["max"] if about else None
-    passed = (
-        f"{sum(check['status'] == 'passed' for check in checks)} of {counted(len(checks), 'check')} passed"
-    )
-    failures, comment = list(failures_of(failed)), override.get("comment", "")
-    return Question(id, name_of(id), points, maximum, result, failures, comment, passed)
 
-
-def _result(checks: Sequence[CheckResult], failed: Sequence[CheckResult]) -> str:
-    statuses = {check["status"] for check in checks}
-    if failed:
-        ending = "failed" if all(check["status"] == "failed" for check in failed) else "did not pass"
-        result = f"{len(failed)} of {counted(len(checks), 'check')} {ending}"
-    elif "unwritten" in statuses:
-        result = "not answered"
-    elif "waits" in statuses:
-        result = "needs an exercise that was not answered"
+    checks_result = _result_text(checks, failed)
+    if "points" not in override:
+        result = checks_result
+    elif graded:
+        result = f"set by your instructor; the checks gave {graded['points']:g} ({checks_result})"
     else:
-        result = "all checks passed" if checks else "not graded"
+        result = "set by your instructor"
+
+    passed_count = sum(check["status"] == "passed" for check in checks)
+    return Question(
+        id=question_id,
+        name=name_of(question_id),
+        points=question_points(record).get(question_id, 0),
+        maximum=graded["max"] if graded else None,
+        result=result,
+        failures=list(failures_of(failed)),
+        comment=override.get("comment", ""),
+        passed=f"{passed_count} of {counted(len(checks), 'check')} passed",
+    )
+
+
+def _result_text(checks: Sequence[CheckResult], failed: Sequence[CheckResult]) -> str:
+    """Summarize a question's checks, and explain why a passed check has earned no points."""
+    result = _status_text(checks, failed)
     if any(check["status"] == "passed" and check["points"] < check["max"] for check in checks):
         result += "; the others earn no points, because an answer that does nothing passes them too"
     return result
 
 
+def _status_text(checks: Sequence[CheckResult], failed: Sequence[CheckResult]) -> str:
+    if failed:
+        ending = "failed" if all(check["status"] == "failed" for check in failed) else "did not pass"
+        return f"{len(failed)} of {counted(len(checks), 'check')} {ending}"
+    statuses = {check["status"] for check in checks}
+    if "unwritten" in statuses:
+        return "not answered"
+    if "waits" in statuses:
+        return "needs an exercise that was not answered"
+    return "all checks passed" if checks else "not graded"
+
+
 def failures_of(checks: Sequence[CheckResult]) -> Iterator[Failure]:
     """Yield a Failure for each of these checks."""
-    if len({check["what"] for check in checks}) == 1 and not any("look_at" in check for check in checks):
+    messages = {check["what"] for check in checks}
+    if len(messages) == 1 and not any("look_at" in check for check in checks):
         checks = checks[:1]  # one cause, such as a load error, has stopped them all
     for check in checks:
         example = counterexample_of(check)

@@ -1,4 +1,8 @@
-"""Work out what an update would change in the labs that a handout already has."""
+"""Work out what an update would change in the labs that a handout already has.
+
+A *handout* is the copy of the course that students get. Its ``Record`` has the digests, computed by ``mark``,
+of the file versions that updates have written. A file with any other digest was edited in the handout.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +26,7 @@ from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.lab import HINTS_FILE, WITHHELD_KEY
 
 DAMAGED_JSON = (ValueError, LookupError, TypeError, AttributeError)
+"""The exceptions from reading JSON that is invalid or has an unexpected structure."""
 
 
 @dataclass(frozen=True)
@@ -51,14 +56,13 @@ def find_changes(stage: Path, folder: Path) -> Iterator[FileChange]:
     """
     if not lab_folders(folder):
         return
-    record, staged = read_record(folder), learners_files(stage)
+    record = read_record(folder)
+    staged = learners_files(stage)
     common_labs = lab_ids(folder) & lab_ids(stage)
     for name in sorted(staged.keys() | record.known.keys()):
-        old = folder / name
-        is_handed_out = not lab_of(name) or lab_of(name) in common_labs
-        is_generated = old.name.startswith(".") or old.name == "answers.json"
-        if is_generated or not is_handed_out:
+        if not _is_compared(name, common_labs):
             continue
+        old = folder / name
         if not old.is_file():
             is_new_note = lab_of_notes(name) and name not in record.known
             if name in staged and not is_new_note:
@@ -88,20 +92,31 @@ def released_cells(content: bytes) -> Mapping[str, str]:
     """Return the digests of a notebook's cells before any edits, by id, or {} if the notebook is damaged."""
     try:
         notebook = json.loads(content)
-        if stamped := read_stamp(notebook).cells:
-            digests = stamped
-        else:
+        digests = read_stamp(notebook).cells  # the digests that were stored in the notebook
+        if not digests:
             digests = {cell["id"]: cell_digest("".join(cell["source"])) for cell in notebook["cells"]}
         # The notes about settings come from course.toml, so they do not tell one source from another.
-        return {id: digest for id, digest in digests.items() if NOTE_ID not in id}
+        return {cell_id: digest for cell_id, digest in digests.items() if NOTE_ID not in cell_id}
     except DAMAGED_JSON:
         return {}
 
 
+def _is_compared(name: str, common_labs: set[str]) -> bool:
+    """Whether a file can count as changed: it is not generated, and its lab, if any, is in both versions."""
+    lab = lab_of(name)
+    if lab and lab not in common_labs:
+        return False
+    file_name = Path(name).name
+    is_generated = file_name.startswith(".") or file_name == "answers.json"
+    return not is_generated
+
+
 def _change(name: str, old: bytes, new: bytes, record: Record) -> FileChange | None:
+    """Compare two versions of a file. Return None if the update would change nothing that matters."""
     if old == new:
         return None
     if _is_edited(name, old, record):
+        # An update leaves an edited file alone unless the course has a new version of it.
         keeps_edits = record.delivered.get(name) == mark(new)
         return None if keeps_edits else FileChange(name, "changed", is_edited=True)
     if fingerprint(name, old) == fingerprint(name, new):
@@ -109,26 +124,36 @@ def _change(name: str, old: bytes, new: bytes, record: Record) -> FileChange | N
     if name.endswith(HINTS_FILE) and _have_same_hints(old, new):
         return None
     if name.endswith(".ipynb"):
-        cells = released_cells(old).items() ^ released_cells(new).items()
-        exercises = {exercise_of(id) or id for id, _ in cells if kind_of(id) == "ex"}
-        return FileChange(name, "changed", exercises=sorted(exercises, key=lambda id: (len(id), id)))
+        return FileChange(name, "changed", exercises=_changed_exercises(old, new))
     return FileChange(name, "changed")
+
+
+def _changed_exercises(old_notebook: bytes, new_notebook: bytes) -> list[str]:
+    """Return the exercises that were added, changed or removed, with 1.9 before 1.10."""
+    changed_cells = released_cells(old_notebook).items() ^ released_cells(new_notebook).items()
+    exercises = {exercise_of(cell_id) or cell_id for cell_id, _ in changed_cells if kind_of(cell_id) == "ex"}
+    return sorted(exercises, key=lambda exercise: (len(exercise), exercise))
 
 
 def _is_edited(name: str, content: bytes, record: Record) -> bool:
     """Whether the record shows that a file was edited. A notebook is merged, so its edits do not count."""
     if name.endswith(".ipynb") or not record.known:
         return False
-    written = record.known.get(name, {}).get(WHOLE_FILE, ())
-    return {mark(content), mark(content.replace(b"\r\n", b"\n"))}.isdisjoint(written)
+    written_digests = record.known.get(name, {}).get(WHOLE_FILE, ())
+    current_digests = {mark(content), mark(content.replace(b"\r\n", b"\n"))}
+    return current_digests.isdisjoint(written_digests)
 
 
 def _have_same_hints(old: bytes, new: bytes) -> bool:
     """Whether two hints files differ only in which hints they withhold."""
     try:
-        before, after = json.loads(old), json.loads(new)
+        before = json.loads(old)
+        after = json.loads(new)
         exercises = (before.keys() | after.keys()) - {WITHHELD_KEY}
-        pairs = (pair for id in exercises for pair in zip(before[id], after[id], strict=True))
-        return all(first == second or PLACEHOLDER in (first, second) for first, second in pairs)
+        for exercise in exercises:
+            for old_hint, new_hint in zip(before[exercise], after[exercise], strict=True):
+                if old_hint != new_hint and PLACEHOLDER not in (old_hint, new_hint):
+                    return False
     except DAMAGED_JSON:
         return False
+    return True

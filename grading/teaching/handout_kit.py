@@ -1,4 +1,8 @@
-"""Declare a handout's minimum kit, and tell the instructor when students must upgrade."""
+"""Declare the oldest version of labkit that a handout works with, and say when students must upgrade.
+
+The *handout*, in `folder`, is the copy of the course that students get. `stage` is a temporary folder with
+its next version. Each has a *declaration*, the file that states the minimum version.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +24,7 @@ def declare(stage: Path, folder: Path) -> None:
         raise CourseError(f"The course's {DECLARATION} is damaged. Restore it from Git.") from error
     keeps_other_labs = not lab_ids(folder) <= lab_ids(stage)
     if keeps_other_labs:
-        minimum = max(minimum, _declared(folder))
+        minimum = max(minimum, _declared_version(folder))
     if minimum:
         (stage / DECLARATION).write_text(f'{ALL_LABS} = "{minimum}"\n', encoding="utf-8")
 
@@ -36,7 +40,7 @@ def report(stage: Path, folder: Path) -> Iterator[str]:
     minimum = minimum_kit(stage)
     if not minimum:
         return
-    previous = _declared(folder) or read_record(folder).version
+    previous = _declared_version(folder) or read_record(folder).version
     may_have_risen = not previous or is_newer(minimum, previous)
     if lab_ids(folder) and may_have_risen:
         yield (
@@ -48,7 +52,7 @@ def report(stage: Path, folder: Path) -> Iterator[str]:
         yield f"Students need labkit {minimum} or newer."
 
 
-def _declared(folder: Path) -> str:
+def _declared_version(folder: Path) -> str:
     try:
         return minimum_kit(folder)
     except ValueError:

@@ -1,4 +1,8 @@
-"""Find what a handout's labs need and lack: the answers to an optional notebook, or an absent lab."""
+"""Find what a handout's labs need and lack: the answers to an optional notebook, or an absent lab.
+
+A *handout* is the copy of the course that students get. The instructor's ``Adaptation`` can make notebooks
+optional. If a required notebook builds on the answers to one of those, its solutions must be released.
+"""
 
 from __future__ import annotations
 
@@ -23,11 +27,12 @@ NEEDS_FILE = "needs.toml"
 
 def absent_background(labs: Mapping[str, CourseLab], released: Collection[str]) -> Iterator[str]:
     """Yield a notice for each prerequisite that is not among `labs`, except for labs already `released`."""
-    for id in sorted(labs.keys() - released):
-        for choice in read_listing(labs[id].lab.folder).choices:
-            if labs.keys().isdisjoint(choice):
+    for lab_id in sorted(labs.keys() - released):
+        for alternatives in read_listing(labs[lab_id].lab.folder).choices:
+            if labs.keys().isdisjoint(alternatives):
                 yield (
-                    f"Lab {id} assumes the ideas of lab {' or '.join(choice)}, which is not in the handout. "
+                    f"Lab {lab_id} assumes the ideas of lab {' or '.join(alternatives)}, "
+                    "which is not in the handout. "
                     'Teach those that its notebooks list under "You need", or add that lab.'
                 )
 
@@ -58,10 +63,11 @@ def unmet_needs(
 ) -> dict[str, list[str]]:
     """Map each optional notebook to the required ones that need its answers, unless those are `released`."""
     optional: dict[str, list[str]] = {}
-    for id, lab in labs.items():
-        optional |= {name: questions_in(lab, name) for name in adaptation.weights(id).optional}
+    for lab_id, lab in labs.items():
+        optional |= {name: questions_in(lab, name) for name in adaptation.weights(lab_id).optional}
     if not optional:
         return {}
+
     unmet: dict[str, list[str]] = {}
     for lab in labs.values():
         for required in sorted(lab.cells_by_notebook.keys() - optional.keys()):
@@ -80,16 +86,18 @@ def needed_exercises(lab: CourseLab, notebook: str, labs: Mapping[str, CourseLab
     for cell in lab.cells_by_notebook[notebook]:
         if cell.is_code:
             yield from used_answers(cell.released)
+
     path = lab.own / NEEDS_FILE
     needs = tomllib.loads(path.read_text(encoding="utf-8")) if path.exists() else {}
     declared = needs.get(short_name(notebook))
-    for earlier in _bases(lab, labs):
+    for earlier in _labs_built_on(lab, labs):
         for name, part in zip(earlier.cells_by_notebook, earlier.parts, strict=True):
             if declared is None or short_name(name) in declared:
                 yield from part.exercises
 
 
-def _bases(lab: CourseLab, labs: Mapping[str, CourseLab]) -> Iterator[CourseLab]:
-    for id in earlier_labs(lab.lab.given_source):
-        yield labs[id]
-        yield from _bases(labs[id], labs)
+def _labs_built_on(lab: CourseLab, labs: Mapping[str, CourseLab]) -> Iterator[CourseLab]:
+    """Yield the earlier labs whose code `lab` uses, directly or indirectly."""
+    for lab_id in earlier_labs(lab.lab.given_source):
+        yield labs[lab_id]
+        yield from _labs_built_on(labs[lab_id], labs)

@@ -1,4 +1,7 @@
-"""Adapt the course map and the glossary to a handout: its title, and only the labs that it has."""
+"""Adapt the course map and the glossary to a handout: its title, and only the labs that it has.
+
+A *handout* is the copy of the course that students get. The *course map* is the page that lists the labs.
+"""
 
 from __future__ import annotations
 
@@ -20,14 +23,20 @@ NOTICE = (
 PARTIAL_TEXT = "*Your instructor releases the labs week by week. Those without a link come later.*"
 """The notice in older handouts, which listed absent labs without their links."""
 
-PASSAGE = re.compile(r"<!-- Only with labs: ([^>]*) -->\n+(.*?)<!-- End of the passage\. -->\n*", re.DOTALL)
-LINK_TO_LAB = re.compile(r"\[([^\]]*)\]\(((?:notes/)?\d\d_[^)#]*)[^)]*\)")
+PASSAGE = re.compile(
+    r"<!-- Only with labs: (?P<labs>[^>]*) -->\n+(?P<text>.*?)<!-- End of the passage\. -->\n*", re.DOTALL
+)
+"""Text that is shown only if the handout has all the listed labs."""
+LINK_TO_LAB = re.compile(r"\[(?P<label>[^\]]*)\]\((?P<path>(?:notes/)?\d\d_[^)#]*)[^)]*\)")
 ITEM = re.compile(r" *(?:\d+\.|[-*|]) ")
 """The start of a list item or a table row."""
-LAB_COLUMN = re.compile(r"\| (\d\d)[a-z]? \|")
+LAB_COLUMN = re.compile(r"\| (?P<lab>\d\d)[a-z]? \|")
+"""The start of a table row about one lab or notebook."""
 LINK_FROM_NOTEBOOK = re.compile(r"\]\(\.\./(\d\d_\w+)/")
 MARKUP = re.compile(r"[\\`*_<>\[\]&~#]")
-ORIGIN = re.compile(r"(.*)\n<!-- Adapted from (\w+) to (\w+)\. -->\n", re.DOTALL)
+ORIGIN = re.compile(
+    r"(?P<text>.*)\n<!-- Adapted from (?P<fingerprint>\w+) to (?P<digest>\w+)\. -->\n", re.DOTALL
+)
 """An adapted page ends with the fingerprint of the course's page and the digest of its own text."""
 
 
@@ -42,6 +51,7 @@ def adapt_pages(root: Path, stage: Path) -> None:
     originals = {page: page.read_text(encoding="utf-8") for page in pages}
     if is_partial:
         write_map(stage, whole=root)
+
     for page, original in originals.items():
         text = _without_absent_labs(page, _lab_ids(stage)) if is_partial else original
         if title and page.name == MAP:
@@ -54,9 +64,12 @@ def adapt_pages(root: Path, stage: Path) -> None:
 def page_fingerprint(text: str) -> str:
     """Return a digest that is the same for a page of the course and for its unedited copy in any handout."""
     adapted = ORIGIN.fullmatch(text)
-    if adapted and mark(adapted[1]) == adapted[3]:
-        return adapted[2]
-    return mark(LINK_TO_LAB.sub(r"\1", text.replace(f"{PARTIAL_TEXT}\n\n", "")))
+    if adapted and mark(adapted["text"]) == adapted["digest"]:
+        return adapted["fingerprint"]
+
+    # Ignore the ways in which the pages of older handouts differ: a notice, and missing links.
+    without_notice = text.replace(f"{PARTIAL_TEXT}\n\n", "")
+    return mark(LINK_TO_LAB.sub(r"\g<label>", without_notice))
 
 
 def link_warnings(stage: Path) -> Iterator[str]:
@@ -76,23 +89,26 @@ def _lab_ids(course: Path) -> set[str]:
 
 
 def _without_absent_labs(page: Path, labs: Collection[str]) -> str:
-    def passage(found: re.Match[str]) -> str:
-        return found[2] if all(id in labs for id in found[1].split()) else ""
+    """Return a page's text without the passages, entries and links that need a lab outside `labs`."""
 
-    def link(found: re.Match[str]) -> str:
-        return found[1] if _is_dead(found, page) else found[0]
+    def keep_or_drop(passage: re.Match[str]) -> str:
+        has_all_labs = all(lab_id in labs for lab_id in passage["labs"].split())
+        return passage["text"] if has_all_labs else ""
 
-    lines = PASSAGE.sub(passage, page.read_text(encoding="utf-8")).split("\n")
+    def unlink_if_dead(link: re.Match[str]) -> str:
+        return link["label"] if _is_dead(link, page) else link.group()
+
+    lines = PASSAGE.sub(keep_or_drop, page.read_text(encoding="utf-8")).split("\n")
     if page.name == GLOSSARY:
         lines = list(_glossary(lines, page, labs))
     elif page.name == MAP:
         lines = [line for line in lines if not _offers_absent_lab(line, page)]
         lines.insert(1, f"\n{NOTICE}")
-    return LINK_TO_LAB.sub(link, "\n".join(lines))
+    return LINK_TO_LAB.sub(unlink_if_dead, "\n".join(lines))
 
 
 def _is_dead(link: re.Match[str], page: Path) -> bool:
-    return not (page.parent / link[2]).exists()
+    return not (page.parent / link["path"]).exists()
 
 
 def _offers_absent_lab(line: str, page: Path) -> bool:
@@ -102,13 +118,13 @@ def _offers_absent_lab(line: str, page: Path) -> bool:
 def _glossary(lines: list[str], page: Path, labs: Collection[str]) -> Iterator[str]:
     """Drop the absent labs' identifiers. Keep every definition, because other labs use the terms too."""
     for line in lines:
-        lab = LAB_COLUMN.match(line)
-        if lab and lab[1] not in labs:
+        first_column = LAB_COLUMN.match(line)
+        if first_column and first_column["lab"] not in labs:
             continue
         definition, _, last_column = line.rpartition(" | ")
         links = list(LINK_TO_LAB.finditer(last_column))
         if definition and links:
-            present = ", ".join(link[0] for link in links if not _is_dead(link, page))
+            present = ", ".join(link.group() for link in links if not _is_dead(link, page))
             yield f"{definition} | {present} |"
         else:
             yield line
@@ -116,7 +132,8 @@ def _glossary(lines: list[str], page: Path, labs: Collection[str]) -> Iterator[s
 
 def _with_title(text: str, title: str) -> str:
     """Replace the map's heading. The title is shown as it was typed, and not as Markdown or a formula."""
-    escaped = MARKUP.sub(lambda found: f"&#{ord(found[0])};", " ".join(title.split()))
+    single_line = " ".join(title.split())
+    escaped = MARKUP.sub(lambda character: f"&#{ord(character.group())};", single_line)
     escaped = escaped.replace("$", "<span>&#36;</span>")
     body = text.partition("\n")[2] if text.startswith("# ") else f"\n{text}"
     return f"# {escaped}: the course map\n{body}"

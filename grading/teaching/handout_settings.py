@@ -1,4 +1,9 @@
-"""Write the course's title, optional notebooks and points into a handout."""
+"""Write the course's title, optional notebooks and points into a handout, the copy that students get.
+
+These settings are an ``Adaptation``, which has ``Weights`` for each adapted lab, and a *scale*, the factor
+for the lab's points. They go into a file for the kit, and into notes in the notebooks. `root` is the
+instructor's course, `folder` is the handout, and `stage` is a temporary folder with its next version.
+"""
 
 from __future__ import annotations
 
@@ -6,6 +11,7 @@ import json
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict, replace
 from pathlib import Path
+from typing import NamedTuple
 
 from grading.classroom.adaptation import Adaptation, parse_adaptation, short_name
 from grading.classroom.weights import DIGITS, Weights, questions_in
@@ -18,6 +24,15 @@ from labkit.notebook.course.settings import NOTE_PREFIX, SETTINGS_FILE, CourseSe
 
 NOTE_ID = "-setting_"
 """The id of each cell that states a setting contains this text."""
+
+
+class _SettingNote(NamedTuple):
+    """A Markdown cell that tells students about a setting."""
+
+    id_suffix: str
+    text: str
+    next_cell: SourceCell
+    """The cell above which the note is inserted."""
 
 
 def stored_adaptation(root: Path, folder: Path) -> Adaptation:
@@ -47,27 +62,29 @@ def kept_notice(stored: Adaptation) -> Iterator[str]:
 
 def apply(root: Path, stage: Path, labs: Iterable[CourseLab], adaptation: Adaptation) -> None:
     """Adapt `stage`, a copy of the course in `root` that has these labs."""
-    _declare(root, stage, adaptation)
+    _write_settings_file(root, stage, adaptation)
     for lab in labs:
         if lab.id in adaptation.labs:
             for name, text in _notebooks(lab, adaptation.weights(lab.id), adaptation.scales[lab.id]):
                 (stage / "labs" / lab.name / name).write_text(text, encoding="utf-8")
 
 
-def _declare(root: Path, stage: Path, adaptation: Adaptation) -> None:
+def _write_settings_file(root: Path, stage: Path, adaptation: Adaptation) -> None:
     """Write the file that the kit reads. It covers all labs, so that `stored_adaptation` loses nothing."""
     (stage / SETTINGS_FILE).unlink(missing_ok=True)
     if not adaptation:
         return
+
     optional: dict[str, list[str]] = {}
     unscaled: dict[str, float] = {}
     points: dict[str, float] = {}
-    for id, weights in adaptation.labs.items():
-        lab = open_lab(id, root)
+    for lab_id, weights in adaptation.labs.items():
+        lab = open_lab(lab_id, root)
         optional |= {name: questions_in(lab, name) for name in weights.optional}
         unscaled |= weights.points
         for question, value in weights.points.items():
-            points[question] = round(value * adaptation.scales[id], DIGITS)
+            points[question] = round(value * adaptation.scales[lab_id], DIGITS)
+
     content = asdict(CourseSettings(adaptation.title, optional, points))
     content |= {"unscaled_points": unscaled, "scales": adaptation.scales}
     (stage / SETTINGS_FILE).write_text(json.dumps(content, indent=1, sort_keys=True) + "\n", encoding="utf-8")
@@ -75,8 +92,8 @@ def _declare(root: Path, stage: Path, adaptation: Adaptation) -> None:
 
 def store(stage: Path, folder: Path) -> Iterator[str]:
     """Write the settings to an existing handout. An update would keep a damaged file as an edit."""
-    staged = _content(stage)
-    if staged == _content(folder):
+    staged = _read_settings_file(stage)
+    if staged == _read_settings_file(folder):
         return
     yield "The title, optional notebooks or points have changed. Students get them with their next update."
     if staged:
@@ -85,7 +102,7 @@ def store(stage: Path, folder: Path) -> Iterator[str]:
         (folder / SETTINGS_FILE).unlink()
 
 
-def _content(course: Path) -> bytes | None:
+def _read_settings_file(course: Path) -> bytes | None:
     path = course / SETTINGS_FILE
     return path.read_bytes() if path.exists() else None
 
@@ -94,9 +111,10 @@ def report(labs: Mapping[str, CourseLab], adaptation: Adaptation) -> Iterator[st
     """Yield the title, and the total of each adapted lab, which the instructor needs for the gradebook."""
     if adaptation.title:
         yield f"Title: {adaptation.title}"
-    for id in sorted(labs.keys() & adaptation.labs.keys()):
-        weights = adaptation.weights(id)
-        line = f"Lab {id} has {_points_text(weights.maximum(labs[id], adaptation.scales[id]))}."
+    for lab_id in sorted(labs.keys() & adaptation.labs.keys()):
+        weights = adaptation.weights(lab_id)
+        total = weights.maximum(labs[lab_id], adaptation.scales[lab_id])
+        line = f"Lab {lab_id} has {_points_text(total)}."
         if weights.optional:
             line += f" Optional: {', '.join(map(short_name, weights.optional))}."
         if weights.points:
@@ -110,20 +128,20 @@ def _notebooks(lab: CourseLab, weights: Weights, scale: float) -> Iterator[tuple
     for name, part in zip(lab.cells_by_notebook, lab.parts, strict=True):
         notes = list(_points_notes(lab, part, weights, scale))
         if name in weights.optional:
-            notes.append((short_name(name), "this notebook is optional, and is not graded.", part.cells[1]))
+            text = "this notebook is optional, and is not graded."
+            notes.append(_SettingNote(short_name(name), text, next_cell=part.cells[1]))
+
         cells = list(part.cells)
-        ids = dict(lab.ids)
-        for key, text, below in notes:
-            note = SourceCell("markdown", "", f"# {NOTE_PREFIX}{text}", below.line)
-            cells.insert(cells.index(below), note)
-            ids[note] = f"text-{lab.id}{NOTE_ID}{key}"
-        yield name, notebook_text(replace(part, cells=tuple(cells)), ids, points)
+        cell_ids = dict(lab.ids)
+        for note in notes:
+            cell = SourceCell("markdown", "", f"# {NOTE_PREFIX}{note.text}", note.next_cell.line)
+            cells.insert(cells.index(note.next_cell), cell)
+            cell_ids[cell] = f"text-{lab.id}{NOTE_ID}{note.id_suffix}"
+        yield name, notebook_text(replace(part, cells=tuple(cells)), cell_ids, points)
 
 
-def _points_notes(
-    lab: CourseLab, part: Part, weights: Weights, scale: float
-) -> Iterator[tuple[str, str, SourceCell]]:
-    """Yield (key, text, the cell below the note) for each reweighted question of a notebook."""
+def _points_notes(lab: CourseLab, part: Part, weights: Weights, scale: float) -> Iterator[_SettingNote]:
+    """Yield a note for each reweighted question of the notebook whose source is `part`."""
     for question, check in part.of_kind("check").items():
         if question not in weights.points:
             continue
@@ -132,8 +150,9 @@ def _points_notes(
             text += f", and the project {weights.maximum(lab, scale):g}. This replaces the points in the text"
         elif question in part.exercises and not weights.points[question]:
             text += ", but later checks may still need your answer"
-        below = check if lab.project else part.exercises.get(question, check)
-        yield question.partition(".")[2], f"{text}.", below
+        next_cell = check if lab.project else part.exercises.get(question, check)
+        _lab_number, _, question_number = question.partition(".")
+        yield _SettingNote(question_number, f"{text}.", next_cell)
 
 
 def _points_text(points: float) -> str:

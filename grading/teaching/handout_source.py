@@ -1,4 +1,9 @@
-"""Record where a handout's labs came from, and refuse to replace them from another source."""
+"""Record where a handout's labs came from, and refuse to replace them from another source.
+
+The *handout*, in `folder`, is the copy of the course that students get, and `stage` holds its next version.
+Its *source* is the clone or installed package that wrote it. The instructor may have edited the labs there,
+so an update from any other source could undo those edits.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +29,7 @@ PUBLISHED = Path(__file__).with_name("published_files.txt")
 """The fingerprints of the course's files in the versions whose handouts record no source."""
 PUBLISHED_DIGITS = 8
 CLONE = "a clone"
+_USE_SAME_SOURCE = "To keep the labs, run the command from the clone or package that wrote the handout."
 
 
 class HandoutConflict(CourseError):
@@ -47,6 +53,8 @@ def source_of(root: Path) -> Source:
     """Identify the course in `root`. A clone differs from its installed package, which lacks later edits."""
     if not is_in_package(root):
         return Source(CLONE, mark(str(root.resolve())))
+
+    # The installer records where a package came from in this file (PEP 610).
     origin = json.loads(metadata.distribution("labkit").read_text("direct_url.json") or "{}")
     url = urlsplit(origin.get("url", ""))
     path = Path(url2pathname(url.path))
@@ -77,34 +85,54 @@ def require_no_conflict(
     stage: Path, folder: Path, source: Source, version: str, changes: Sequence[FileChange]
 ) -> None:
     """Raise HandoutConflict unless `changes`, which lead from `folder` to `stage`, are an ordinary update."""
-    previous, previous_version = stored_source(folder), read_record(folder).version
-    same_source = "To keep the labs, run the command from the clone or package that wrote the handout."
-    if previous and previous != source and changes:
-        problem = f"came from {previous.description}, but this command uses another source"
-        raise _conflict(folder, f"{problem}, {source.description}", changes, same_source)
+    previous_source = stored_source(folder)
+    previous_version = read_record(folder).version
+
+    if previous_source and previous_source != source and changes:
+        problem = f"came from {previous_source.description}, but this command uses another source"
+        raise _conflict(folder, f"{problem}, {source.description}", changes, _USE_SAME_SOURCE)
     if is_newer(previous_version, version):
         problem = f"was written by version {previous_version} of the grader, but this one is {version}"
         raise _conflict(folder, problem, changes, "To keep the labs, upgrade or reinstall this grader.")
-    if edited := [change for change in changes if change.is_edited]:
-        raise _conflict(folder, "has edits that this update would replace", edited, _keep_edits(source))
+    _require_no_edits(folder, source, changes)
+
+    # If the record does not identify the source, only the files can show that it was another one.
     replaced = [change for change in changes if change.action != "added"]
-    if previous is None and (custom := _unpublished(folder, replaced)):
+    if previous_source is None:
+        _require_published_files(folder, replaced)
+    elif previous_source == PACKAGE_FILE and replaced:
+        if previous_version == version:
+            raise _conflict(
+                folder, "came from another package of the same version", replaced, _USE_SAME_SOURCE
+            )
+        _require_known_cells(stage, folder, replaced)
+
+
+def _require_no_edits(folder: Path, source: Source, changes: Sequence[FileChange]) -> None:
+    edited = [change for change in changes if change.is_edited]
+    if edited:
+        raise _conflict(folder, "has edits that this update would replace", edited, _advice_on_edits(source))
+
+
+def _require_published_files(folder: Path, replaced: Sequence[FileChange]) -> None:
+    customised = _unpublished(folder, replaced)
+    if customised:
         problem = "has no record of its source, and has files that may have been customised"
         advice = (
             "If this clone or package wrote the handout, and you edited nothing in the handout itself, "
             "it is safe to replace these files. Otherwise, use the source that has your edits."
         )
-        raise _conflict(folder, problem, custom, advice)
-    if previous == PACKAGE_FILE:
-        if replaced and previous_version == version:
-            raise _conflict(folder, "came from another package of the same version", replaced, same_source)
-        custom = [change for change in replaced if _has_foreign_cells(change.name, stage, folder)]
-        if custom:
-            problem = "came from another source: it has text that this package's labs never had"
-            raise _conflict(folder, problem, custom, same_source)
+        raise _conflict(folder, problem, customised, advice)
 
 
-def _keep_edits(source: Source) -> str:
+def _require_known_cells(stage: Path, folder: Path, replaced: Sequence[FileChange]) -> None:
+    customised = [change for change in replaced if _has_foreign_cells(change.name, stage, folder)]
+    if customised:
+        problem = "came from another source: it has text that this package's labs never had"
+        raise _conflict(folder, problem, customised, _USE_SAME_SOURCE)
+
+
+def _advice_on_edits(source: Source) -> str:
     if source.description == CLONE:
         return "To keep the edits, make them in this clone before you replace the files."
     return "To keep the edits, make them in a clone of the course, and run the command from there."
@@ -121,21 +149,22 @@ def _conflict(folder: Path, problem: str, changes: Sequence[FileChange], advice:
 def _unpublished(folder: Path, changes: Sequence[FileChange]) -> list[FileChange]:
     """Select the files whose content in the handout is not that of a published version."""
     published = set(PUBLISHED.read_text(encoding="utf-8").split())
-    found = []
+    unpublished = []
     for change in changes:
         content = (folder / change.name).read_bytes()
         withholds_hints = change.name.endswith(HINTS_FILE) and PLACEHOLDER.encode() in content
         is_published = fingerprint(change.name, content)[:PUBLISHED_DIGITS] in published
         if not (is_published or withholds_hints):
-            found.append(change)
-    return found
+            unpublished.append(change)
+    return unpublished
 
 
 def _has_foreign_cells(name: str, stage: Path, folder: Path) -> bool:
     """Whether the handout has a notebook `name` with a cell that the staged lab's history lacks."""
     if not name.endswith(".ipynb"):
         return False
-    known: set[str] = set()
+    known_digests: set[str] = set()
     for history in read_history((stage / name).parent).values():
-        known.update(*history.digests.values())
-    return not known.issuperset(released_cells((folder / name).read_bytes()).values())
+        known_digests.update(*history.digests.values())
+    handout_cells = released_cells((folder / name).read_bytes())
+    return not known_digests.issuperset(handout_cells.values())

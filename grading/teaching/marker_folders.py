@@ -1,4 +1,9 @@
-"""Fill each marker's folder with the pages that go with their sheets. All links are relative."""
+"""Fill each marker's folder with the pages that go with their sheets. All links are relative.
+
+A *marker* is a person who grades an *item*, such as a design document, by hand, and enters the marks in a
+*sheet*, a CSV file with a row per student. An *oral sheet* is an HTML page for an oral check. A ``Record`` is
+the result of grading one submission.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +12,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
+from typing import NamedTuple
 
 import mistune
 
@@ -24,24 +30,38 @@ from labkit.nodes.atomic_file import open_atomic
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
 
-INDEX, RUBRIC, ORAL = "index.html", "rubric.html", "oral"
+INDEX = "index.html"
+RUBRIC = "rubric.html"
+ORAL = "oral"
 AUDIENCES = ("student", "examiner")
 """The subfolders of oral sheets, both in the grades folder and in a marker's."""
-ORAL_SHEET = re.compile(r"(.+?)(?:\.attempt-(\d+))?\.html")
+ORAL_SHEET = re.compile(r"(?P<owner>.+?)(?:\.attempt-(?P<attempt>\d+))?\.html")
 
 Listing = dict[Path, dict[str, str]]
 """The students on each sheet, with the names that it gives them. A path is below the marks folder."""
 
 
+class _OralIndexRow(NamedTuple):
+    """One student in a marker's index of oral sheets."""
+
+    name: str
+    attempts: list[tuple[int, str]]
+    """The number and the file name of each attempt, in order."""
+
+
 def read_listing(settings: Settings, lab: str, records: Sequence[Record]) -> Listing:
     """Return who is on each of a lab's sheets. Raises CourseError if one of them cannot be read."""
-    sheets, items = Sheets.read(settings.marks_folder), {item.id for item in settings.items(lab)}
+    sheets = Sheets.read(settings.marks_folder)
+    item_ids = {item.id for item in settings.items(lab)}
     for sheet, reason in sheets.unread.items():
-        if item_of(sheet) in items or lab_of_folder(sheet) == lab:
+        if item_of(sheet) in item_ids or lab_of_folder(sheet) == lab:
             raise CourseError(f"{settings.marks_folder / sheet.parent}: {reason}")
+
     marks = Marks(settings, sheets, (record["student"] for record in records), students_of(list(records)))
     listing: Listing = {}
-    for row in (row for row in sheets.rows if row.item in items):
+    for row in sheets.rows:
+        if row.item not in item_ids:
+            continue
         with suppress(ValueError):  # grade reports an unknown student
             student = marks.student_of(row)
             listing.setdefault(row.sheet, {})[student] = row.name or student
@@ -50,8 +70,9 @@ def read_listing(settings: Settings, lab: str, records: Sequence[Record]) -> Lis
 
 def folders_of(settings: Settings, lab: str) -> list[Path]:
     """Return the folders of a lab's markers."""
-    found = sorted(settings.marks_folder.glob("*"))
-    return [path for path in found if path.is_dir() and path.name.startswith(marker_folder(lab, ""))]
+    prefix = marker_folder(lab, "")
+    paths = sorted(settings.marks_folder.glob("*"))
+    return [path for path in paths if path.is_dir() and path.name.startswith(prefix)]
 
 
 def write_pages(
@@ -63,11 +84,15 @@ def write_pages(
     items = {item.id: item for item in settings.items(lab)}
 
     def write_page(path: Path, sheets: Listing, *, is_index: bool) -> None:
-        folder, students = path.parent, _students_on(sheets)
+        students = _students_on(sheets)
+        sheet_links = []
+        for sheet in sheets:
+            link = (settings.marks_folder / sheet).relative_to(path.parent)
+            sheet_links.append((link, items[item_of(sheet)]))
         page = render(
             "marking.html",
             title=title,
-            sheets=[((settings.marks_folder / s).relative_to(folder), items[item_of(s)]) for s in sheets],
+            sheets=sheet_links,
             records=[_for_marker(record) for record in records if record["student"] in students],
             names=names,
             blocks_of=blocks_of,
@@ -80,10 +105,12 @@ def write_pages(
         write_page(folder / INDEX, _in_folder(listing, folder), is_index=True)
         if rubric:
             markdown = mistune.create_markdown(escape=True, plugins=["table"])
-            body = markdown(re.sub(r"\A# .*", "", rubric))
+            without_heading = re.sub(r"\A# .*", "", rubric)
+            body = markdown(without_heading)
             _write(folder / RUBRIC, render("rubric.html", title=title, body=body))
+
     for sheet, students in listing.items():
-        if not lab_of_folder(sheet):  # it is in the folder of its item
+        if not lab_of_folder(sheet):  # it is in the folder of its item, and not in a marker's
             page = (settings.marks_folder / sheet).with_suffix(PAGE_SUFFIX)
             write_page(page, {sheet: students}, is_index=False)
 
@@ -91,43 +118,58 @@ def write_pages(
 def copy_oral_sheets(settings: Settings, lab: str, grades: Path) -> Iterator[str]:
     """Make each marker's ``oral/`` hold the oral sheets of their students only, and yield status messages.
 
-    ``marks`` and ``oral`` both end with this, so their order does not matter. Grades that are out of date
-    will do, because they only identify the students.
+    The commands ``marks`` and ``oral`` both end with this, so their order does not matter. Grades that are
+    out of date will do, because they only identify the students.
     """
-    if not (folders := folders_of(settings, lab)):
+    folders = folders_of(settings, lab)
+    if not folders:
         return
-    every = json.loads((grades / "grades.json").read_bytes())
-    records = [record for record in every if record["max_score"] and lab_of(record) == lab]
+    all_records = json.loads((grades / "grades.json").read_bytes())
+    records = [record for record in all_records if record["max_score"] and lab_of(record) == lab]
     try:
         listing = read_listing(settings, lab, records)
     except CourseError as error:
         yield f"! The markers' folders got no oral sheets. {error} Then run marks."
         return
-    source, owners = grades / ORAL / lab, _sheet_owners(records)
+
+    source = grades / ORAL / lab
+    owners = _sheet_owners(records)
+    attempts_by_owner = _oral_attempts(source)
+    for folder in folders:
+        rows = []
+        for student, name in _students_on(_in_folder(listing, folder)).items():
+            attempts = attempts_by_owner.get(owners[student], {})
+            rows.append(_OralIndexRow(name, sorted(attempts.items())))
+        _write_oral_folder(source, folder / ORAL, lab, rows)
+        if attempts_by_owner:
+            ready = sum(bool(row.attempts) for row in rows)
+            yield f"{folder / ORAL} has oral sheets for {ready} of {counted(len(rows), 'student')}."
+
+
+def _oral_attempts(source: Path) -> dict[str, dict[int, str]]:
+    """Return the file names of the oral sheets in `source`, by owner and then by the attempt's number."""
     attempts: dict[str, dict[int, str]] = {}
     for path in (source / "examiner").glob("*.html"):
-        if found := ORAL_SHEET.fullmatch(path.name):
-            attempts.setdefault(found[1], {})[int(found[2] or 1)] = path.name
-    for folder in folders:
-        students = _students_on(_in_folder(listing, folder))
-        rows = [(name, sorted(attempts.get(owners[id], {}).items())) for id, name in students.items()]
-        files = {file for _, own in rows for _, file in own}
-        for audience in AUDIENCES:
-            _mirror(source / audience, folder / ORAL / audience, files)
-        _write(folder / ORAL / INDEX, render("oral_sheets.html", lab=lab, rows=rows))
-        if attempts:
-            ready = sum(bool(own) for _, own in rows)
-            yield f"{folder / ORAL} has oral sheets for {ready} of {counted(len(rows), 'student')}."
+        if match := ORAL_SHEET.fullmatch(path.name):
+            number = int(match["attempt"] or 1)
+            attempts.setdefault(match["owner"], {})[number] = path.name
+    return attempts
+
+
+def _write_oral_folder(source: Path, target: Path, lab: str, rows: Sequence[_OralIndexRow]) -> None:
+    """Make `target` hold exactly the oral sheets in `rows`, and their index."""
+    files = {file for row in rows for _number, file in row.attempts}
+    for audience in AUDIENCES:
+        _mirror(source / audience, target / audience, files)
+    _write(target / INDEX, render("oral_sheets.html", lab=lab, rows=rows))
 
 
 def _for_marker(record: Record) -> Record:
     """Keep the flags that the student sees, and those about marks. The others can name other students."""
     titles = tuple(f"{item['title']}: " for item in record.get("items", {}).values())
+    flags_about_marks = [flag for flag in record["flags"] if flag.startswith(titles)]
     shown = record.copy()
-    shown["flags"] = [
-        *for_student(record)["flags"],
-        *(one for one in record["flags"] if one.startswith(titles)),
-    ]
+    shown["flags"] = [*for_student(record)["flags"], *flags_about_marks]
     return shown
 
 
@@ -140,12 +182,15 @@ def _students_on(sheets: Listing) -> dict[str, str]:
 
 
 def _sheet_owners(records: Sequence[Record]) -> dict[str, str]:
-    """Map each student to the one who names their oral sheets: the first member of their group."""
-    first: dict[tuple[str, ...], str] = {}
+    """Map each student to the *owner* of their oral sheets: the first member of their group.
+
+    The sheets' files are named after the owner.
+    """
+    first_members: dict[tuple[str, ...], str] = {}
     owners = {}
     for record in sorted(records, key=lambda record: record["student"]):
-        team = *authors_of(record), record.get("digest", "")
-        owners[record["student"]] = first.setdefault(team, record["student"])
+        group = *authors_of(record), record.get("digest", "")
+        owners[record["student"]] = first_members.setdefault(group, record["student"])
     return owners
 
 

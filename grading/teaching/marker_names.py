@@ -1,4 +1,8 @@
-"""Turn a marker's name into the name of their folder, and recognize the folders of earlier releases."""
+"""Turn a marker's name into the name of their folder, and recognize the folders of earlier releases.
+
+A *marker* is a person who grades by hand. Earlier releases dropped Unicode combining marks, such as the vowel
+signs of Devanagari, from a folder's name. That form is the marker's *legacy name*.
+"""
 
 from __future__ import annotations
 
@@ -40,20 +44,24 @@ def name_key(name: str) -> str:
 def legacy_names(
     lab: str, listing: Listing, markers: Sequence[str], assigned: Mapping[str, str]
 ) -> dict[str, str]:
-    """Map each marker whose folder was named without combining marks to that form of their name.
+    """Map each marker whose existing folder has their legacy name to that name.
 
-    Several names can have the same form. The folder then belongs to the marker of most of its students.
+    `listing` has the students on each existing mark sheet, and `assigned` maps students to their markers.
+    Several markers can share a legacy name. The folder then belongs to the one with most students in it.
     """
-    claims: Counter[str] = Counter()
+    claims: Counter[str] = Counter()  # how many of each marker's students are in their legacy folder
     for sheet, students in listing.items():
-        for marker in filter(None, map(assigned.get, students)):
-            if name_key(sheet.parts[0]) == name_key(marker_folder(lab, _without_marks(marker))):
+        folder = name_key(sheet.parts[0])
+        for student in students:
+            marker = assigned.get(student)
+            if marker and folder == name_key(marker_folder(lab, _legacy_name(marker))):
                 claims[marker] += 1
+
     folders = {name_key(sheet.parts[0]) for sheet in listing}
     taken = {name_key(marker) for marker in (*markers, *assigned.values())}
     names = {}
     for marker, _ in claims.most_common():
-        legacy = _without_marks(marker)
+        legacy = _legacy_name(marker)
         has_own_folder = name_key(marker_folder(lab, marker)) in folders
         if not has_own_folder and name_key(legacy) not in taken:
             names[marker] = legacy
@@ -61,5 +69,5 @@ def legacy_names(
     return names
 
 
-def _without_marks(marker: str) -> str:
+def _legacy_name(marker: str) -> str:
     return " ".join(re.findall(r"\w[\w-]*", unicodedata.normalize("NFKC", marker)))

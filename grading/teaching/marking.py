@@ -1,11 +1,15 @@
-"""Assign students to markers, and write each marker's blank mark sheets."""
+"""Assign students to markers, and write each marker's blank mark sheets.
+
+A *marker* is a person who grades an *item*, such as a design document, by hand. A *sheet* is a CSV file with
+a row per student, for one item. Each marker has a folder of sheets, and a ``Listing`` has the students on
+each sheet. A ``Record`` is the result of grading one submission, and the *roster* is the class list.
+"""
 
 from __future__ import annotations
 
 import re
 import unicodedata
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import count
 from pathlib import Path
 
 from grading.classroom.mark_sheets import COLUMNS, ITEM, item_label, item_of, lab_of_folder, marker_folder
@@ -16,7 +20,7 @@ from grading.classroom.settings import Item, Settings
 from grading.classroom.tables import heading_key, write_table
 from grading.lms.export import match_class
 from grading.lms.roster import Roster
-from grading.teaching.marker_folders import folders_of, read_listing, write_pages
+from grading.teaching.marker_folders import Listing, folders_of, read_listing, write_pages
 from grading.teaching.marker_names import file_name, legacy_names, name_key, require_file_names
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
@@ -32,24 +36,32 @@ def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[
 
     Values that differ only in case, spacing or Unicode form are one marker.
     """
-    column, table = roster.table.require(heading), roster.table
-    if list(map(heading_key, table.header)).count(heading_key(heading)) > 1:
+    table = roster.table
+    column = table.require(heading)
+    headings = [heading_key(text) for text in table.header]
+    if headings.count(heading_key(heading)) > 1:
         raise CourseError(f"{table.name} has two columns {heading!r}. Rename one of them.")
-    matches, markers = match_class(records, roster), {}
-    spellings: dict[str, tuple[str, str]] = {}
+
+    matches = match_class(records, roster)
+    markers = {}
+    first_spellings: dict[str, str] = {}  # by the normalized name of the marker's folder
     for record in records:
         match = matches[label(record)]
-        cell = "" if match.row is None or match.doubt else roster.rows[match.row][column]
-        value = " ".join(unicodedata.normalize("NFC", cell).split())
-        name = file_name(value)
-        if name and not NO_MARKER.fullmatch(unicodedata.normalize("NFKC", value)):
-            name, first = spellings.setdefault(name_key(name), (name, value))
-            if name_key(first) != name_key(value):
-                raise CourseError(
-                    f"The markers {first!r} and {value!r} in {table.name} would share a folder. "
-                    "Write them alike, or give them different names."
-                )
-            markers[record["student"]] = name
+        if match.row is None or match.doubt:
+            continue
+        cell = roster.rows[match.row][column]
+        spelling = " ".join(unicodedata.normalize("NFC", cell).split())
+        name = file_name(spelling)
+        if not name or NO_MARKER.fullmatch(unicodedata.normalize("NFKC", spelling)):
+            continue
+
+        first_spelling = first_spellings.setdefault(name_key(name), spelling)
+        if name_key(first_spelling) != name_key(spelling):
+            raise CourseError(
+                f"The markers {first_spelling!r} and {spelling!r} in {table.name} would share a folder. "
+                "Write them alike, or give them different names."
+            )
+        markers[record["student"]] = file_name(first_spelling)
     return markers
 
 
@@ -80,116 +92,162 @@ def add_sheets(
     """
     markers = [unicodedata.normalize("NFC", marker) for marker in markers]
     require_file_names(markers)
-    listing, shares = read_listing(settings, items[0].lab, records), {}
-    legacy = legacy_names(items[0].lab, listing, markers, assigned)
+    lab = items[0].lab
+    listing = read_listing(settings, lab, records)
+
+    # A marker whose folder was named by an earlier release continues under that name.
+    legacy = legacy_names(lab, listing, markers, assigned)
     markers = [legacy.get(marker, marker) for marker in markers]
     by_roster = {student: legacy.get(marker, marker) for student, marker in assigned.items()}
+
+    # Divide the students for all items first, so that no sheet is written if one of them fails.
+    shares_by_item = {}
     for item in items:
-        # Records from an earlier release have no documents, and would look as if nobody had written one.
-        if any(item.name not in record.get("items", ()) for record in records):
-            raise CourseError(
-                f"These grades were computed before {item.title} was declared. Run grade again."
-            )
+        _require_graded_with(item, records)
         sheets = {sheet: students for sheet, students in listing.items() if item_of(sheet) == item.id}
-        listed = {student for students in sheets.values() for student in students}
-        new = [record for record in records if record["student"] not in listed]
-        shares[item] = _divided(new, markers, {**by_roster, **_markers_of_groups(item, sheets, records)})
-        yield from _reassigned(item, sheets, assigned, legacy)
-        yield from _in_several_folders(item, sheets)
-    for item, own in shares.items():
-        for marker, share in own.items():
-            path, maximum = _unused_path(settings, item, marker), f"{item.maximum:g}"
-            rows = ([student, names[student], "", maximum, "", item_label(item.id)] for student in share)
-            write_table(path, [[BYTE_ORDER_MARK + COLUMNS[0], *COLUMNS[1:], ITEM], *rows])
-            yield f"Wrote {path} for {counted(len(share), 'student')}."
-        if not own:
-            yield (
-                f"Every student is already on a sheet for {item.id}. Only the pages were written again. "
-                "To divide the students differently, delete the sheets that are still blank."
-            )
+        by_group = _markers_of_groups(item, sheets, records)
+        shares_by_item[item] = _divide_students(_unlisted(records, sheets), markers, by_roster | by_group)
+        yield from _reassignment_warnings(item, sheets, assigned, legacy)
+        yield from _shared_student_warnings(item, sheets)
+
+    for item, shares in shares_by_item.items():
+        yield from _write_blank_sheets(settings, item, shares, names)
 
 
-def _reassigned(
-    item: Item,
-    sheets: Mapping[Path, Mapping[str, str]],
-    assigned: Mapping[str, str],
-    legacy: Mapping[str, str],
+def _require_graded_with(item: Item, records: Sequence[Record]) -> None:
+    # Records from an earlier release have no documents, and would look as if nobody had written one.
+    if any(item.name not in record.get("items", ()) for record in records):
+        raise CourseError(f"These grades were computed before {item.title} was declared. Run grade again.")
+
+
+def _unlisted(records: Sequence[Record], sheets: Listing) -> list[Record]:
+    """Return the records of the students who are on none of these sheets."""
+    listed = {student for students in sheets.values() for student in students}
+    return [record for record in records if record["student"] not in listed]
+
+
+def _write_blank_sheets(
+    settings: Settings, item: Item, shares: Mapping[str, list[str]], names: Mapping[str, str]
 ) -> Iterator[str]:
-    """Yield a warning for each student who is on a sheet, but on none of the marker in the roster."""
-    for student, marker in assigned.items():
-        own = [sheet for sheet in sheets if student in sheets[sheet] and lab_of_folder(sheet)]
-        folder = marker_folder(item.lab, legacy.get(marker, marker))
-        if own and name_key(folder) not in {name_key(s.parts[0]) for s in own}:
-            yield f"! The roster names {marker}, but {student} stays on {own[0]} unless you move the row."
-
-
-def _in_several_folders(item: Item, sheets: Mapping[Path, Mapping[str, str]]) -> Iterator[str]:
-    """Yield a warning if markers share students, as after a sheet was put back in the wrong folder."""
-    folders: dict[str, dict[str, None]] = {}
-    for sheet in filter(lab_of_folder, sheets):
-        for student in sheets[sheet]:
-            folders.setdefault(student, {})[sheet.parts[0]] = None
-    for shared in dict.fromkeys(tuple(own) for own in folders.values() if len(own) > 1):
-        students = ", ".join(student for student, own in folders.items() if tuple(own) == shared)
+    """Write a sheet for each marker's share of the students, and yield status messages."""
+    header = [BYTE_ORDER_MARK + COLUMNS[0], *COLUMNS[1:], ITEM]
+    maximum = f"{item.maximum:g}"
+    for marker, students in shares.items():
+        path = _unused_path(settings, item, marker)
+        # The empty cells are for the mark and the comment.
+        rows = [[student, names[student], "", maximum, "", item_label(item.id)] for student in students]
+        write_table(path, [header, *rows])
+        yield f"Wrote {path} for {counted(len(students), 'student')}."
+    if not shares:
         yield (
-            f"! The sheets for {item.id} in {' and '.join(shared)} list the same students, so each of these "
-            f"folders shows their work: {students}. Unless this is double marking, move the misplaced sheet "
-            "or row, and run marks again before you send a folder."
+            f"Every student is already on a sheet for {item.id}. Only the pages were written again. "
+            "To divide the students differently, delete the sheets that are still blank."
         )
 
 
-def _markers_of_groups(
-    item: Item, sheets: Mapping[Path, Mapping[str, str]], records: Sequence[Record]
-) -> dict[str, str]:
+def _marker_folders_of(sheets: Listing) -> dict[Path, str]:
+    """Map each sheet that is in a marker's folder to the name of that folder."""
+    return {sheet: sheet.parts[0] for sheet in sheets if lab_of_folder(sheet)}
+
+
+def _reassignment_warnings(
+    item: Item, sheets: Listing, assigned: Mapping[str, str], legacy: Mapping[str, str]
+) -> Iterator[str]:
+    """Yield a warning for each student who is on a sheet, but on none of the marker in the roster."""
+    folders = _marker_folders_of(sheets)
+    for student, marker in assigned.items():
+        current_sheets = [sheet for sheet in folders if student in sheets[sheet]]
+        current_folders = {name_key(folders[sheet]) for sheet in current_sheets}
+        assigned_folder = marker_folder(item.lab, legacy.get(marker, marker))
+        if current_sheets and name_key(assigned_folder) not in current_folders:
+            sheet = current_sheets[0]
+            yield f"! The roster names {marker}, but {student} stays on {sheet} unless you move the row."
+
+
+def _shared_student_warnings(item: Item, sheets: Listing) -> Iterator[str]:
+    """Yield a warning if markers share students, as after a sheet was put back in the wrong folder."""
+    folders_by_student: dict[str, list[str]] = {}
+    for sheet, folder in _marker_folders_of(sheets).items():
+        for student in sheets[sheet]:
+            folders = folders_by_student.setdefault(student, [])
+            if folder not in folders:
+                folders.append(folder)
+
+    students_by_folders: dict[tuple[str, ...], list[str]] = {}
+    for student, folders in folders_by_student.items():
+        if len(folders) > 1:
+            students_by_folders.setdefault(tuple(folders), []).append(student)
+
+    for shared, students in students_by_folders.items():
+        yield (
+            f"! The sheets for {item.id} in {' and '.join(shared)} list the same students, so each of these "
+            f"folders shows their work: {', '.join(students)}. Unless this is double marking, move the "
+            "misplaced sheet or row, and run marks again before you send a folder."
+        )
+
+
+def _markers_of_groups(item: Item, sheets: Listing, records: Sequence[Record]) -> dict[str, str]:
     """Map each student to the marker whose folder has a member of their group."""
-    groups, prefix = (
-        {record["student"]: authors_of(record) for record in records},
-        marker_folder(item.lab, ""),
-    )
-    markers = {
-        groups[student]: sheet.parts[0].removeprefix(prefix)
-        for sheet in filter(lab_of_folder, sheets)
-        for student in sheets[sheet]
-    }
+    groups = {record["student"]: authors_of(record) for record in records}
+    folder_prefix = marker_folder(item.lab, "")
+    markers = {}
+    for sheet, folder in _marker_folders_of(sheets).items():
+        for student in sheets[sheet]:
+            markers[groups[student]] = folder.removeprefix(folder_prefix)
     return {student: markers[group] for student, group in groups.items() if group in markers}
 
 
-def _divided(
+def _divide_students(
     records: Sequence[Record], markers: Sequence[str], assigned: Mapping[str, str]
 ) -> dict[str, list[str]]:
     """Return each marker's students. The members of a group stay together."""
     groups: dict[tuple[str, ...], list[str]] = {}
     for record in records:
         groups.setdefault(authors_of(record), []).append(record["student"])
+
     shares: dict[str, list[str]] = {}
-    left = []
+    unassigned_groups = []
     for members in groups.values():
-        named = sorted({assigned[student] for student in members if student in assigned})
-        if len(named) > 1:
-            raise CourseError(
-                f"{', '.join(members)} are one group, but the roster gives them the markers "
-                f"{' and '.join(named)}. Give them the same one. No sheet was written."
-            )
-        if named:
-            shares.setdefault(named[0], []).extend(members)
+        marker = _assigned_marker(members, assigned)
+        if marker is None:
+            unassigned_groups.append(members)
         else:
-            left.append(members)
-    if left and not markers:
+            shares.setdefault(marker, []).extend(members)
+
+    if unassigned_groups and not markers:
+        students = ", ".join(student for members in unassigned_groups for student in members)
         raise CourseError(
-            f"The roster gives no marker for {', '.join(student for group in left for student in group)}: "
+            f"The roster gives no marker for {students}: "
             "the cell names nobody, or no row is certainly theirs. Correct the roster, or add "
             "--markers NAME to assign these students. No sheet was written."
         )
-    for members in left:
-        shares.setdefault(min(markers, key=lambda marker: len(shares.get(marker, ()))), []).extend(members)
+    for members in unassigned_groups:
+        least_loaded = min(markers, key=lambda marker: len(shares.get(marker, ())))
+        shares.setdefault(least_loaded, []).extend(members)
     return shares
+
+
+def _assigned_marker(members: Sequence[str], assigned: Mapping[str, str]) -> str | None:
+    """Return the marker of a group, if it has one. Raises CourseError if its members have several."""
+    markers = sorted({assigned[student] for student in members if student in assigned})
+    if len(markers) > 1:
+        raise CourseError(
+            f"{', '.join(members)} are one group, but the roster gives them the markers "
+            f"{' and '.join(markers)}. Give them the same one. No sheet was written."
+        )
+    return markers[0] if markers else None
 
 
 def _unused_path(settings: Settings, item: Item, marker: str) -> Path:
     """Return the path of a new sheet."""
     name = marker_folder(item.lab, marker)
     existing = (path for path in folders_of(settings, item.lab) if name_key(path.name) == name_key(name))
-    folder, stem = next(existing, settings.marks_folder / name), f"{item.id}-{marker}"
+    folder = next(existing, settings.marks_folder / name)
+
     taken = {name_key(path.stem) for path in folder.glob("*")}
-    stems = (stem if number == 1 else f"{stem}-{number}" for number in count(1))
-    return folder / f"{next(stem for stem in stems if name_key(stem) not in taken)}.csv"
+    stem = f"{item.id}-{marker}"
+    number = 1
+    while name_key(stem) in taken:
+        number += 1
+        stem = f"{item.id}-{marker}-{number}"
+    return folder / f"{stem}.csv"

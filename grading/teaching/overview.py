@@ -1,4 +1,8 @@
-"""Render the class overview: a student table, score distributions and the most frequently failed checks."""
+"""Render the class overview: a student table, score distributions and the most frequently failed checks.
+
+A ``Record`` is the result of grading one student's submission for one lab, its ``assignment``. Its *flags*
+are warnings for the instructor. The *roster* is the class list.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +27,7 @@ PAGES = "overview_pages"
 CHECKS_SHOWN = 10
 BINS = 10
 NOT_ATTEMPTED = ("unwritten", "waits")
+"""The statuses of a check whose exercise has no answer, or needs another exercise that has none."""
 
 
 def scores_frame(records: Sequence[Record]) -> pd.DataFrame:
@@ -42,19 +47,13 @@ def scores_frame(records: Sequence[Record]) -> pd.DataFrame:
 
 def checks_frame(records: Sequence[Record]) -> pd.DataFrame:
     """Return one row per student and check, excluding checks of unanswered exercises."""
-    rows = [
-        (
-            record["student"],
-            record["assignment"][:2],
-            question,
-            check["title"],
-            check["public"],
-            check["status"],
-        )
-        for record in records
-        for question, check in checks_of(record)
-        if check["status"] not in NOT_ATTEMPTED
-    ]
+    rows = []
+    for record in records:
+        student = record["student"]
+        lab = record["assignment"][:2]
+        for question, check in checks_of(record):
+            if check["status"] not in NOT_ATTEMPTED:
+                rows.append((student, lab, question, check["title"], check["public"], check["status"]))
     return pd.DataFrame(rows, columns=["student", "lab", "question", "check", "public", "status"])
 
 
@@ -68,20 +67,26 @@ def page(
     """Render the overview, with a section per lab. `linked` lists the students who have a feedback page."""
     assignments = sorted({record["assignment"] for record in records})
     names = display_names(records, roster)
-    labs = [_lab(name, records, roster, names, linked) for name in assignments]
+    labs = [_lab_section(name, records, roster, names, linked) for name in assignments]
     return render("overview.html", labs=labs, has_roster=roster is not None, warnings=warnings, course=title)
 
 
-def _lab(
+def _lab_section(
     assignment: str,
-    everything: Sequence[Record],
+    all_records: Sequence[Record],
     roster: Roster | None,
     names: Mapping[str, str],
     linked: Collection[str],
 ) -> dict[str, Any]:
-    records = [record for record in everything if record["assignment"] == assignment]
+    """Return the template's values for one lab. The statistics cover the students who have started."""
+    records = [record for record in all_records if record["assignment"] == assignment]
     scores = scores_frame(records).query("started")
-    charts = [_distribution(scores), *_most_failed(checks_frame(records))] if len(scores) else []
+    charts = []
+    if len(scores):
+        charts = [_distribution(scores), *_most_failed(checks_frame(records))]
+
+    students = [_student_row(record, names[record["student"]], linked) for record in records]
+    students.sort(key=lambda row: (not row["flags"], row["name"].casefold()))  # flagged students first
     return {
         "id": assignment[:2],
         "title": lab_title(assignment),
@@ -94,30 +99,37 @@ def _lab(
         "charts": charts,
         "not_started": sorted(_not_started(records, roster, names)),
         "flagged": sum(bool(record["flags"]) for record in records),
-        "students": sorted(
-            (_student(record, names[record["student"]], linked) for record in records),
-            key=lambda row: (not row["flags"], row["name"].casefold()),
-        ),
+        "students": students,
     }
 
 
-def _student(record: Record, name: str, linked: Collection[str]) -> dict[str, Any]:
+def _student_row(record: Record, name: str, linked: Collection[str]) -> dict[str, Any]:
     """Return one student's row for the overview table."""
-    manual_changes = [f"{id} set" for id, one in record.get("overrides", {}).items() if "points" in one]
-    manual_changes += [f"{record['adjustment']:+g}"] if "adjustment" in record else []
-    lateness = [lateness_text(record)] if record.get("days_late") else []
-    lateness += ["extension"] if record.get("has_extension") else []
+    overrides = record.get("overrides", {})
+    manual_changes = [f"{question} set" for question, override in overrides.items() if "points" in override]
+    if "adjustment" in record:
+        manual_changes.append(f"{record['adjustment']:+g}")
+
+    lateness = []
+    if record.get("days_late"):
+        lateness.append(lateness_text(record))
+    if record.get("has_extension"):
+        lateness.append("extension")
+
+    link = ""
+    if record["student"] in linked:
+        quoted_name = quote(os.fsencode(record["student"]))
+        link = f"{PAGES}/{quoted_name}.html"
+
     return {
         "name": name,
         "id": record["student"],
-        "link": f"{PAGES}/{quote(os.fsencode(record['student']))}.html"
-        if record["student"] in linked
-        else "",
+        "link": link,
         "score": final_score(record) if has_grade(record) else None,
         "lateness": "; ".join(lateness),
         "penalty": record.get("penalty", 0),
         "manual_changes": ", ".join(manual_changes),
-        "marks": {name: mark_text(one) for name, one in record.get("items", {}).items()},
+        "marks": {name: mark_text(item) for name, item in record.get("items", {}).items()},
         "flags": record["flags"],
     }
 
@@ -129,29 +141,37 @@ def _has_started(record: Record) -> bool:
 def _not_started(
     records: Sequence[Record], roster: Roster | None, names: Mapping[str, str]
 ) -> Iterator[tuple[str, str]]:
+    """Yield (name, reason) for each student who has not started a lab."""
     for record in records:
         if not _has_started(record) and not record.get("failed"):
-            yield (
-                names[record["student"]],
-                "no exercise written" if record["questions"] else "no readable notebook",
-            )
+            reason = "no exercise written" if record["questions"] else "no readable notebook"
+            yield names[record["student"]], reason
+    for name in _without_submission(records, roster, names):
+        yield name, "no submission"
+
+
+def _without_submission(
+    records: Sequence[Record], roster: Roster | None, names: Mapping[str, str]
+) -> list[str]:
+    """Return the names of the students who have no record: those on the roster, or else those in `names`."""
     if roster:
-        present = {at for match in match_class(records, roster).values() for at in match.rows}
-        absent = [roster.name(row) for at, row in enumerate(roster.rows) if at not in present]
-    else:
-        submitted = {record["student"] for record in records}
-        absent = [name for student, name in names.items() if student not in submitted]
-    yield from ((name, "no submission") for name in absent)
+        matched_rows = {index for match in match_class(records, roster).values() for index in match.rows}
+        return [roster.name(row) for index, row in enumerate(roster.rows) if index not in matched_rows]
+    submitted = {record["student"] for record in records}
+    return [name for student, name in names.items() if student not in submitted]
 
 
 def _distribution(scores: pd.DataFrame) -> dict[str, str]:
     """Draw a ten-bin histogram of the scores. Full marks and extra credit fall in the last bin."""
-    altair, width = enable(), scores.max_score.max() / BINS
+    altair = enable()
+    width = scores.max_score.max() / BINS
+    # The small addition keeps a rounding error from moving a score on a boundary into the lower bin.
     tenths = (scores.score / width + 1e-9).astype(int).clip(upper=BINS - 1)
     counts = tenths.value_counts().reindex(range(BINS), fill_value=0)
     frame = pd.DataFrame(
         {"low": counts.index * width, "high": (counts.index + 1) * width, "students": counts}
     )
+
     x_axis = altair.Axis(values=[round(n * width, 2) for n in range(BINS + 1)], format=".1~f")
     chart = altair.Chart(frame, title="Score distribution").mark_bar(color=NODE_COLOURS[0])
     chart = chart.encode(
@@ -171,7 +191,9 @@ def _most_failed(checks: pd.DataFrame) -> list[dict[str, str]]:
     frame = failed.rename("students").reset_index().sort_values("students", ascending=False, kind="stable")
     frame = frame.drop_duplicates("question").head(CHECKS_SHOWN)
     frame = frame.assign(label=frame.question + " " + frame.check)
-    altair, title = enable(), "Checks that the most students fail"
+
+    altair = enable()
+    title = "Checks that the most students fail"
     heading = altair.Title(title, subtitle="One check per question; unwritten answers are not counted")
     # Leave extra room for the labels: the browser's font may be wider than the one used to lay out the SVG.
     padding = {"left": 80, "top": 5, "right": 5, "bottom": 5}
@@ -191,4 +213,5 @@ def _count_axis(highest: int) -> Any:
 def _image(chart: Any, alt: str) -> dict[str, str]:
     import vl_convert
 
-    return {"url": data_url(vl_convert.vegalite_to_svg(chart.to_dict()), "image/svg+xml"), "alt": alt}
+    svg = vl_convert.vegalite_to_svg(chart.to_dict())
+    return {"url": data_url(svg, "image/svg+xml"), "alt": alt}

@@ -24,7 +24,8 @@ def render_from(folder: Path, template: str, /, **values: Any) -> str:
 
 def data_url(text: str, media_type: str) -> str:
     """Encode `text` as a data URL. An SVG image that is embedded this way cannot run scripts."""
-    return f"data:{media_type};base64,{base64.b64encode(text.encode(errors='replace')).decode()}"
+    encoded = base64.b64encode(text.encode(errors="replace")).decode()
+    return f"data:{media_type};base64,{encoded}"
 
 
 @cache

@@ -22,15 +22,26 @@ from labkit.notebook.course.lab import CourseError
 
 DUE = datetime(2027, 2, 1, 23, 59)
 STUDENTS = range(6, 1001)
+"""The allowed sizes of a class."""
 LATE_HOURS = {2: 5, 3: 30, 4: 60}
 """Maps a student number to the hours by which that student is late. Student 4 has an extension."""
-BLANK, ABSENT = 5, 6
-NO_TIME, PDF, MARKDOWN = 7, 8, 9
-"""The numbers of three students whose submissions trigger warnings.
 
-The first is late but has no timestamp, the second submits a PDF, and the third answers in a Markdown cell.
-"""
+# The numbers of the students whose submissions are special. The last three trigger warnings.
+PERFECT = 1  # makes no mistake
+BLANK = 5  # answers nothing
+ABSENT = 6  # submits nothing
+NO_TIME = 7  # is late, but has no timestamp
+PDF = 8  # submits a PDF
+MARKDOWN = 9  # answers in a Markdown cell
+
+# Canvas puts the ids of the student and of the uploaded file into the file's name.
 FIRST_ID = 48000
+_FIRST_LAB_FILE_ID = 9_000_000
+_FIRST_PROJECT_FILE_ID = 9_100_000
+_FILE_IDS_PER_STUDENT = 10
+
+_COMMON_MISTAKES = 6
+"""Mistakes come from a pool of this size, so that several students make the same one, as in a real class."""
 SETTINGS = """\
 [grading]
 secret = "course-secret"
@@ -66,42 +77,53 @@ def write_sample(lab: CourseLab, folder: Path, students: int) -> None:
 
 
 def _write_class(lab: CourseLab, folder: Path, students: int) -> None:
-    numbers, project = range(1, students + 1), sample_project.project_beside(lab)
+    numbers = range(1, students + 1)
+    project = sample_project.project_beside(lab)
     settings = SETTINGS.format(lab=lab.id, due=DUE, extension=DUE + timedelta(days=3))
     columns = {f"Lab {lab.id} (77)": sum(lab.points.values())}
     if project:
         settings += sample_project.SETTINGS
         columns |= sample_project.COLUMNS
         _write_project(project, folder)
+
     (folder / "course.toml").write_text(settings, encoding="utf-8")
-    list(initialise(lab.lab.root, folder / "course.toml"))
-    blank = [""] * len(columns)
-    write_table(
-        folder / "gradebook.csv",
-        [
-            ["Student", "ID", "SIS User ID", "SIS Login ID", "Section", *columns],
-            ["    Points Possible", "", "", "", "", *(f"{points:.2f}" for points in columns.values())],
-            *(
-                [f"Student {n:03d}", FIRST_ID + n, f"S{n:03d}", f"s{n:03d}", "Sample", *blank]
-                for n in numbers
-            ),
-        ],
-    )
-    late = (
-        [f"Student {n:03d}", f"{DUE + timedelta(hours=hours):%Y-%m-%d %H:%M}"]
-        for n, hours in LATE_HOURS.items()
-    )
-    write_table(folder / "times.csv", [["Student", "Time"], *late])
+    list(initialise(lab.lab.root, folder / "course.toml"))  # create the secret, and discard the messages
+    _write_gradebook(folder / "gradebook.csv", numbers, columns)
+    _write_late_times(folder / "times.csv")
     with zipfile.ZipFile(folder / "submissions.zip", "w", zipfile.ZIP_DEFLATED) as archive:
         for name, text in _uploads(lab, numbers):
             archive.writestr(name, text)
 
 
+def _write_gradebook(path: Path, numbers: range, columns: Mapping[str, float]) -> None:
+    """Write a Canvas gradebook without grades. `columns` maps each assignment to its maximum points."""
+    maximums = [f"{points:.2f}" for points in columns.values()]
+    no_grades = [""] * len(columns)
+    rows: list[list[object]] = [
+        ["Student", "ID", "SIS User ID", "SIS Login ID", "Section", *columns],
+        ["    Points Possible", "", "", "", "", *maximums],
+    ]
+    for number in numbers:
+        digits = f"{number:03d}"
+        rows.append(
+            [f"Student {digits}", FIRST_ID + number, f"S{digits}", f"s{digits}", "Sample", *no_grades]
+        )
+    write_table(path, rows)
+
+
+def _write_late_times(path: Path) -> None:
+    rows = [["Student", "Time"]]
+    for number, hours in LATE_HOURS.items():
+        submitted = DUE + timedelta(hours=hours)
+        rows.append([f"Student {number:03d}", f"{submitted:%Y-%m-%d %H:%M}"])
+    write_table(path, rows)
+
+
 def _write_project(project: CourseLab, folder: Path) -> None:
-    ((name, text),) = project.notebooks().items()
+    [(name, text)] = project.notebooks().items()  # a project has one notebook
     with zipfile.ZipFile(folder / "project.zip", "w", zipfile.ZIP_DEFLATED) as archive:
         for number, answers in enumerate(sample_project.project_answers(project), 1):
-            prefix = f"student{number:03d}_{FIRST_ID + number}_{9_100_000 + number}"
+            prefix = f"student{number:03d}_{FIRST_ID + number}_{_FIRST_PROJECT_FILE_ID + number}"
             archive.writestr(f"{prefix}_{name}", _filled(text, answers))
     for sheet, rows in sample_project.SHEETS.items():
         with replacing(folder / "filled-in" / sheet) as file:
@@ -109,36 +131,49 @@ def _write_project(project: CourseLab, folder: Path) -> None:
 
 
 def _uploads(lab: CourseLab, numbers: range) -> Iterator[tuple[str, str]]:
-    generator, notebooks = random.Random(lab.id), lab.notebooks()
+    """Yield the name and the text of each file that the students with these numbers have uploaded."""
+    generator = random.Random(lab.id)
+    notebooks = lab.notebooks()
     wrong = [answer for answer in wrong_answers(lab) if len(answer.exercises) == 1]
-    # Draw mistakes from a small pool, so that several students make the same one, as in a real class.
-    common = generator.sample(wrong, min(6, len(wrong)))
+    common_mistakes = generator.sample(wrong, min(_COMMON_MISTAKES, len(wrong)))
+
     for number in numbers:
-        answers = {} if number == BLANK else _answers(lab, generator, common, is_perfect=number == 1)
-        is_late = number in (*LATE_HOURS, NO_TIME)
-        prefix = f"student{number:03d}{'_LATE' * is_late}_{FIRST_ID + number}"
+        answers = {}
+        if number != BLANK:
+            answers = _answers(lab, generator, common_mistakes, is_perfect=number == PERFECT)
+
+        late_tag = "_LATE" if number in (*LATE_HOURS, NO_TIME) else ""
+        prefix = f"student{number:03d}{late_tag}_{FIRST_ID + number}"
+        first_file_id = _FIRST_LAB_FILE_ID + _FILE_IDS_PER_STUDENT * number
         if number == PDF:
-            yield f"{prefix}_{9_000_000 + 10 * number}_lab{lab.id}.pdf", "%PDF-1.4\n%%EOF\n"
-            continue
-        markdown = next(iter(answers), "") if number == MARKDOWN else ""
-        for place, (name, text) in enumerate(notebooks.items() if number != ABSENT else ()):
-            yield f"{prefix}_{9_000_000 + 10 * number + place}_{name}", _filled(text, answers, markdown)
+            yield f"{prefix}_{first_file_id}_lab{lab.id}.pdf", "%PDF-1.4\n%%EOF\n"
+        elif number != ABSENT:
+            markdown_cell = next(iter(answers), "") if number == MARKDOWN else ""
+            for file_id, (name, text) in enumerate(notebooks.items(), first_file_id):
+                yield f"{prefix}_{file_id}_{name}", _filled(text, answers, markdown_cell)
 
 
 def _answers(
     lab: CourseLab, generator: random.Random, wrong: list[Answer], *, is_perfect: bool
 ) -> dict[str, str]:
     """Generate one student's answers, as a map from cell id to source code."""
-    ids = list(lab.exercises)
-    reached = len(ids) if is_perfect else min(len(ids), generator.randint(len(ids) // 2, 2 * len(ids)))
-    cells = {id: lab.ids[lab.exercises[id]] for id in ids[:reached]}  # a project's milestones share one cell
-    texts = {cell: lab.exercises[id].solved for id, cell in cells.items()}
-    mistakes = 0 if is_perfect else min(len(wrong), generator.choice((0, 1, 1, 2, 3)))
-    for answer in generator.sample(wrong, mistakes):
-        if answer.exercises[0] in cells:
-            text = "\n\n\n".join(section.source for section in answer.sections)
+    answered = list(lab.exercises)
+    mistake_count = 0
+    if not is_perfect:
+        # The range extends beyond the last exercise, so that most students finish.
+        reached = generator.randint(len(answered) // 2, 2 * len(answered))
+        answered = answered[:reached]
+        mistake_count = min(len(wrong), generator.choice((0, 1, 1, 2, 3)))
+
+    # Several exercises can have the same cell, as a project's milestones do.
+    cell_ids = {exercise: lab.ids[lab.exercises[exercise]] for exercise in answered}
+    texts = {cell_id: lab.exercises[exercise].solved for exercise, cell_id in cell_ids.items()}
+    for mistake in generator.sample(wrong, mistake_count):
+        exercise = mistake.exercises[0]
+        if exercise in cell_ids:
+            text = "\n\n\n".join(section.source for section in mistake.sections)
             # Strip the wrong answer's module docstring.
-            texts[cells[answer.exercises[0]]] = re.sub(r'(?s)\A""".*?"""\s*', "", text)
+            texts[cell_ids[exercise]] = re.sub(r'(?s)\A""".*?"""\s*', "", text)
     return texts
 
 

@@ -61,14 +61,20 @@ SHEETS = {
 def project_beside(lab: CourseLab) -> CourseLab | None:
     """Return the project that a sample class submits after `lab`, or None if there is none."""
     root = lab.lab.root
-    return open_lab(PROJECT, root) if lab.id != PROJECT and PROJECT in all_labs(root) else None
+    if lab.id == PROJECT or PROJECT not in all_labs(root):
+        return None
+    return open_lab(PROJECT, root)
 
 
 def project_answers(project: CourseLab) -> Iterator[dict[str, str]]:
     """Yield the answers of students 1 to 4, each as a map from cell id to text."""
-    program_cell = project.ids[next(iter(project.exercises.values()))]
-    document_cell = next(id for cell, id in project.ids.items() if cell.editable)
-    batched, serial = (designs(project)[name].read_text("utf-8") for name in ("batched", "one_at_a_time"))
+    first_milestone = next(iter(project.exercises.values()))  # all milestones share one cell
+    program_cell = project.ids[first_milestone]
+    document_cell = next(cell_id for cell, cell_id in project.ids.items() if cell.editable)
+
+    correct_programs = designs(project)
+    batched = correct_programs["batched"].read_text("utf-8")
+    serial = correct_programs["one_at_a_time"].read_text("utf-8")
     copy = re.sub(r"\w+", lambda word: RENAMED.get(word[0], word[0]), serial)
     for program, structure in (
         (batched, "The primary forwards operations to the backup in batches."),
@@ -76,5 +82,8 @@ def project_answers(project: CourseLab) -> Iterator[dict[str, str]]:
         (copy, "The primary sends Forward, and the backup sends Pull to get the state."),
     ):
         yield {program_cell: program, document_cell: DOCUMENT.format(structure=structure)}
-    bugs = (one for one in wrong_answers(project) if one.name.startswith("[pipelined]"))
-    yield {program_cell: next(one for one in bugs if one.exercises == ("24.3",)).sections[0].source}
+
+    # Student 4 has a bug in milestone 3, and no document.
+    bugs = (answer for answer in wrong_answers(project) if answer.name.startswith("[pipelined]"))
+    buggy_program = next(bug for bug in bugs if bug.exercises == ("24.3",))
+    yield {program_cell: buggy_program.sections[0].source}

@@ -1,6 +1,8 @@
 """Remove withheld hints from a handout, save the hint policy, and check that no file leaks a hint.
 
-A handout is the copy of the course that the instructor gives to students.
+A *handout* is the copy of the course that the instructor gives to students. It is updated from `stage`, a
+temporary folder. The policy gives each lab a *level*, which says which hints of each exercise are withheld.
+From the weakest to the strictest, the ``LEVELS`` are "none", "last" and "all".
 """
 
 from __future__ import annotations
@@ -11,7 +13,6 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
 from grading.classroom.hint_policy import LEVELS, SETTING, HintPolicy
 from grading.content.course import CourseLab
@@ -32,7 +33,8 @@ def stored_policy(folder: Path) -> HintPolicy:
             return HintPolicy(**json.loads(path.read_bytes()))
         # A copied handout may lack the hidden .labkit/ folder, so infer the policy from the labs' hint files.
         levels = {lab.name[:2]: _level_in(lab) for lab in lab_folders(folder)}
-        return HintPolicy(None, {id: level for id, level in levels.items() if level and level != "none"})
+        withholding = {lab_id: level for lab_id, level in levels.items() if level and level != "none"}
+        return HintPolicy(course=None, labs=withholding)
     except (OSError, ValueError, TypeError, AttributeError) as error:
         raise CourseError(
             f"{path} is damaged or unreadable. Nothing was changed. "
@@ -52,53 +54,83 @@ def withhold(stage: Path, labs: Iterable[CourseLab], policy: HintPolicy) -> list
     removed = []
     for lab in labs:
         hints = {name: list(texts) for name, texts in lab.lab.hints().items()}
-        if numbers := policy.withheld(lab.id, max(map(len, hints.values()), default=0)):
-            for texts in hints.values():
-                removed += texts[numbers[0] - 1 :]
-                texts[numbers[0] - 1 :] = [PLACEHOLDER] * len(texts[numbers[0] - 1 :])
-            text = json.dumps({**hints, WITHHELD_KEY: numbers}, ensure_ascii=False, indent=1) + "\n"
-            (stage / "labs" / lab.name / HINTS_FILE).write_text(text, encoding="utf-8")
+        most_hints = max(map(len, hints.values()), default=0)
+        withheld_numbers = policy.withheld(lab.id, most_hints)  # counted from 1
+        if not withheld_numbers:
+            continue
+
+        for texts in hints.values():
+            for index in range(withheld_numbers[0] - 1, len(texts)):
+                removed.append(texts[index])
+                texts[index] = PLACEHOLDER
+        text = json.dumps({**hints, WITHHELD_KEY: withheld_numbers}, ensure_ascii=False, indent=1) + "\n"
+        (stage / "labs" / lab.name / HINTS_FILE).write_text(text, encoding="utf-8")
     return removed
 
 
 def files_with(hints: Iterable[str], paths: Iterable[Path]) -> list[Path]:
     """Return the files that contain any of these hints, whether as plain text, JSON or HTML."""
-    wanted = [letters for hint in hints if (letters := _letters(hint))]
-    texts = ((path, _letters(_text_of(path))) for path in paths if wanted and path.is_file())
-    return [path for path, text in texts if any(hint in text for hint in wanted)]
+    wanted = [letters for letters in map(_letters, hints) if letters]
+    matching = []
+    for path in paths:
+        if wanted and path.is_file():
+            text = _letters(_text_of(path))
+            if any(hint in text for hint in wanted):
+                matching.append(path)
+    return matching
 
 
 def require_absent(hints: Iterable[str], folder: Path, stage: Path) -> None:
     """Raise CourseError if a withheld hint remains in the handout, for example in a backup or cell output."""
     paths = (path for path in sorted(folder.rglob("*")) if not _is_course_file(path, folder, stage))
-    if found := files_with(hints, paths):
+    if leaking := files_with(hints, paths):
         raise CourseError(
-            f"These files contain withheld hints: {', '.join(map(str, found))}. "
+            f"These files contain withheld hints: {', '.join(map(str, leaking))}. "
             "Remove them, then run this command again before students get the handout."
         )
 
 
 def report(folder: Path, labs: Mapping[str, CourseLab], policy: HintPolicy) -> Iterator[str]:
     """Report the withheld hints, and warn if the handout in `folder` has already released some of them."""
-    levels = {id: policy.level(id) for id, lab in labs.items() if lab.lab.hints()}
-    before = {id: _level_in(folder / "labs" / labs[id].name) for id in levels}
-    if late := [id for id in levels if LEVELS.index(levels[id]) > LEVELS.index(before[id] or "all")]:
+    levels = {lab_id: policy.level(lab_id) for lab_id, lab in labs.items() if lab.lab.hints()}
+    previous_levels = {lab_id: _level_in(folder / "labs" / labs[lab_id].name) for lab_id in levels}
+    yield from _level_changes(previous_levels, levels)
+
+    for level, description in (("last", "the last hint"), ("all", "all hints")):
+        lab_ids = [lab_id for lab_id in levels if levels[lab_id] == level]
+        if lab_ids:
+            yield f"Withheld: {description} of each exercise in labs {', '.join(lab_ids)}."
+
+
+def _level_changes(previous_levels: Mapping[str, str | None], levels: Mapping[str, str]) -> Iterator[str]:
+    """Report the labs that now withhold more hints, and those that withhold fewer."""
+    stricter = []
+    released = []
+    for lab_id, level in levels.items():
+        previous = previous_levels[lab_id]
+        if previous is None:
+            continue
+        if LEVELS.index(level) > LEVELS.index(previous):
+            stricter.append(lab_id)
+        elif LEVELS.index(level) < LEVELS.index(previous):
+            released.append(lab_id)
+
+    if stricter:
         yield (
-            f"Warning: the handout already had hints that are now withheld (labs {', '.join(late)}). "
+            f"Warning: the handout already had hints that are now withheld (labs {', '.join(stricter)}). "
             "An update removes them from a student's hints file, but not from saved outputs or other copies."
         )
-    if released := [id for id in levels if LEVELS.index(levels[id]) < LEVELS.index(before[id] or "none")]:
+    if released:
         yield f"Released hints of labs {', '.join(released)}. Students get them with their next update."
-    for level, what in (("last", "the last hint"), ("all", "all hints")):
-        if ids := [id for id in levels if levels[id] == level]:
-            yield f"Withheld: {what} of each exercise in labs {', '.join(ids)}."
 
 
 def _level_in(lab_folder: Path) -> str | None:
     """Return which hints are withheld: "none", "last" or "all". Return None if the file is unreadable."""
     try:
         numbers = json.loads((lab_folder / HINTS_FILE).read_bytes()).get(WITHHELD_KEY)
-        return "none" if not numbers else "all" if 1 in numbers else "last"
+        if not numbers:
+            return "none"
+        return "all" if 1 in numbers else "last"
     except (OSError, ValueError, TypeError, AttributeError):
         return None
 
@@ -115,17 +147,20 @@ def _is_course_file(path: Path, folder: Path, stage: Path) -> bool:
 
 
 def _text_of(path: Path) -> str:
+    """Return a file's text, without JSON's syntax or the HTML markup that a displayed hint has."""
     text = path.read_text(encoding="utf-8-sig", errors="replace")
     with suppress(ValueError, RecursionError):
         text = "".join(_strings(json.loads(text)))
     return html.unescape(re.sub("</?code>", "", text))
 
 
-def _strings(value: Any) -> Iterator[str]:
+def _strings(value: object) -> Iterator[str]:
+    """Yield all strings in a JSON value, except the keys of objects."""
     if isinstance(value, str):
         yield value
     elif isinstance(value, list | dict):
-        for item in value.values() if isinstance(value, dict) else value:
+        items = value.values() if isinstance(value, dict) else value
+        for item in items:
             yield from _strings(item)
 
 
