@@ -26,20 +26,25 @@ from labkit.runs.frozen import freeze, thaw
 
 
 class Key(NamedTuple):
-    """A hashable snapshot of a member's local state. It determines how the member responds to any event.
+    """A hashable snapshot of a member's local state. It determines how the member responds to any event."""
 
-    ``waiting`` is the index of a client's next operation, and ``free`` is true if the client can invoke that
-    operation now. ``rng`` is the state of the random number generator: (incarnation, number of draws). The
-    incarnation stays at 1 if the class does not use ``random``, so that restarts do not create needless
-    states.
+    attributes: tuple[Any, ...] = ()
+    """The node's attributes, as returned by ``freeze``."""
+    storage: tuple[tuple[str, Any], ...] = ()
+    """The (name, value) pairs in stable storage, sorted."""
+    timers: tuple[Any, ...] = ()
+    """The names of the pending timers, sorted."""
+    next_call: int = 0
+    """The index of a client's next operation."""
+    can_invoke: bool = False
+    """Whether the client can invoke that operation now."""
+    incarnation: int = 1
+    """The number of starts. With ``draws``, it determines the state of the random number generator.
+
+    It stays at 1 if the class does not use ``random``, so that restarts do not create needless states.
     """
-
-    attributes: tuple[Any, ...]
-    storage: tuple[tuple[str, Any], ...]
-    timers: tuple[Any, ...]
-    waiting: int
-    free: bool
-    rng: tuple[int, int]
+    draws: int = 0
+    """The number of random draws in this incarnation."""
 
 
 class Done(NamedTuple):
@@ -57,112 +62,157 @@ class Actor:
         handle = program.handle(role, id, system.node_ids, members, str(seed))
         if not isinstance(handle, LocalHandle):
             raise TypeError(f"{id} runs in another process; model checking needs it in this one")
-        self.id, self.calls, self.handle = id, system.calls(id), handle
+        self.id = id
+        self.calls = system.calls(id)
+        self.handle = handle
         self.may_crash = id in system.node_ids
-        self.asked = 0
+        self.effect_count = 0
         self._uses_random = _may_use_random(handle.role)
 
     def run(self, key: Key | None, step: Step) -> Done:
         """Run `step` in the state `key`, which is None before the first boot.
 
-        If ``step.cut`` is set, the node crashes after that many effects and restarts. Afterwards, ``asked``
-        is the number of effects that the handler produced, including those that the crash prevented.
+        If ``step.cut`` is set, the node crashes after that many effects and restarts. ``effect_count``
+        becomes the number of effects that the handler produced, including those that the crash prevented.
         """
-        before = key or Key((), (), (), 0, bool(self.calls), (1, 0))
+        before = key or Key(can_invoke=bool(self.calls))
         draft = _Draft(before)
         if step.kind == "start":
-            done = self._start(draft, key is not None)
+            effects = self._start(draft, is_restart=key is not None)
         else:
-            done = self._handle_event(before, step, draft)
-        self.asked = len(done)
-        if step.cut is not None:
-            done = done[: step.cut]
-            draft.apply(done, len(self.calls))
-            booted = self._start(draft, True)
-            draft.apply(booted, len(self.calls))
-            done += booted
-        elif done:
-            draft.apply(done, len(self.calls))
-        node: Any = self.handle.node
-        attributes, rng = freeze(own_attributes(node), node), (draft.incarnation, node.random.count)
-        return Done(Key(attributes, draft.storage, draft.timers, draft.waiting, draft.free, rng), done)
+            effects = self._handle_event(before, step, draft)
+        self.effect_count = len(effects)
 
-    def _start(self, draft: _Draft, again: bool) -> list[Effect]:
+        if step.cut is not None:
+            effects = effects[: step.cut]
+            draft.apply(effects, len(self.calls))
+            restart_effects = self._start(draft, is_restart=True)
+            draft.apply(restart_effects, len(self.calls))
+            effects += restart_effects
+        elif effects:
+            draft.apply(effects, len(self.calls))
+
+        node: Any = self.handle.node
+        attributes = freeze(own_attributes(node), node)
+        after = Key(
+            attributes,
+            draft.storage,
+            draft.timers,
+            draft.next_call,
+            draft.can_invoke,
+            draft.incarnation,
+            node.random.count,
+        )
+        return Done(after, effects)
+
+    def _start(self, draft: _Draft, is_restart: bool) -> list[Effect]:
         draft.timers = ()
-        draft.incarnation += again and self._uses_random
+        if is_restart and self._uses_random:
+            draft.incarnation += 1
         self.handle.forget()
         return _without_prints(self.handle.start(dict(draft.storage), draft.incarnation, None))
 
     def _handle_event(self, key: Key, step: Step, draft: _Draft) -> list[Effect]:
+        """Restore the node from `key`, and call its handler for a message, a timer or an operation."""
         handle = self.handle
         handle.forget()
         node = handle.place(dict(key.storage), draft.incarnation)
         set_own_attributes(node, thaw(key.attributes))
-        node.random.count = key.rng[1]  # type: ignore[attr-defined]
+        node.random.count = key.draws  # type: ignore[attr-defined]
+
         if step.kind == "deliver":
             return _without_prints(handle.deliver(step.source or "", step.data, None))
         if step.kind == "timer":
             draft.remove_timer(step.data)
             return _without_prints(handle.fire(step.data, None))
-        f, about, value = step.data
-        draft.waiting, draft.free = draft.waiting + 1, False
-        operation = Operation(draft.waiting, self.id, self.id, f, about, value)
+
+        function, operation_key, value = step.data
+        draft.next_call = draft.next_call + 1
+        draft.can_invoke = False
+        operation = Operation(draft.next_call, self.id, self.id, function, operation_key, value)
         return _without_prints(handle.invoke(operation, None))
 
 
 class _Draft:
     """A mutable copy of a ``Key`` without the node's attributes. A step's effects are applied to the copy."""
 
-    __slots__ = ("free", "incarnation", "storage", "timers", "waiting")
+    __slots__ = ("can_invoke", "incarnation", "next_call", "storage", "timers")
 
     def __init__(self, key: Key) -> None:
-        _, self.storage, self.timers, self.waiting, self.free, (self.incarnation, _) = key
+        self.storage = key.storage
+        self.timers = key.timers
+        self.next_call = key.next_call
+        self.can_invoke = key.can_invoke
+        self.incarnation = key.incarnation
 
-    def apply(self, effects: list[Effect], calls: int) -> None:
-        """Apply `effects` in order. `calls` is the length of the client's workload."""
+    def apply(self, effects: list[Effect], call_count: int) -> None:
+        """Apply `effects` in order. `call_count` is the length of the client's workload."""
         for effect in effects:
             if effect[0] == "save":
-                self.storage = tuple(sorted((dict(self.storage) | effect[1]).items()))
-            elif effect[0] == "set_timer" and effect[1] not in self.timers:
-                self.timers = tuple(sorted((*self.timers, effect[1]), key=str))
-            elif effect[0] == "cancel_timer" and effect[1] in self.timers:
-                self.remove_timer(effect[1])
-            elif effect[0] in ENDS:
-                self.free = self.waiting < calls
+                _, saved = effect
+                storage = dict(self.storage) | saved
+                self.storage = tuple(sorted(storage.items()))
+            elif effect[0] == "set_timer":
+                name = effect[1]
+                if name not in self.timers:
+                    self.timers = tuple(sorted((*self.timers, name), key=str))
+            elif effect[0] == "cancel_timer":
+                name = effect[1]
+                if name in self.timers:
+                    self.remove_timer(name)
+            elif effect[0] in ENDS:  # the client's operation has ended
+                self.can_invoke = self.next_call < call_count
 
     def remove_timer(self, name: Any) -> None:
         """Remove a pending timer."""
-        place = self.timers.index(name)
-        self.timers = self.timers[:place] + self.timers[place + 1 :]
+        index = self.timers.index(name)
+        self.timers = self.timers[:index] + self.timers[index + 1 :]
 
 
 def _without_prints(effects: list[Effect]) -> list[Effect]:
     """Drop print effects, so that they count neither as crash points nor as nondeterminism."""
-    return effects and [effect for effect in effects if effect[0] != "print"]
+    if not effects:  # fast path: most messages are ignored
+        return effects
+    return [effect for effect in effects if effect[0] != "print"]
 
 
 def _may_use_random(role: type) -> bool:
     """Whether the name ``random`` occurs in a class, or in the functions and classes that it refers to."""
-    waiting: list[Any] = [role]
+    pending: list[Any] = [role]
     seen: set[Any] = set()
-    while waiting:
-        value = waiting.pop()
-        value = value.fget if isinstance(value, property) else getattr(value, "__func__", value)
+    while pending:
+        value = _underlying_function(pending.pop())
         if not isinstance(value, type | FunctionType) or value in seen or _is_library(value):
             continue
         seen.add(value)
+
         if isinstance(value, type):
-            waiting += [*value.__bases__, *vars(value).values()]
-            continue
-        names = list(_names_in(value.__code__))
-        if "random" in names:
+            pending += [*value.__bases__, *vars(value).values()]
+        elif "random" in _names_in(value.__code__):
             return True
-        waiting += [scope.get(name) for scope in namespaces_of(value.__globals__) for name in names]
-        waiting.append(getattr(value, "__wrapped__", None))
-        for cell in value.__closure__ or ():  # a decorator keeps the wrapped function in its closure
-            with suppress(ValueError):  # the variable is unassigned
-                waiting.append(cell.cell_contents)
+        else:
+            pending += _references_of(value)
     return False
+
+
+def _underlying_function(value: Any) -> Any:
+    """Unwrap a property, a class method or a static method. Return any other value unchanged."""
+    if isinstance(value, property):
+        return value.fget
+    return getattr(value, "__func__", value)
+
+
+def _references_of(function: FunctionType) -> list[Any]:
+    """Return the globals that a function names, the function that it wraps, and its closure's values."""
+    names = list(_names_in(function.__code__))
+    references: list[Any] = []
+    for scope in namespaces_of(function.__globals__):
+        references += [scope.get(name) for name in names]
+    references.append(getattr(function, "__wrapped__", None))
+    for cell in function.__closure__ or ():  # a decorator keeps the wrapped function in its closure
+        with suppress(ValueError):  # the variable is unassigned
+            references.append(cell.cell_contents)
+    return references
 
 
 def _is_library(value: type | FunctionType) -> bool:

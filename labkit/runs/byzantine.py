@@ -8,7 +8,7 @@ the message types and node ids, but not the protocol's weak points, and it canno
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import Any, cast
 
 from labkit.nodes.events import Send
 from labkit.nodes.handle import Handle
@@ -18,6 +18,7 @@ from labkit.nodes.program import Program
 from labkit.runs.network import Stream, corrupted
 
 RATE = 0.5
+"""The probability that a Byzantine node tampers with a send."""
 HANDLERS = ("start", "deliver", "fire", "invoke")
 
 
@@ -29,11 +30,12 @@ class Byzantine:
     """
 
     def __init__(self, program: Program, behaviours: Mapping[NodeId, str]) -> None:
-        unknown = [b for b in behaviours.values() if b not in _BEHAVIOURS]
+        unknown = [name for name in behaviours.values() if name not in _BEHAVIOURS]
         if unknown:
             known = ", ".join(sorted(_BEHAVIOURS))
             raise ValueError(f"unknown behaviour {unknown[0]!r}; use one of {known}")
-        self._program, self._behaviours = program, dict(behaviours)
+        self._program = program
+        self._behaviours = dict(behaviours)
         self.classes: Mapping[str, type] = program.classes
 
     def handle(
@@ -42,8 +44,10 @@ class Byzantine:
         """Return the node's handle, wrapped if the node is Byzantine."""
         correct = self._program.handle(role, id, peers, system, seed)
         behaviour = self._behaviours.get(id)
-        liar: Any = behaviour and _Liar(correct, behaviour, Stream(seed, f"{id} lies"), system)
-        return liar or correct
+        if behaviour is None:
+            return correct
+        liar = _Liar(correct, behaviour, Stream(seed, f"{id} lies"), system)
+        return cast(Handle, liar)  # it has a handle's methods through ``__getattr__``
 
     def call(self, function: str, *given: Any) -> Any:
         """Call the named top-level function of the program. Its result is never altered."""
@@ -54,17 +58,21 @@ class _Liar:
     """A handle wrapper that passes each ``send`` effect through a Byzantine behaviour."""
 
     def __init__(self, correct: Handle, behaviour: str, rng: Stream, system: Iterable[NodeId]) -> None:
-        self._correct, self._behaviour, self.rng = correct, _BEHAVIOURS[behaviour], rng
+        self._correct = correct
+        self._behaviour = _BEHAVIOURS[behaviour]
+        self.rng = rng
         self.system = tuple(system)
-        self.sent: list[Effect] = []
-        self.versions: dict[Any, Any] = {}
+        self.sent: list[Effect] = []  # the sends that it can replay
+        self.versions: dict[Any, Any] = {}  # what it sends in place of each message, in this handler call
 
     def __getattr__(self, name: str) -> Any:
         """Delegate to the correct node's handle, and rewrite the effects that its handlers return."""
-        asked = getattr(self._correct, name)
-        return (lambda *given: self._change(asked(*given))) if name in HANDLERS else asked
+        attribute = getattr(self._correct, name)
+        if name not in HANDLERS:
+            return attribute
+        return lambda *arguments: self._tamper_with(attribute(*arguments))
 
-    def _change(self, effects: list[Effect]) -> list[Effect]:
+    def _tamper_with(self, effects: list[Effect]) -> list[Effect]:
         self.versions = {}
         changed: list[Effect] = []
         for effect in effects:
@@ -95,16 +103,21 @@ def _equivocating(liar: _Liar, effect: Send) -> list[Effect]:
 
 
 def _replaying(liar: _Liar, effect: Send) -> list[Effect]:
-    again = [liar.rng.choice(liar.sent)] if liar.sent and liar.rng.chance(RATE) else []
+    """Send the message, and possibly repeat an earlier send."""
+    effects: list[Effect] = [effect]
+    if liar.sent and liar.rng.chance(RATE):
+        effects.append(liar.rng.choice(liar.sent))
+        effects.append(("fault", "byzantine: replaying"))
     liar.sent.append(effect)
-    if not again:
-        return [effect]
-    return [effect, *again, ("fault", "byzantine: replaying")]
+    return effects
 
 
 def _sending(peer: NodeId, correct: Any, version: Any, name: str) -> list[Effect]:
-    fault: list[Effect] = [("fault", f"byzantine: {name}")] if version != correct else []
-    return [("send", peer, version), *fault]
+    """Send `version`. If it is not the `correct` message, also count a fault of the behaviour `name`."""
+    effects: list[Effect] = [("send", peer, version)]
+    if version != correct:
+        effects.append(("fault", f"byzantine: {name}"))
+    return effects
 
 
 _BEHAVIOURS = {"silent": _silent, "lying": _lying, "equivocating": _equivocating, "replaying": _replaying}

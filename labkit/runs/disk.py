@@ -43,20 +43,23 @@ class Disk:
         """Apply `damage`. Return a description of the loss, or "" if nothing was lost."""
         unsynced = self._unsynced
         if damage == "wiped":
-            self.fields, self._synced = {}, {}
+            self.fields = {}
+            self._synced = {}
             unsynced.clear()
             return "its disk is wiped"
         if damage == "kept" or not unsynced:
             self.sync()  # the cache was flushed before the crash
             return ""
-        left = rng.below(len(unsynced))
-        first, count = unsynced[left], len(unsynced) - left
-        del unsynced[left:]
+
+        surviving = rng.below(len(unsynced))
+        first_lost = unsynced[surviving]
+        lost_count = len(unsynced) - surviving
+        del unsynced[surviving:]
         if damage == "torn":
-            unsynced.append(_torn(first))
+            unsynced.append(_torn(first_lost))
         self.sync()
         self.fields = dict(self._synced)
-        return f"its last {count} unsynced saves are {damage}"
+        return f"its last {lost_count} unsynced saves are {damage}"
 
 
 def _torn(fields: dict[str, Any]) -> dict[str, Any]:
@@ -67,4 +70,8 @@ def _torn(fields: dict[str, Any]) -> dict[str, Any]:
     names = list(fields)
     if len(names) > 1:
         return {name: fields[name] for name in names[: len(names) // 2]}
-    return {n: v[: len(v) // 2] for n, v in fields.items() if isinstance(v, str | bytes | tuple)}
+    return {
+        name: value[: len(value) // 2]
+        for name, value in fields.items()
+        if isinstance(value, str | bytes | tuple)
+    }

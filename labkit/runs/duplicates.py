@@ -17,11 +17,11 @@ def duplicates_of(trace: Trace) -> Duplicates:
     """Count the deliveries of messages that had already been delivered. A retry is not a duplicate."""
     delivered: set[tuple[Any, ...]] = set()
     counts = Counter[tuple[Any, NodeId, str]]()
-    for _, kind, node, source, message, number in trace.rows:
+    for _, kind, node, source, message, message_id in trace.rows:
         if kind == "deliver":
-            if (source, node, number) in delivered:
+            if (source, node, message_id) in delivered:
                 counts[source, node, type(message).__name__] += 1
-            delivered.add((source, node, number))
+            delivered.add((source, node, message_id))
     return tuple((*key, count) for key, count in sorted(counts.items()))
 
 
@@ -31,4 +31,6 @@ def saved_duplicates(setup: Mapping[str, Any]) -> Duplicates | None:
     Return None for older files, which do not record them. A replay may then duplicate any message.
     """
     rows = setup.get("duplicates")
-    return None if rows is None else tuple((source, to, name, count) for source, to, name, count in rows)
+    if rows is None:
+        return None
+    return tuple((source, destination, type_name, count) for source, destination, type_name, count in rows)

@@ -11,7 +11,7 @@ event chains of known length. Nodes give no such guarantee, so here PCT is only 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, replace
 from math import inf
 from typing import Any
@@ -24,12 +24,19 @@ from labkit.nodes.program import Program
 from labkit.nodes.system import System
 from labkit.nodes.trace import HANDLERS, Trace
 from labkit.runs.duplicates import Duplicates
-from labkit.runs.network import Stream
+from labkit.runs.network import DRAW_BITS, DRAW_RANGE, Stream
 from labkit.runs.runtime import Derive, Runtime
 from labkit.runs.timing_feasibility import Pace
 from labkit.runs.world import Option, World
 
-COPY_RATE, RESTART_RATE, CUT_RATE, CUT_EFFECTS_MAX = 0.1, 0.07, 0.1, 4
+# The probability of each fault at a step of a walk, while the walk's limits allow that fault.
+COPY_RATE = 0.1  # a duplicate delivery
+RESTART_RATE = 0.07
+CUT_RATE = 0.1  # a *cut*: a crash inside the step's handler
+
+CUT_EFFECTS_MAX = 4
+"""A cut comes after fewer than this many of the handler's effects, such as sends and saves."""
+PRIORITY_RANGE = 1 << 30
 
 Judge = Callable[[Runtime], Violation | None]
 """A check on a finished run, usually on its history. It returns a violation or None."""
@@ -64,7 +71,9 @@ class Experiment:
 
     def verdict(self, run: Runtime) -> Violation | None:
         """Return the violation that occurred during the run, or else the result of ``judge``."""
-        return run.violation or (self.judge(run) if self.judge else None)
+        if run.violation:
+            return run.violation
+        return self.judge(run) if self.judge else None
 
     def world(self) -> World:
         """Start a run of this experiment, and return a ``World`` in which the caller chooses each step."""
@@ -132,71 +141,107 @@ def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[Wor
     and then ``world.close()``.
     """
     rng = Stream(seed, "walk")
-    choose: Choose = rng.choice if limits.demotions is None else _Priorities(rng, limits).choose
+    choose = _strategy(rng, limits)
     world = experiment.seeded(seed).world()
-    nodes, cuts = experiment.system.node_ids, limits.cuts
-    timers, restarts = rng.between(1, limits.timers), limits.restarts
-    bits = rng.bits  # for speed, the loop inlines ``rng.chance(rate)`` as ``bits(53) < threshold``
-    copy_below, restart_below = int(COPY_RATE * (1 << 53)), int(RESTART_RATE * (1 << 53))
+    nodes = experiment.system.node_ids
+    timers_left = rng.between(1, limits.timers)
+    restarts_left = limits.restarts
+    cuts_left = limits.cuts
+
+    # This loop is hot, so it inlines ``rng.chance(rate)`` as ``bits(DRAW_BITS) < threshold``.
+    bits = rng.bits
+    copy_threshold = int(COPY_RATE * DRAW_RANGE)
+    restart_threshold = int(RESTART_RATE * DRAW_RANGE)
+
     taken: list[Step] = []
     for _ in range(limits.steps_max):
-        options = world.options(timers=timers != 0)
-        is_copy = limits.duplicates and bits(53) < copy_below and world.has_copies
-        if world.violation or not (options or restarts):
+        options = world.options(timers=timers_left != 0)
+        is_copy = limits.duplicates and bits(DRAW_BITS) < copy_threshold and world.has_copies
+        if world.violation or not (options or restarts_left):
             break
-        if restarts and (bits(53) < restart_below or not options):
-            restarts, step = restarts - 1, Step("start", rng.choice(nodes))
+
+        if restarts_left and (bits(DRAW_BITS) < restart_threshold or not options):
+            restarts_left -= 1
+            step = Step("start", rng.choice(nodes))
+        elif is_copy:
+            step = Step(*world.choose_copy(rng.below))
         else:
-            step = Step(*(world.choose_copy(rng.below) if is_copy else choose(options)))
-        timers -= step.kind == "timer"
-        if cuts and step.kind != "invoke" and step.node in nodes and rng.chance(CUT_RATE):
-            cuts -= 1
-            step = Step(step.kind, step.node, step.source, step.data, rng.below(CUT_EFFECTS_MAX))
-        done = world.perform(step)
-        assert done is not None, f"{step} was offered but could not be taken"
-        taken.append(done)
+            step = Step(*choose(options))
+
+        if step.kind == "timer":
+            timers_left -= 1
+        if cuts_left and _should_cut(step, nodes, rng):
+            cuts_left -= 1
+            step = Step(step.kind, step.node, step.source, step.data, cut=rng.below(CUT_EFFECTS_MAX))
+
+        performed = world.perform(step)
+        assert performed is not None, f"{step} was offered but could not be taken"
+        taken.append(performed)
     return world, taken
+
+
+def _strategy(rng: Stream, limits: Walk) -> Choose:
+    """Return the function that chooses among the enabled events: uniformly, or by PCT."""
+    if limits.demotions is None:
+        return rng.choice
+    return _Priorities(rng, limits).choose
+
+
+def _should_cut(step: Step, nodes: Collection[NodeId], rng: Stream) -> bool:
+    """Decide at random whether the node crashes inside this step. Clients never crash."""
+    return step.kind != "invoke" and step.node in nodes and rng.chance(CUT_RATE)
 
 
 class _Priorities:
     """PCT priorities of channels, timers and clients. A fired timer is demoted, to prevent starvation."""
 
     def __init__(self, rng: Stream, limits: Walk) -> None:
-        self._rng, self._taken, self._lowest = rng, 0, 0
-        self._ranks: dict[Any, int] = {}
-        self._changes = {rng.below(limits.steps_max) for _ in range(limits.demotions or 0)}
+        self._rng = rng
+        self._steps_taken = 0
+        self._lowest = 0
+        self._priorities: dict[Any, int] = {}
+        self._demotion_steps = {rng.below(limits.steps_max) for _ in range(limits.demotions or 0)}
 
     def choose(self, options: list[Option]) -> Option:
         """Return the option with the highest priority. Each priority is drawn on first use."""
-        ranks, top = self._ranks, -inf
+        priorities = self._priorities
+        highest = -inf
         for option in options:
             kind, node, source, data = option
-            chain = kind, node, data if kind == "timer" else source
-            rank = ranks.get(chain)
-            if rank is None:
-                rank = ranks[chain] = self._rng.below(1 << 30)
-            if rank > top:
-                top, best, highest = rank, option, chain
-        if self._taken in self._changes or highest[0] == "timer":
+            # A *chain* is the events that share a priority: those of one channel, timer or client.
+            chain = (kind, node, data if kind == "timer" else source)
+            priority = priorities.get(chain)
+            if priority is None:
+                priority = self._rng.below(PRIORITY_RANGE)
+                priorities[chain] = priority
+            if priority > highest:
+                highest = priority
+                best = option
+                best_chain = chain
+                best_kind = kind
+
+        if self._steps_taken in self._demotion_steps or best_kind == "timer":
             self._lowest -= 1
-            ranks[highest] = self._lowest
-        self._taken += 1
+            priorities[best_chain] = self._lowest
+        self._steps_taken += 1
         return best
 
 
 def schedule_of(trace: Trace) -> list[Step]:
     """Extract the untimed schedule of a trace: its handler calls in order, without times or drops."""
     steps: list[Step] = []
-    last: dict[NodeId, int] = {}
-    cut: set[NodeId] = set()
+    latest_step: dict[NodeId, int] = {}
+    crashed_in_handler: set[NodeId] = set()
     for event in trace:
+        is_first_boot = event.kind == "start" and event.id <= 1  # the id of a start is the incarnation
         if event.kind == "crash" and event.data == "within":
-            if event.node in last:
-                steps[last[event.node]] = replace(steps[last[event.node]], cut=event.id)
-            cut.add(event.node)
-        elif event.kind == "start" and event.node in cut:
-            cut.discard(event.node)  # the step that crashed includes the restart
-        elif event.kind in HANDLERS and (event.kind != "start" or event.id > 1):
-            last[event.node] = len(steps)
+            if event.node in latest_step:
+                index = latest_step[event.node]
+                steps[index] = replace(steps[index], cut=event.id)  # the number of effects before the crash
+            crashed_in_handler.add(event.node)
+        elif event.kind == "start" and event.node in crashed_in_handler:
+            crashed_in_handler.discard(event.node)  # the step that crashed includes the restart
+        elif event.kind in HANDLERS and not is_first_boot:
+            latest_step[event.node] = len(steps)
             steps.append(Step(event.kind, event.node, event.peer, event.data))
     return steps

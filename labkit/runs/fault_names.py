@@ -31,7 +31,10 @@ NAMES = {
 
 def plural(kind: str) -> str:
     """Return the plural display name of a kind of fault, or `kind` itself for a lab-specific kind."""
-    return NAMES[kind][1] if kind in NAMES else kind
+    if kind not in NAMES:
+        return kind
+    _, plural_name = NAMES[kind]
+    return plural_name
 
 
 def fault_counts(faults: Mapping[str, int]) -> str:
@@ -40,7 +43,12 @@ def fault_counts(faults: Mapping[str, int]) -> str:
     >>> fault_counts({"late": 22, "crash": 1, "stale state": 2})
     '1 crash, 22 delayed messages, 2 × stale state'
     """
-    return ", ".join(
-        f"{count:,} {NAMES[kind][count != 1]}" if kind in NAMES else f"{count:,} × {kind}"
-        for kind, count in sorted(faults.items())
-    )
+    return ", ".join(_counted(kind, count) for kind, count in sorted(faults.items()))
+
+
+def _counted(kind: str, count: int) -> str:
+    if kind not in NAMES:
+        return f"{count:,} × {kind}"
+    singular_name, plural_name = NAMES[kind]
+    name = singular_name if count == 1 else plural_name
+    return f"{count:,} {name}"

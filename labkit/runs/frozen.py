@@ -4,6 +4,8 @@
 Numbers, strings, enums and messages are kept as they are. Dict order is part of the state, because a handler
 may iterate over the dict. Objects that do not support the pickle protocol are rejected. Two references to the
 same mutable object are also rejected, because ``thaw`` would turn them into independent copies.
+
+The model checker does this for every handler call, so the common types have inline fast paths.
 """
 
 from __future__ import annotations
@@ -15,11 +17,12 @@ from typing import Any, NamedTuple
 from labkit.nodes.history import Operation
 
 _ATOMS = (type(None), bool, int, float, str, bytes, type, Operation, Enum)
-_EXACT = frozenset(_ATOMS)
+_ATOM_SET = frozenset(_ATOMS)
 """The immutable types as a set. Looking up a value's exact type here is faster than ``isinstance``."""
-_MUTABLE = frozenset({list, set, dict})
-_new = tuple.__new__
+_MUTABLE_CONTAINERS = frozenset({list, set, dict})
+_new_record = tuple.__new__
 """A function that creates a named tuple twice as fast as the normal constructor."""
+_PICKLE_PROTOCOL = 4
 
 
 class NotComparable(TypeError):
@@ -46,7 +49,7 @@ def freeze(attributes: dict[str, Any], owner: object) -> tuple[Any, ...]:
     frozen = []
     for name in sorted(attributes):
         value = attributes[name]
-        frozen.append((name, value if type(value) in _EXACT else _freeze(value, name, seen)))
+        frozen.append((name, value if type(value) in _ATOM_SET else _freeze(value, name, seen)))
     return tuple(frozen)
 
 
@@ -55,68 +58,83 @@ def thaw(frozen: Iterable[tuple[str, Any]]) -> dict[str, Any]:
     attributes = {}
     for name, value in frozen:
         kind = type(value)
-        attributes[name] = (
-            value.kind(value.parts) if kind is _Made else _thaw(value) if kind is _Nested else value
-        )
+        if kind is _Made:
+            attributes[name] = value.kind(value.parts)
+        elif kind is _Nested:
+            attributes[name] = _thaw(value)
+        else:
+            attributes[name] = value
     return attributes
 
 
 def _freeze(value: Any, name: str, seen: dict[int, object]) -> Any:
+    """Freeze a part of the attribute `name`. `seen` holds the mutable objects met so far, by address."""
     kind = type(value)
-    if kind not in _MUTABLE:
+    if kind not in _MUTABLE_CONTAINERS:
         if kind is tuple or kind is frozenset:
-            return value if _are_immutable(value) else _Nested(kind, kind(_freeze_all(value, name, seen)))
+            if _are_immutable(value):
+                return value
+            return _Nested(kind, kind(_freeze_all(value, name, seen)))
         if _are_immutable((value,)):
             return value
-    if (address := id(value)) in seen:
+
+    address = id(value)
+    if address in seen:
         raise NotComparable(
             f"{name} holds a {kind.__name__} that is also referenced elsewhere. Store a copy instead."
         )
     seen[address] = value
+
     if kind is dict:
         if not value or (_are_immutable(value.values()) and _are_immutable(value)):
-            return _new(_Made, (dict, tuple(value.items())))
-        keys, values = _freeze_all(value, name, seen), _freeze_all(value.values(), name, seen)
-        return _new(_Nested, (dict, tuple(zip(keys, values, strict=True))))
-    if kind not in _MUTABLE:
-        return _reduce(value, name, seen)
+            return _new_record(_Made, (dict, tuple(value.items())))
+        keys = _freeze_all(value, name, seen)
+        values = _freeze_all(value.values(), name, seen)
+        return _new_record(_Nested, (dict, tuple(zip(keys, values, strict=True))))
+    if kind not in _MUTABLE_CONTAINERS:
+        return _freeze_object(value, name, seen)
+
     collect = tuple if kind is list else frozenset
     if _are_immutable(value):
-        return _new(_Made, (kind, collect(value)))
-    return _new(_Nested, (kind, collect(_freeze_all(value, name, seen))))
+        return _new_record(_Made, (kind, collect(value)))
+    return _new_record(_Nested, (kind, collect(_freeze_all(value, name, seen))))
 
 
 def _freeze_all(values: Iterable[Any], name: str, seen: dict[int, object]) -> list[Any]:
-    return [value if type(value) in _EXACT else _freeze(value, name, seen) for value in values]
+    return [value if type(value) in _ATOM_SET else _freeze(value, name, seen) for value in values]
 
 
 def _are_immutable(values: Iterable[Any]) -> bool:
     """Return whether all values are scalars, messages, or tuples and frozensets of such values."""
     for value in values:
         kind = type(value)
-        if kind in _EXACT:
+        if kind in _ATOM_SET:
             continue
         if kind is tuple or kind is frozenset:
             if not _are_immutable(value):
                 return False
-        elif kind in _MUTABLE or not (hasattr(kind, "__message_checks__") or isinstance(value, _ATOMS)):
+        elif kind in _MUTABLE_CONTAINERS or not (
+            hasattr(kind, "__message_checks__") or isinstance(value, _ATOMS)
+        ):
             return False
     return True
 
 
-def _reduce(value: Any, name: str, seen: dict[int, object]) -> _Nested:
+def _freeze_object(value: Any, name: str, seen: dict[int, object]) -> _Nested:
     """Freeze any other object through ``__reduce_ex__``, the protocol that ``copy`` and ``pickle`` use."""
     try:
-        recipe = value.__reduce_ex__(4)
-        make, given, state, items, pairs = (*recipe, None, None, None)[:5]
+        recipe = value.__reduce_ex__(_PICKLE_PROTOCOL)
+        # The last three of a recipe's five parts are optional.
+        constructor, arguments, state, items, pairs = (*recipe, None, None, None)[:5]
     except (TypeError, ValueError):
         raise NotComparable(
             f"{name} holds a {type(value).__name__}. Use numbers, strings, tuples, lists, sets or dicts."
         ) from None
-    parts = (tuple(given), state, list(items or ()), list(pairs or ()))
-    if not callable(make):
+
+    parts = (tuple(arguments), state, list(items or ()), list(pairs or ()))
+    if not callable(constructor):
         raise NotComparable(f"{name} holds {value!r}. Use numbers, strings, tuples, lists, sets or dicts.")
-    return _Nested(make, tuple(_freeze_all(parts, name, seen)))
+    return _Nested(constructor, tuple(_freeze_all(parts, name, seen)))
 
 
 def _thaw(value: Any) -> Any:
@@ -128,17 +146,21 @@ def _thaw(value: Any) -> Any:
     if value.kind in (list, set, tuple, frozenset):
         return value.kind(map(_thaw, value.parts))
     if value.kind is dict:
-        return {_thaw(k): _thaw(v) for k, v in value.parts}
-    return _build(value.kind, *map(_thaw, value.parts))
+        return {_thaw(key): _thaw(part) for key, part in value.parts}
+    return _rebuild_object(value.kind, *map(_thaw, value.parts))
 
 
-def _build(make: Any, given: tuple[Any, ...], state: Any, items: list[Any], pairs: list[Any]) -> Any:
-    made = make(*given)
-    attributes, slots = state if isinstance(state, tuple) and len(state) == 2 else (state, None)
+def _rebuild_object(
+    constructor: Any, arguments: tuple[Any, ...], state: Any, items: list[Any], pairs: list[Any]
+) -> Any:
+    """Build an object from the five parts of its ``__reduce_ex__`` recipe."""
+    instance = constructor(*arguments)
+    has_slots = isinstance(state, tuple) and len(state) == 2
+    attributes, slots = state if has_slots else (state, None)
     for name, value in {**(attributes or {}), **(slots or {})}.items():
-        object.__setattr__(made, name, value)
+        object.__setattr__(instance, name, value)
     for item in items:
-        made.append(item)
+        instance.append(item)
     for key, value in pairs:
-        made[key] = value
-    return made
+        instance[key] = value
+    return instance

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
+from labkit.nodes.events import Row
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import Action, NetworkChange
 from labkit.nodes.node import Effect
@@ -26,7 +27,13 @@ StepObserver = Callable[[NodeId, list[Effect]], object]
 Delivery = tuple[NodeId, NodeId, int]
 """One arrival of a message: its source, its destination, and its sequence number on that link."""
 
-DROP, HOLD, COPY, CRASH, WATCH = "drop", "hold", "copy", "crash", "watch"
+# What a rule does with a message that it selects.
+DROP = "drop"
+HOLD = "hold"  # deliver it only on release
+COPY = "copy"  # deliver it on time, and again on release
+CRASH = "crash"  # crash its sender
+WATCH = "watch"  # only record it
+
 INTERCEPTION = "interception"
 """The key in ``Simulation.faults`` for the number of messages dropped, held or copied by rules."""
 
@@ -44,11 +51,11 @@ class Rule:
     _run: Interception = field(repr=False)
     _action: str
     _selects: Predicate = field(repr=False)
-    what: str = ""
+    what: str = ""  # the rule's description in reports
     messages: list[tuple[NodeId, NodeId, Any]] = field(default_factory=list, repr=False)
     node: NodeId | None = None
     _held: list[Delivery] = field(default_factory=list, repr=False)
-    _saves: int = field(default=0, repr=False)
+    _saves: int = field(default=0, repr=False)  # if not 0, crash after this many saves, not after a send
 
     def lift(self) -> None:
         """Stop selecting messages. Messages that are already held remain so until ``release`` is called."""
@@ -63,9 +70,26 @@ class Rule:
     def release(self) -> None:
         """Lift the rule, and deliver the held messages now. Cut links and other rules still apply to them."""
         self.lift()
-        held, self._held = self._held, []
+        held = self._held
+        self._held = []
         for delivery in held:
             self._run._redeliver(*delivery)
+
+    def _record(self, delivery: Delivery, message: Any) -> None:
+        """List a selected message, and keep it for ``release`` unless the rule drops it."""
+        source, destination, _ = delivery
+        self.messages.append((source, destination, message))
+        if self._action != DROP:
+            self._held.append(delivery)
+
+    def _crashes_before_save(self, node: NodeId, earlier_saves: int) -> bool:
+        """Whether this crash rule applies to a save that follows `earlier_saves` in the same handler."""
+        if not self._saves or self._saves != earlier_saves:
+            return False
+        return bool(self._selects(node, node, None))
+
+    def _crashes_after_send(self, node: NodeId, destination: NodeId, message: Any) -> bool:
+        return not self._saves and bool(self._selects(node, destination, message))
 
 
 class Interception(Runtime):
@@ -82,10 +106,11 @@ class Interception(Runtime):
         """Whether the scenario's assertions presuppose its faults, so that minimizing must keep them."""
         self.lost_releases: list[str] = []
         """A sentence for each message that a rule released, and that was then dropped."""
+
         self._rules: list[Rule] = []
         self._watchers: list[Rule] = []
-        self._released: set[int] = set()  # the ids of rows in ``_held_rows``
-        self._held_rows: dict[Delivery, Any] = {}
+        self._released: set[int] = set()  # the ``id()`` of each released row of ``_held_rows``
+        self._held_rows: dict[Delivery, Row] = {}  # the trace's "send" row of each held message
         self._last_rule = ""  # the description of the rule that last dropped or held a message
         self._is_intercepting = False
         self._observer: StepObserver | None = None
@@ -110,7 +135,8 @@ class Interception(Runtime):
 
     def watch(self, selects: Predicate, what: str = "selected messages") -> Rule:
         """Record the selected messages that are delivered from now on. This is not a fault."""
-        self._watchers.append(rule := Rule(self, WATCH, selects, f"watching {what}"))
+        rule = Rule(self, WATCH, selects, f"watching {what}")
+        self._watchers.append(rule)
         self._is_intercepting = True
         return rule
 
@@ -120,7 +146,7 @@ class Interception(Runtime):
         The rest of that handler's effects, such as a later save, are lost. The rule applies only once.
         """
         ids = self.system.node_ids if id is None else (self._members[id].id,)
-        self._watch_sends()
+        self._watch_effects()
         return self._add(Rule(self, CRASH, lambda source, *rest: source in ids and selects(source, *rest)))
 
     def crash_between_saves(self, id: NodeId | None, saves: int = 1) -> Rule:
@@ -134,14 +160,14 @@ class Interception(Runtime):
                 f"saves is {saves}; pass 1 or more, or use crash_within to crash before any save"
             )
         ids = self.system.node_ids if id is None else (self._members[id].id,)
-        self._watch_sends()
+        self._watch_effects()
         return self._add(Rule(self, CRASH, lambda source, *_: source in ids, _saves=saves))
 
     def observe_steps(self, observer: StepObserver | None) -> None:
         """Call `observer` after each handler, until this is called with None. It may add a crash rule."""
         self._observer = observer
         if observer is not None:
-            self._watch_sends()
+            self._watch_effects()
 
     def _add(self, rule: Rule) -> Rule:
         self._rules.append(rule)
@@ -150,19 +176,21 @@ class Interception(Runtime):
             self._announce(NetworkChange(rule.what, "copy" if rule._action == COPY else "other"))
         return rule
 
-    def _intercepts(self, delivery: Delivery, send_row: Any) -> bool:
+    def _intercepts(self, delivery: Delivery, send_row: Row) -> bool:
         """Apply the rules to a message that is about to arrive. Return True if it is dropped or held.
 
         `send_row` is the message's "send" row, in the format of the trace.
         """
+        source, destination, _ = delivery
         action = self._action_for(delivery, send_row[DATA])
         if self._watchers and action in (None, COPY):
-            self._show_to_watchers(delivery[0], delivery[1], send_row[DATA])
+            self._show_to_watchers(source, destination, send_row[DATA])
         if action is None:
             return False
+
         self.faults[INTERCEPTION] += 1
         if action == DROP:
-            self._log("drop", delivery[1], send_row[DATA], delivery[0], send_row[ID])
+            self._log("drop", destination, send_row[DATA], source, send_row[ID])
             self._note_loss(send_row, f"a rule is {self._last_rule}")
         else:
             self._held_rows[delivery] = send_row
@@ -179,76 +207,88 @@ class Interception(Runtime):
         The oldest drop or hold rule wins. If there is none, every matching copy rule applies.
         """
         source, destination, _ = delivery
-        rules = []
-        for one in self._rules:
-            if one._action != CRASH and one._selects(source, destination, message):
-                rules.append(one)
-        if not rules:
+        matching = []
+        for rule in self._rules:
+            if rule._action != CRASH and rule._selects(source, destination, message):
+                matching.append(rule)
+        if not matching:
             return None
-        rule = next((rule for rule in rules if rule._action != COPY), None)
-        for one in [rule] if rule else rules:
-            one.messages.append((source, destination, message))
-            if one._action != DROP:
-                one._held.append(delivery)
-        self._last_rule = rule.what if rule else ""
-        return rule._action if rule else COPY
 
-    def _note_loss(self, send_row: Any, reason: str) -> None:
+        for rule in matching:
+            if rule._action != COPY:
+                rule._record(delivery, message)
+                self._last_rule = rule.what
+                return rule._action
+
+        for rule in matching:
+            rule._record(delivery, message)
+        self._last_rule = ""
+        return COPY
+
+    def _note_loss(self, send_row: Row, reason: str) -> None:
         """Add a dropped message to ``lost_releases`` if a rule had released it."""
         if id(send_row) in self._released:
             message = f"{type(send_row[DATA]).__name__} from {send_row[NODE]} to {send_row[PEER]}"
             self.lost_releases.append(f"a released {message} was not delivered, because {reason}")
 
-    def _watch_sends(self) -> None:
+    def _watch_effects(self) -> None:
         """Wrap ``_apply`` to check each handler's sends and saves against the crash rules.
 
         The wrapper is installed on demand, so that it does not slow down runs without such rules.
         """
-        if "_apply" not in vars(self):
-            apply = self._apply
+        is_wrapped = "_apply" in vars(self)
+        if is_wrapped:
+            return
+        apply = self._apply
 
-            def watched(member: Member, effects: list[Effect]) -> None:
-                if self._observer is not None:
-                    self._observer(member.id, effects)
-                if member.crash_after is None:
-                    member.crash_after = self._crash_point(member, effects)
-                apply(member, effects)
+        def watched(member: Member, effects: list[Effect]) -> None:
+            if self._observer is not None:
+                self._observer(member.id, effects)
+            if member.crash_after is None:
+                member.crash_after = self._crash_point(member, effects)
+            apply(member, effects)
 
-            self._apply = watched  # type: ignore[method-assign]
+        self._apply = watched  # type: ignore[method-assign]
 
     def _crash_point(self, member: Member, effects: list[Effect]) -> int | None:
         """Return the number of effects after which a rule crashes the node, or None if no rule applies."""
         rules = [rule for rule in self._rules if rule._action == CRASH]
-        counted = (effect for effect in effects if effect[0] != "print") if rules else ()
-        saved = 0
-        for count, effect in enumerate(counted, 1):
-            if effect[0] == "save":
-                for rule in rules:
-                    if 0 < rule._saves == saved and rule._selects(member.id, member.id, None):
-                        rule.node = member.id
-                        rule.lift()
-                        return count - 1
-                saved += 1
-            if effect[0] != "send":
-                continue
-            for rule in rules:
-                if not rule._saves and rule._selects(member.id, *effect[1:]):
-                    rule.node = member.id
-                    rule.messages.append((member.id, effect[1], effect[2]))
-                    rule.lift()
-                    return count
-        return None
+        if not rules:
+            return None
+        return _trigger_crash_rule(rules, member.id, effects)
 
-    def _redeliver(self, source: NodeId, destination: NodeId, count: int) -> None:
-        if send_row := self._held_rows.get(
-            (source, destination, count)
-        ):  # a replay on changed code may try to release a message that was never held
+    def _redeliver(self, source: NodeId, destination: NodeId, sequence: int) -> None:
+        send_row = self._held_rows.get((source, destination, sequence))
+        if send_row:  # a replay on changed code may try to release a message that was never held
             self._released.add(id(send_row))
             self._deliver_now(source, destination, send_row)
 
-    def _deliver_now(self, source: NodeId, destination: NodeId, send_row: Any) -> None:
+    def _deliver_now(self, source: NodeId, destination: NodeId, send_row: Row) -> None:
         raise NotImplementedError
 
     def _announce(self, text: str) -> None:
         """Record a change in network conditions in the trace."""
         raise NotImplementedError
+
+
+def _trigger_crash_rule(rules: list[Rule], node: NodeId, effects: list[Effect]) -> int | None:
+    """Use up the first rule that one of `effects` triggers. Return the number of effects before the crash."""
+    without_prints = (effect for effect in effects if effect[0] != "print")
+    saves = 0
+    for index, effect in enumerate(without_prints):
+        if effect[0] == "save":
+            for rule in rules:
+                if rule._crashes_before_save(node, saves):
+                    rule.node = node
+                    rule.lift()
+                    return index
+            saves += 1
+        elif effect[0] == "send":
+            _, destination, message = effect
+            for rule in rules:
+                if rule._crashes_after_send(node, destination, message):
+                    rule.node = node
+                    rule.messages.append((node, destination, message))
+                    rule.lift()
+                    return index + 1
+    return None

@@ -22,6 +22,17 @@ Target = Callable[[Simulation], NodeId | None]
 """A function that returns the node to target now, such as the leader, primary or coordinator."""
 
 RECENT = 80
+"""The number of trace events that ``busiest`` looks at."""
+
+SWIZZLE_INTERVAL_MS = 15
+CHURN_INTERVAL_MS = 30
+SAVE_POLL_MS = 2
+SAVE_POLLS_MAX = 40
+CRASH_EFFECTS_MAX = 6
+"""A crash inside a handler comes after fewer than this many of its effects, such as sends and saves."""
+SKEW_MAX_MS = 200
+DRIFT_MAX_PPM = 100_000
+TORN_WRITE_RATE = 0.3
 
 
 def busiest(run: Simulation) -> NodeId | None:
@@ -29,7 +40,7 @@ def busiest(run: Simulation) -> NodeId | None:
     nodes = set(run.system.node_ids)
     recent = islice((row for row in reversed(run.trace.rows) if row[KIND] != "print"), RECENT)
     sent = Counter(row[NODE] for row in recent if row[KIND] == "send" and row[NODE] in nodes)
-    return max(sorted(sent), key=lambda id: sent[id]) if sent else None
+    return max(sorted(sent), key=lambda node: sent[node]) if sent else None
 
 
 class Nemesis:
@@ -54,70 +65,84 @@ class Nemesis:
         unknown = [kind for kind in kinds if kind not in KINDS]
         if unknown:
             raise ValueError(f"unknown fault {unknown[0]!r}; use one of {', '.join(sorted(KINDS))}")
-        self.run, self.kinds, self.target, self.aim = run, sorted(kinds), target, aim
-        self.chance = Stream(run.seed, "nemesis")
-        self._every, self._lasting, self._until_ms = every_ms, lasting_ms, until_ms
-        self._later(self.chance.between(*every_ms), self._strike)
+        self.run = run
+        self.kinds = sorted(kinds)
+        self.target = target
+        self.aim = aim
+        self.chance = Stream(run.seed, "nemesis")  # its random number generator
+        self._every_ms = every_ms
+        self._lasting_ms = lasting_ms
+        self._until_ms = until_ms
+        self._later(self.chance.between(*every_ms), self._inject_fault)
 
-    def _strike(self) -> None:
-        KINDS[self.chance.choice(self.kinds)](self)
-        self._later(self.chance.between(*self._every), self._strike)
+    def _inject_fault(self) -> None:
+        """Inject one random fault, and schedule the next."""
+        inject = KINDS[self.chance.choice(self.kinds)]
+        inject(self)
+        self._later(self.chance.between(*self._every_ms), self._inject_fault)
 
-    def _later(self, after_ms: float, action: Callable[..., object], *given: object) -> None:
-        self.run.at(self.run.now_ms + after_ms, self._act, action, *given)
+    def _later(self, after_ms: float, action: Callable[..., object], *arguments: object) -> None:
+        self.run.at(self.run.now_ms + after_ms, self._call_unless_ended, action, *arguments)
 
-    def _act(self, action: Callable[..., object], *given: object) -> None:
+    def _call_unless_ended(self, action: Callable[..., object], *arguments: object) -> None:
         if self.run.now_ms < self._until_ms:
-            action(*given)
+            action(*arguments)
 
-    def _repair_later(self, action: Callable[..., object], *given: object) -> None:
-        self._later(self.chance.between(*self._lasting), action, *given)
+    def _repair_later(self, action: Callable[..., object], *arguments: object) -> None:
+        self._later(self.chance.between(*self._lasting_ms), action, *arguments)
 
     def _victim(self) -> NodeId:
         aimed = self.target(self.run) if self.chance.chance(self.aim) else None
         return aimed or self.chance.choice(self.run.system.node_ids)
 
-    def _others(self, id: NodeId) -> list[NodeId]:
-        return [other for other in self.run.system.node_ids if other != id]
+    def _others(self, node: NodeId) -> list[NodeId]:
+        return [other for other in self.run.system.node_ids if other != node]
 
     # -- links ----------------------------------------------------------------------------------
 
     def _partition(self) -> None:
         side = self.chance.some(self.run.system.node_ids)
-        self.run.partition(side, [id for id in self.run.system.node_ids if id not in side])
+        self.run.partition(side, [node for node in self.run.system.node_ids if node not in side])
         self._repair_later(self.run.heal)
 
     def _isolate(self) -> None:
         """Partition one node from the others. Half of the time, clients can still reach it."""
-        id = self._victim()
+        node = self._victim()
         if self.chance.chance(0.5):
-            self.run.isolate(id)
+            self.run.isolate(node)
         else:
-            self.run.partition((id,), self._others(id))
+            self.run.partition((node,), self._others(node))
         self._repair_later(self.run.heal)
 
     def _one_way(self) -> None:
-        id = self._victim()
+        """Cut some of a node's links in one direction only."""
+        node = self._victim()
         outwards = self.chance.chance(0.5)
-        for other in self.chance.some(self._others(id) or [id]):
-            self.run.cut(*((id, other) if outwards else (other, id)))
+        for other in self.chance.some(self._others(node) or [node]):
+            if outwards:
+                self.run.cut(node, other)
+            else:
+                self.run.cut(other, node)
         self._repair_later(self.run.heal)
 
     def _bridge(self) -> None:
         """Partition the nodes into two halves, except for one bridge node that can reach both."""
         nodes = self.chance.some(self.run.system.node_ids)
-        nodes += [id for id in self.run.system.node_ids if id not in nodes]
+        nodes += [node for node in self.run.system.node_ids if node not in nodes]
         half = len(nodes) // 2
         self.run.partition(nodes[:half], nodes[half + 1 :])
         self._repair_later(self.run.heal)
 
     def _swizzle(self) -> None:
         """Isolate some nodes one by one, then reconnect them in another order (FoundationDB's swizzling)."""
-        stopped = self.chance.some(self.run.system.node_ids)
-        for place, id in enumerate(stopped):
-            self._later(place * 15, self.run.isolate, id)
-        for place, id in enumerate(sorted(stopped)):
-            self._later(len(stopped) * 15 + (place + 1) * self.chance.between(10, 90), self.run.heal, id)
+        isolated = self.chance.some(self.run.system.node_ids)
+        for index, node in enumerate(isolated):
+            self._later(index * SWIZZLE_INTERVAL_MS, self.run.isolate, node)
+
+        all_isolated_ms = len(isolated) * SWIZZLE_INTERVAL_MS
+        for index, node in enumerate(sorted(isolated)):
+            delay_ms = (index + 1) * self.chance.between(10, 90)
+            self._later(all_isolated_ms + delay_ms, self.run.heal, node)
 
     def _slow(self) -> None:
         self.run.slow(self._victim(), (50, self.chance.between(100, 500)))
@@ -129,47 +154,48 @@ class Nemesis:
         self._kill(self._victim())
 
     def _crash_within(self) -> None:
-        id = self._victim()
-        self.run.crash_within(id, self.chance.below(6))
-        self._repair_later(self.run.restart, id)
+        node = self._victim()
+        self.run.crash_within(node, self.chance.below(CRASH_EFFECTS_MAX))
+        self._repair_later(self.run.restart, node)
 
     def _kill_after_accepting(self) -> None:
         """Crash a node soon after its next save, while the new data is probably not yet replicated."""
-        id = self._victim()
-        saved = len(self.run.trace)
-        self._watch(id, saved, 40)
+        self._poll_for_save(self._victim(), len(self.run.trace), SAVE_POLLS_MAX)
 
-    def _watch(self, id: NodeId, seen: int, polls_left: int) -> None:
+    def _poll_for_save(self, node: NodeId, rows_seen: int, polls_left: int) -> None:
         rows = self.run.trace.rows
-        if any(row[KIND] == "save" and row[NODE] == id for row in rows[seen:]):
-            self._later(self.chance.between(0, 8), self._kill, id)
+        if any(row[KIND] == "save" and row[NODE] == node for row in rows[rows_seen:]):
+            self._later(self.chance.between(0, 8), self._kill, node)
         elif polls_left:
-            self._later(2, self._watch, id, len(rows), polls_left - 1)
+            self._later(SAVE_POLL_MS, self._poll_for_save, node, len(rows), polls_left - 1)
 
     def _churn(self) -> None:
-        for place, id in enumerate(self.chance.some(self.run.system.node_ids)):
-            self._later(place * 30, self.run.crash, id)
-            self._later(place * 30 + self.chance.between(1, 60), self.run.restart, id)
+        """Crash some nodes one after another, and restart each of them quickly."""
+        for index, node in enumerate(self.chance.some(self.run.system.node_ids)):
+            crash_ms = index * CHURN_INTERVAL_MS
+            self._later(crash_ms, self.run.crash, node)
+            self._later(crash_ms + self.chance.between(1, 60), self.run.restart, node)
 
     def _pause(self) -> None:
-        id = self._victim()
-        self.run.pause(id)
-        self._repair_later(self.run.resume, id)
+        node = self._victim()
+        self.run.pause(node)
+        self._repair_later(self.run.resume, node)
 
-    def _kill(self, id: NodeId) -> None:
-        self.run.crash(id)
-        self._repair_later(self.run.restart, id)
+    def _kill(self, node: NodeId) -> None:
+        self.run.crash(node)
+        self._repair_later(self.run.restart, node)
 
     def _clock(self) -> None:
-        skew_ms, drift = self.chance.between(-200, 200), self.chance.between(-100_000, 100_000)
-        self.run.set_clock(self._victim(), skew_ms=skew_ms, drift_ppm=drift)
+        skew_ms = self.chance.between(-SKEW_MAX_MS, SKEW_MAX_MS)
+        drift_ppm = self.chance.between(-DRIFT_MAX_PPM, DRIFT_MAX_PPM)
+        self.run.set_clock(self._victim(), skew_ms=skew_ms, drift_ppm=drift_ppm)
 
     # -- disks ----------------------------------------------------------------------------------
 
     def _lose_writes(self) -> None:
-        id = self._victim()
-        self.run.crash(id, disk="torn" if self.chance.chance(0.3) else "lost")
-        self._repair_later(self.run.restart, id)
+        node = self._victim()
+        self.run.crash(node, disk="torn" if self.chance.chance(TORN_WRITE_RATE) else "lost")
+        self._repair_later(self.run.restart, node)
 
 
 KINDS: dict[str, Callable[[Nemesis], None]] = {
@@ -194,31 +220,31 @@ LINKS = ("partition", "isolate", "one way", "bridge", "swizzle", "slow")
 NODES = ("crash", "crash within", "kill after accepting", "churn", "pause")
 """The kinds of node fault that a ``Nemesis`` can inject."""
 ON_LEADERS = ("isolate", "one way", "crash within", "kill after accepting")
+"""The kinds of fault that ``on_leaders`` chooses from."""
 
 
 def swarm(
     run: Simulation, until_ms: float, *, kinds: Sequence[str] = LINKS + NODES, target: Target = busiest
 ) -> Nemesis:
     """Inject a few kinds of faults until `until_ms`. Each seed gives different kinds and rates."""
-    chance = Stream(run.seed, "swarm")
-    few = chance.some(kinds)[: chance.between(1, 4)]
-    rates: dict[str, Any] = {
-        name: chance.choice((0, 0, 0.05, 0.2)) for name in ("loss", "duplication", "tail")
-    }
+    rng = Stream(run.seed, "swarm")
+    chosen_kinds = rng.some(kinds)[: rng.between(1, 4)]
+    rates: dict[str, Any] = {name: rng.choice((0, 0, 0.05, 0.2)) for name in ("loss", "duplication", "tail")}
     run.network.set_link(**rates)
-    least = chance.choice((20, 60, 200))
-    every_ms, lasting_ms = (least, 4 * least), chance.choice(((10, 60), (50, 400)))
+    least_ms = rng.choice((20, 60, 200))
+    every_ms = (least_ms, 4 * least_ms)
+    lasting_ms = rng.choice(((10, 60), (50, 400)))
     return Nemesis(
-        run, few, until_ms=until_ms, every_ms=every_ms, lasting_ms=lasting_ms, aim=0.4, target=target
+        run, chosen_kinds, until_ms=until_ms, every_ms=every_ms, lasting_ms=lasting_ms, aim=0.4, target=target
     )
 
 
 def on_leaders(run: Simulation, until_ms: float, *, target: Target = busiest) -> Nemesis:
     """Repeatedly partition or crash the leader. With some seeds, also drop or delay a few messages."""
-    chance = Stream(run.seed, "on leaders")
-    run.network.set_link(loss=chance.choice((0, 0.05)), tail=chance.choice((0, 0.1)))
-    few = chance.some(ON_LEADERS)
-    return Nemesis(run, few, until_ms=until_ms, every_ms=(60, 300), aim=0.9, target=target)
+    rng = Stream(run.seed, "on leaders")
+    run.network.set_link(loss=rng.choice((0, 0.05)), tail=rng.choice((0, 0.1)))
+    chosen_kinds = rng.some(ON_LEADERS)
+    return Nemesis(run, chosen_kinds, until_ms=until_ms, every_ms=(60, 300), aim=0.9, target=target)
 
 
 def calm(run: Simulation, only: Sequence[NodeId] = ()) -> None:
@@ -230,13 +256,13 @@ def calm(run: Simulation, only: Sequence[NodeId] = ()) -> None:
     nodes = only or run.system.node_ids
     run.network.set_link(loss=0, duplication=0, tail=0, corruption=0)
     run.heal()
-    for id in run.system.node_ids:
-        run.crash_within(id, None)
-        if id in nodes:
-            run.resume(id)
-            run.restart(id)
+    for node in run.system.node_ids:
+        run.crash_within(node, None)
+        if node in nodes:
+            run.resume(node)
+            run.restart(node)
         else:
-            run.crash(id)
+            run.crash(node)
 
 
 def recovers(

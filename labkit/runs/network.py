@@ -16,12 +16,16 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, fields, replace
 from enum import Enum
 from functools import lru_cache
-from itertools import permutations
+from itertools import permutations, product
 from typing import Any, TypeVar
 
 from labkit.nodes.message import NodeId, is_message
 
 T = TypeVar("T")
+
+DRAW_BITS = 53
+DRAW_RANGE = 1 << DRAW_BITS
+"""A *draw* is a random integer below this. ``draw * n >> DRAW_BITS`` scales it to an integer below n."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,30 +64,31 @@ class Stream:
 
     def below(self, limit: int) -> int:
         """Return a random integer from 0 to `limit` - 1."""
-        return self.bits(53) * limit >> 53
+        return self.bits(DRAW_BITS) * limit >> DRAW_BITS
 
     def between(self, least: int, most: int) -> int:
         """Return a random integer from `least` to `most`, inclusive."""
-        return least + (self.bits(53) * (most - least + 1) >> 53)
+        return least + (self.bits(DRAW_BITS) * (most - least + 1) >> DRAW_BITS)
 
     def chance(self, probability: float) -> bool:
         """Return True with the given probability. A probability of 0 does not consume a random number."""
-        return probability > 0 and self.bits(53) < int(probability * (1 << 53))
+        return probability > 0 and self.bits(DRAW_BITS) < int(probability * DRAW_RANGE)
 
     def choice(self, options: Sequence[T]) -> T:
         """Return a random element of `options`."""
-        return options[self.bits(53) * len(options) >> 53]
+        return options[self.bits(DRAW_BITS) * len(options) >> DRAW_BITS]
 
     def some(self, options: Sequence[T]) -> list[T]:
         """Return a random non-empty subset of `options`, in random order."""
-        left = list(options)
-        return [left.pop(self.below(len(left))) for _ in range(self.between(1, len(left)))]
+        remaining = list(options)
+        size = self.between(1, len(remaining))
+        return [remaining.pop(self.below(len(remaining))) for _ in range(size)]
 
 
 class Channel:
     """The state of one directed link: its settings as integers, its random stream, and whether it is cut.
 
-    Fault rates are stored as thresholds: a fault occurs if a 53-bit draw is below its threshold. A threshold
+    Fault rates are stored as thresholds: a fault occurs if a draw is below its threshold. A threshold
     of 0 skips the draw.
     """
 
@@ -93,9 +98,12 @@ class Channel:
     )  # fmt: skip
 
     def __init__(self, stream: Stream, link: Link, is_cut: bool, is_fifo: bool = False) -> None:
-        self.stream, self.bits = stream, stream.bits
-        self.count, self.is_cut = 0, is_cut
-        self.is_fifo, self.last_us = is_fifo, 0  # arrival time of the last message sent
+        self.stream = stream
+        self.bits = stream.bits
+        self.is_cut = is_cut
+        self.is_fifo = is_fifo
+        self.count = 0  # the number of deliveries scheduled, which is the latest sequence number
+        self.last_us = 0  # the arrival time of the last message sent
         self.link: Link | None = None
         self.tune(link)
 
@@ -104,21 +112,27 @@ class Channel:
         if link is self.link:
             return
         self.link = link
-        rates = link.loss, 0 if self.is_fifo else link.duplication, link.corruption, link.tail
-        delays_us, parts = _in_integers(*link.delay_ms, link.tail_ms, *rates)
-        self.least_us, self.most_us, self.span_us, self.tail_us = delays_us
-        self.loss, self.duplication, self.corruption, self.tail = parts
-        self.is_plain = not (self.is_fifo or any(rates))
+
+        duplication = 0 if self.is_fifo else link.duplication
+        rates = (link.loss, duplication, link.corruption, link.tail)
+        delays_us, thresholds = _in_integers(*link.delay_ms, link.tail_ms, *rates)
+        self.least_us, self.most_us, self.tail_us = delays_us
+        self.span_us = self.most_us - self.least_us + 1  # the number of possible delays
+        self.loss, self.duplication, self.corruption, self.tail = thresholds
+        self.is_plain = not (self.is_fifo or any(rates))  # the link does nothing but delay messages
 
 
 @lru_cache(maxsize=256)
 def _in_integers(least_ms: float, most_ms: float, tail_ms: float, *rates: float) -> tuple[list[int], ...]:
-    """Convert delays to microseconds and rates to 53-bit thresholds.
+    """Return the three delays in microseconds, and the rates as thresholds for a draw.
 
     The result is cached because most channels have the same settings.
     """
-    least, most, tail = (int(limit * 1000) for limit in (least_ms, most_ms, tail_ms))
-    return [least, most, most - least + 1, max(most, tail)], [int(rate * (1 << 53)) for rate in rates]
+    least_us = int(least_ms * 1000)
+    most_us = int(most_ms * 1000)
+    tail_us = max(most_us, int(tail_ms * 1000))
+    thresholds = [int(rate * DRAW_RANGE) for rate in rates]
+    return [least_us, most_us, tail_us], thresholds
 
 
 class Network:
@@ -127,7 +141,8 @@ class Network:
     def __init__(self, seed: object = 0, link: Link | None = None, *, fifo: bool = False) -> None:
         if fifo and link and link.duplication:
             raise ValueError("FIFO links never duplicate a message; remove either fifo or duplication")
-        self._seed, self._fifo = seed, fifo
+        self._seed = seed
+        self._fifo = fifo
         self._default = link or Link()
         self._links: dict[tuple[NodeId, NodeId], Link] = {}
         self.cut_links: set[tuple[NodeId, NodeId]] = set()
@@ -165,7 +180,9 @@ class Network:
     def partition(self, *groups: Iterable[NodeId]) -> None:
         """Cut both directions between nodes of different groups; nodes in no group keep all links."""
         for side, other in permutations(map(tuple, groups), 2):
-            self.cut_links.update((a, b) for a in side for b in other if a != b)
+            for source, destination in product(side, other):
+                if source != destination:
+                    self.cut_links.add((source, destination))
         self._tune_all()
 
     def heal(self, source: NodeId | None = None, destination: NodeId | None = None) -> None:
@@ -207,12 +224,12 @@ class Network:
     def channel(self, source: NodeId, destination: NodeId) -> Channel:
         """Return the channel from `source` to `destination`, creating it on first use."""
         ends = source, destination
-        found = self.channels.get(ends)
-        if found is None:
+        channel = self.channels.get(ends)
+        if channel is None:
             stream = Stream(self._seed, f"{source}>{destination}")
-            found = Channel(stream, self._link(ends), ends in self.cut_links, self._fifo)
-            self.channels[ends] = found
-        return found
+            channel = Channel(stream, self._link(ends), ends in self.cut_links, self._fifo)
+            self.channels[ends] = channel
+        return channel
 
     def arrivals(self, channel: Channel, message: Any) -> list[tuple[int, Any]]:
         """Return a message's deliveries as (delay in µs, content) pairs.
@@ -222,36 +239,42 @@ class Network:
         if channel.is_cut:
             self.faults["cut"] += 1
             return []
-        if channel.loss and channel.bits(53) < channel.loss:
+        if channel.loss and channel.bits(DRAW_BITS) < channel.loss:
             self.faults["loss"] += 1
             return []
-        if channel.duplication and channel.bits(53) < channel.duplication:
+        if channel.duplication and channel.bits(DRAW_BITS) < channel.duplication:
             self.faults["duplication"] += 1
             return [self._arrival(channel, message), self._arrival(channel, message)]
         return [self._arrival(channel, message)]
 
     def _arrival(self, channel: Channel, message: Any) -> tuple[int, Any]:
         bits = channel.bits
-        if channel.corruption and bits(53) < channel.corruption:
+        if channel.corruption and bits(DRAW_BITS) < channel.corruption:
             self.faults["corruption"] += 1
             message = corrupted(message, channel.stream)
-        if not (channel.tail and bits(53) < channel.tail):
-            return channel.least_us + (bits(53) * channel.span_us >> 53), message
-        self.faults["late"] += 1
-        return channel.stream.between(channel.most_us, channel.tail_us), message
+        if channel.tail and bits(DRAW_BITS) < channel.tail:
+            self.faults["late"] += 1
+            return channel.stream.between(channel.most_us, channel.tail_us), message
+        delay_us = channel.least_us + (bits(DRAW_BITS) * channel.span_us >> DRAW_BITS)
+        return delay_us, message
 
     def _link(self, ends: tuple[NodeId, NodeId]) -> Link:
-        if ends[0] == ends[1]:
-            return Link((0, 0))
+        """Return a link's current settings. A node's messages to itself have no delay and no faults."""
+        source, destination = ends
+        if source == destination:
+            return Link(delay_ms=(0, 0))
         link = self._links.get(ends, self._default)
-        slow = [self._slow[id] for id in ends if id in self._slow] if self._slow else ()
-        return replace(link, delay_ms=max(slow)) if slow else link
+        if source not in self._slow and destination not in self._slow:
+            return link
+        slowest = max(self._slow[node] for node in ends if node in self._slow)
+        return replace(link, delay_ms=slowest)
 
     def _tune_all(self) -> None:
         for ends in self.channels:
             self._tune(ends)
 
     def _tune(self, ends: tuple[NodeId, NodeId]) -> None:
+        """Bring a link's channel, if it has one yet, up to date with the link's settings."""
         if channel := self.channels.get(ends):
             channel.tune(self._link(ends))
             channel.is_cut = ends in self.cut_links
@@ -262,28 +285,39 @@ def corrupted(value: Any, stream: Stream, names: Sequence[NodeId] = ()) -> Any:
 
     A node id that is listed in `names` is replaced by another id from `names`.
     """
-    kind = type(value)
     if is_message(value):
-        return _with_one_changed(value, stream, names)
+        return _corrupted_message(value, stream, names)
+    if type(value) is tuple and value:
+        items = list(value)
+        index = stream.below(len(items))
+        items[index] = corrupted(items[index], stream, names)
+        return tuple(items)
+    if type(value) is str:
+        other_names = [name for name in names if name != value]
+        if value in names and other_names:
+            return stream.choice(other_names)
+        return value + "?"
+    return _corrupted_scalar(value, stream)
+
+
+def _corrupted_scalar(value: Any, stream: Stream) -> Any:
+    kind = type(value)
     if kind is bool:
         return not value
     if kind is int:
         return max(0, value + stream.choice((-1, 1))) if value else 1
     if kind is float:
         return value + 1
-    if kind is str:
-        others = [name for name in names if name != value] if value in names else []
-        return stream.choice(others) if others else value + "?"
     if kind is bytes:
         return bytes([value[0] ^ 1, *value[1:]]) if value else b"?"
-    if kind is tuple and value:
-        at = stream.below(len(value))
-        return (*value[:at], corrupted(value[at], stream, names), *value[at + 1 :])
-    return stream.choice(list(type(value))) if isinstance(value, Enum) else value
+    if isinstance(value, Enum):
+        return stream.choice(list(type(value)))
+    return value
 
 
-def _with_one_changed(message: Any, stream: Stream, names: Sequence[NodeId]) -> Any:
-    options = [f.name for f in fields(message) if getattr(message, f.name) not in (None, ())]
+def _corrupted_message(message: Any, stream: Stream, names: Sequence[NodeId]) -> Any:
+    """Corrupt one random field that is neither None nor an empty tuple."""
+    options = [field.name for field in fields(message) if getattr(message, field.name) not in (None, ())]
     if not options:
         return message
     name = stream.choice(options)

@@ -1,4 +1,7 @@
-"""Compare the servers' state at the end of a failed run, for its report."""
+"""Compare the servers' state at the end of a failed run, for its report.
+
+A *judge* is a check on a finished run. It may carry a *view*, which builds tables for its lab's protocol.
+"""
 
 from __future__ import annotations
 
@@ -41,22 +44,28 @@ def final_comparison(
 
     If the last step caused the failure, `last` is that step and its node's state before it.
     """
-    before, replicas = {last[0].node: last[1]} if last else {}, {}
-    for id in run.system.node_ids:
-        status = "up" if run.is_up(id) else "down"
-        replicas[id] = Replica.of(final.get(id, Snapshot()), run.storage(id), status, before.get(id))
-    title = (
-        f"Replicas after the last step: {last[0].text(is_timed=run.now_us is not None)}"
-        if last
-        else "Replicas at the end of the run"
-    )
-    what, marks = (violation.what, violation.marks) if violation else ("", ())
+    title = "Replicas at the end of the run"
+    before: dict[NodeId, Snapshot] = {}
+    if last:
+        step, state_before = last
+        before[step.node] = state_before
+        step_text = step.text(is_timed=run.now_us is not None)
+        title = f"Replicas after the last step: {step_text}"
+
+    replicas = {}
+    for node in run.system.node_ids:
+        status = "up" if run.is_up(node) else "down"
+        replicas[node] = Replica.of(final.get(node, Snapshot()), run.storage(node), status, before.get(node))
+
+    description = violation.what if violation else ""
+    marks = violation.marks if violation else ()
+    last_node = " ".join(before)
     return comparison(
         title,
         replicas,
-        f"{what} {' '.join(before)}",
-        lambda: protocol_tables(judge, run.system, run.trace.rows, what),
-        evidence_for(marks, moments),
+        about=f"{description} {last_node}",
+        own=lambda: protocol_tables(judge, run.system, run.trace.rows, description),
+        evidence=evidence_for(marks, moments),
     )
 
 

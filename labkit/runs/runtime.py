@@ -3,6 +3,9 @@
 A *member* is a node or a client, and its *handle* calls its handlers. A handler returns *effects*, such as
 sends and saves, which the runtime applies in order and records in the trace. A *fact* is a (key, value)
 claim; two values for one key violate an invariant. Subclasses decide when messages arrive and timers fire.
+
+Effects and trace rows are plain tuples, because a run creates millions of them. The first item of an effect
+is its kind, and ``nodes.events`` lists the other items.
 """
 
 from __future__ import annotations
@@ -28,6 +31,9 @@ from labkit.nodes.trace import KIND, KINDS, NODE, Event, Trace, event_of
 from labkit.runs.disk import Damage, Disk
 from labkit.runs.network import Stream
 
+MILLION = 1_000_000
+"""Clock drift is measured in parts per million (ppm)."""
+
 Derive = Callable[[Event], Iterable[tuple[Any, Any]]]
 """A function that derives facts from an event (such as a send), so that checks need not trust ``Node.facts``.
 
@@ -51,35 +57,51 @@ def is_disconnected(ends: Ends, crashed: NodeId, *, is_within_handler: bool) -> 
     Outgoing messages survive a crash inside a handler. If they were lost, no test could catch a node that
     sends a reply before it saves the corresponding state.
     """
-    return ends[1] == crashed or (ends[0] == crashed and not is_within_handler)
+    source, destination = ends
+    return destination == crashed or (source == crashed and not is_within_handler)
 
 
 class Member:
-    """The runtime's state for one node or client. ``incarnation`` counts its starts."""
+    """The runtime's state for one node or client."""
 
     __slots__ = (
-        "alarms", "busy", "calls", "crash_after", "disk", "drift_ppm", "handle", "held", "id", "incarnation",
-        "is_on_time", "paused", "seen", "serial", "skew_us", "timer_bits", "timers", "up", "waiting",
+        "alarms", "backlog", "busy", "calls", "crash_after", "disk", "drift_ppm", "handle", "id",
+        "incarnation", "is_on_time", "observation", "paused", "skew_us", "timer_bits", "timer_serial",
+        "timers", "up", "waiting",
     )  # fmt: skip
 
     def __init__(self, id: NodeId, handle: Handle, calls: tuple[Call, ...]) -> None:
-        self.id, self.handle, self.calls = id, handle, calls
+        self.id = id
+        self.handle = handle
         self.disk = Disk()
-        self.incarnation, self.up, self.paused = 0, False, False
-        self.held: list[tuple[Any, ...]] = []
-        self.timers: dict[Any, Any] = {}
-        self.alarms: dict[Any, Any] = {}
+        self.observation: dict[str, Any] | None = None  # its observable state, cached until its next step
+
+        # Crashes and pauses
+        self.incarnation = 0  # the number of times that it has started
+        self.up = False
+        self.crash_after: int | None = None  # it crashes after this many effects of its next handler
+        self.paused = False
+        self.backlog: list[tuple[Any, ...]] = []  # the events that came due while it was paused
+
+        # Timers. Each runtime decides what it stores for a pending timer.
+        self.timers: dict[Any, Any] = {}  # the pending timers, by name
+        self.alarms: dict[Any, tuple[int, int]] = {}  # the deadline of each timer's entry in the event queue
         self.timer_bits: Callable[[int], int]  # random bits for timer delays; unset in untimed runs
-        self.serial = 0
-        self.skew_us = self.drift_ppm = 0
-        self.is_on_time = True
-        self.crash_after: int | None = None
-        self.waiting, self.busy = 0, False  # index of the next operation; whether one is in flight
-        self.seen: dict[str, Any] | None = None
+        self.timer_serial = 0  # the number of times that it has set a timer
+
+        # The local clock
+        self.skew_us = 0
+        self.drift_ppm = 0
+        self.is_on_time = True  # it has neither skew nor drift
+
+        # A client's workload
+        self.calls = calls
+        self.waiting = 0  # the index in ``calls`` of the next operation
+        self.busy = False  # an operation is in flight
 
     def clock_us(self, now_us: int) -> int:
         """Convert virtual time to this node's local time, with its skew and drift."""
-        return now_us + self.skew_us + now_us * self.drift_ppm // 1_000_000
+        return now_us + self.skew_us + now_us * self.drift_ppm // MILLION
 
 
 class Runtime:
@@ -99,28 +121,34 @@ class Runtime:
     ) -> None:
         refuse_while_loading()
         self.program: Program = LocalProgram.of(program) if isinstance(program, type) else program
-        self.system, self.seed = system, seed
-        self.now_us: int | None = None
+        self.system = system
+        self.seed = seed
+        self.now_us: int | None = None  # virtual time; None in an untimed run
+
         self.history = History()
-        self.trace = Trace(id for id, _ in system.members)
+        self.trace = Trace(member_id for member_id, _ in system.members)
         self.facts = FactBook()
         self.faults: Counter[str] = Counter()
         self.fault_details: dict[int, Any] = {}
         """Details by trace index: disk damage for a crash; cut links and clock skews for other faults."""
         self.violation: Violation | None = None
-        self.events = 0
+        self.events = 0  # the number of handler calls so far
         self.interrupted: list[Effect] = []
         """All effects of the latest handler in which a node crashed, including those that never happened."""
+
         self._rows = self.trace.rows
-        self._derive, self._events_max = tuple(derive), events_max
+        self._derive = tuple(derive)
+        self._events_max = events_max
         self._derive_by_kind = by_kind(self._derive)
-        self._sent = 0
-        self._leading: dict[NodeId, bool] | None = None
-        self._members = Members()
-        nodes, calls = system.node_ids, dict(system.workload)
-        for id, role in system.members:
-            handle = self.program.handle(role, id, nodes, self.trace.nodes, str(seed))
-            self._members[id] = Member(id, handle, calls.get(id, ()))
+        self._sent = 0  # the number of messages sent, which is also the id of the latest one
+        self._leading: dict[NodeId, bool] | None = None  # None until ``track_leaders`` is called
+
+        self._members: dict[NodeId, Member] = Members()
+        node_ids = system.node_ids
+        calls = dict(system.workload)
+        for member_id, role in system.members:
+            handle = self.program.handle(role, member_id, node_ids, self.trace.nodes, str(seed))
+            self._members[member_id] = Member(member_id, handle, calls.get(member_id, ()))
 
     @property
     def derive(self) -> tuple[Derive, ...]:
@@ -141,9 +169,9 @@ class Runtime:
         member = self._members[id]
         if not member.up:
             return {}
-        if member.seen is None:  # cached, because ``run_until`` conditions call this after every event
-            member.seen = member.handle.observe()
-        return member.seen.copy()
+        if member.observation is None:  # cached, because ``run_until`` conditions call this after every event
+            member.observation = member.handle.observe()
+        return member.observation.copy()
 
     def handle(self, id: NodeId) -> Handle:
         """Return a member's handle, for direct inspection."""
@@ -187,7 +215,7 @@ class Runtime:
         raise NotImplementedError
 
     def _may_invoke(self, member: Member, first: bool) -> None:
-        """Called when a client is idle and has another operation to invoke."""
+        """Schedule an idle client's next operation. `first` is false if its previous one has just ended."""
         raise NotImplementedError
 
     def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
@@ -196,66 +224,83 @@ class Runtime:
 
     # -- shared code ----------------------------------------------------------------------------
 
-    def _boot(self, id: NodeId) -> None:
-        member = self._members[id]
-        member.up, member.paused, member.incarnation = True, False, member.incarnation + 1
-        self._log("start", id, None, None, member.incarnation)
+    def _boot(self, member_id: NodeId) -> None:
+        """Start or restart a member from its stable storage."""
+        member = self._members[member_id]
+        member.up = True
+        member.paused = False
+        member.incarnation = member.incarnation + 1
+        self._log("start", member_id, None, None, member.incarnation)
         effects = member.handle.start(dict(member.disk.fields), member.incarnation, self._clock_us(member))
         self._apply(member, effects)
         if member.incarnation == 1 and member.calls:
             self._may_invoke(member, first=True)
 
     def _invoke(self, member: Member) -> None:
-        f, key, value = member.calls[member.waiting]
-        operation = self.history.invoke(member.id, f, key, value, time_us=self.now_us)
-        member.waiting, member.busy = member.waiting + 1, True
-        self._log("invoke", member.id, (f, key, value), None, operation.id)
+        """Start a client's next operation."""
+        function, key, value = member.calls[member.waiting]
+        operation = self.history.invoke(member.id, function, key, value, time_us=self.now_us)
+        member.waiting = member.waiting + 1
+        member.busy = True
+        self._log("invoke", member.id, (function, key, value), None, operation.id)
         self._apply(member, member.handle.invoke(operation, self._clock_us(member)))
 
     def _apply(self, member: Member, effects: list[Effect]) -> None:
         """Apply a handler's effects in order. This is the hot path of a run."""
         self.events += 1
-        member.seen = None
-        first = len(self._rows) - 1
+        member.observation = None
+        first_row = len(self._rows) - 1  # the event that called the handler
+
         crash_after = member.crash_after
         if crash_after is not None:
+            member.crash_after = None
             self.interrupted = effects
-            member.crash_after, effects = None, before_crash(effects, crash_after)
-        id = member.id
+            effects = before_crash(effects, crash_after)
+
         for effect in effects:
             if effect[0] == "send":
-                self._send(id, effect[1], effect[2])
+                _, destination, message = effect
+                self._send(member.id, destination, message)
             elif effect[0] == "set_timer":
-                self._set_timer(member, effect[1], effect[2], effect[3])
+                _, name, least_us, most_us = effect
+                self._set_timer(member, name, least_us, most_us)
             else:
-                self._effect(member, effect)
+                self._apply_effect(member, effect)
+
         if crash_after is not None:
             self._crash(member, count_effects(effects))
         if self._leading is not None:
-            self._note_leader(member, first, self._leading)
+            self._note_leader(member, first_row, self._leading)
         if self._derive and self.violation is None:
-            self._derive_facts(first)
+            self._derive_facts(first_row)
         if self.events >= self._events_max:
-            self._break(STORM, f"still running after {self.events:,} events: probably a message storm")
+            self._report_violation(
+                STORM, f"still running after {self.events:,} events: probably a message storm"
+            )
 
-    def _effect(self, member: Member, effect: Effect) -> None:
+    def _apply_effect(self, member: Member, effect: Effect) -> None:
+        """Apply an effect other than the two most frequent ones, which ``_apply`` handles itself."""
         if effect[0] == "save":
-            member.disk.save(effect[1])
-            self._log("save", member.id, effect[1])
+            _, fields = effect
+            member.disk.save(fields)
+            self._log("save", member.id, fields)
         elif effect[0] == "fact":
-            self._log("fact", member.id, effect[1:])
-            self._state(effect[1], effect[2], member.id)
+            _, key, value = effect
+            self._log("fact", member.id, (key, value))
+            self._state(key, value, member.id)
         elif effect[0] == "cancel_timer":
-            member.timers.pop(effect[1], None)
-            self._log("cancel_timer", member.id, effect[1])
+            _, name = effect
+            member.timers.pop(name, None)
+            self._log("cancel_timer", member.id, name)
         elif effect[0] == "ok":
-            self._respond(member, "ok", effect[1], effect[2])
+            _, operation_id, result = effect
+            self._respond(member, "ok", operation_id, result)
         elif effect[0] == "fail" or effect[0] == "info":
-            self._respond(member, effect[0], effect[1])
+            self._respond(member, effect[0], operation_id=effect[1])
         else:
-            self._rare_effect(member, effect)
+            self._apply_rare_effect(member, effect)
 
-    def _rare_effect(self, member: Member, effect: Effect) -> None:
+    def _apply_rare_effect(self, member: Member, effect: Effect) -> None:
         if effect[0] == "fault":
             self.faults[effect[1]] += 1
             return
@@ -263,45 +308,64 @@ class Runtime:
         if effect[0] == "sync":
             member.disk.sync()
         elif effect[0] == "error":
-            self._break(RAISED, effect[1])
+            self._report_violation(RAISED, effect[1])
         elif effect[0] == "unwritten":
-            self._break(UNWRITTEN, effect[1])
+            self._report_violation(UNWRITTEN, effect[1])
 
-    def _respond(self, member: Member, kind: Kind, operation: int, result: Any = None) -> None:
-        self._log(kind, member.id, result, None, operation)
-        given = (operation, result) if kind == "ok" else (operation,)
+    def _respond(self, member: Member, kind: Kind, operation_id: int, result: Any = None) -> None:
+        """End a client's operation as "ok", "fail" or "info" (outcome unknown), and schedule its next."""
+        self._log(kind, member.id, result, None, operation_id)
+        arguments = (operation_id, result) if kind == "ok" else (operation_id,)
         try:
-            getattr(self.history, kind)(*given, time_us=self.now_us)
+            getattr(self.history, kind)(*arguments, time_us=self.now_us)
         except ValueError as error:
-            self._break(RAISED, f"{member.id}: {error}")
+            self._report_violation(RAISED, f"{member.id}: {error}")
+
         member.busy = False
         if member.waiting < len(member.calls):
             self._may_invoke(member, first=False)
 
     def _crash(self, member: Member, within: int | None, damage: Damage = "kept") -> None:
-        member.up, member.paused = False, False
-        member.timers, member.alarms, member.held = {}, {}, []
-        self.faults["crash" if within is None else "crash within a handler"] += 1
-        self._log("crash", member.id, None if within is None else "within", None, within or 0)
+        """Crash a member, between two handlers if `within` is None, or else after that many effects."""
+        member.up = False
+        member.paused = False
+        member.timers = {}
+        member.alarms = {}
+        member.backlog = []
+
+        if within is None:
+            self.faults["crash"] += 1
+            self._log("crash", member.id)
+        else:
+            self.faults["crash within a handler"] += 1
+            self._log("crash", member.id, "within", id=within)
         self.fault_details[len(self._rows) - 1] = damage
         if self._leading is not None:
             self._note_leader(member, len(self._rows) - 1, self._leading)
+
         self._disconnect(member.id, is_within_handler=within is not None)
+        self._damage_disk(member, damage)
+
+    def _damage_disk(self, member: Member, damage: Damage) -> None:
         if damage == "kept":
             member.disk.sync()
             return
-        lost = member.disk.crash(damage, Stream(self.seed, f"disk of {member.id}, life {member.incarnation}"))
-        if lost:
+        rng = Stream(self.seed, f"disk of {member.id}, life {member.incarnation}")
+        loss = member.disk.crash(damage, rng)
+        if loss:
             self.faults[f"disk {damage}"] += 1
-            self._log("note", member.id, lost)
+            self._log("note", member.id, loss)
 
-    def _disconnect(self, id: NodeId, *, is_within_handler: bool) -> None:
+    def _disconnect(self, member_id: NodeId, *, is_within_handler: bool) -> None:
+        """Break a member's FIFO links, which loses their messages. Other links are not affected."""
         if self.system.fifo:
-            self._lose_messages(lambda ends: is_disconnected(ends, id, is_within_handler=is_within_handler))
+            self._lose_messages(
+                lambda ends: is_disconnected(ends, member_id, is_within_handler=is_within_handler)
+            )
 
-    def _derive_facts(self, first: int) -> None:
+    def _derive_facts(self, first_row: int) -> None:
         functions = self._derive_by_kind
-        for row in self._rows[first:]:
+        for row in self._rows[first_row:]:
             if row[KIND] in functions:
                 event = event_of(row)
                 for derive in functions[row[KIND]]:
@@ -309,16 +373,18 @@ class Runtime:
                         self._state(key, value, row[NODE])
 
     def _state(self, key: Any, value: Any, node: NodeId) -> None:
+        """Record a fact that `node` states, and a violation if it contradicts an earlier fact."""
         violation = self.facts.state(key, value, node, len(self._rows) - 1)
         if violation and self.violation is None:
             self.violation = violation
 
-    def _break(self, rule: str, what: str) -> None:
+    def _report_violation(self, rule: str, description: str) -> None:
+        """Record a violation at the latest event, unless there already is one."""
         if self.violation is None:
-            self.violation = Violation(rule, what, len(self._rows) - 1)
+            self.violation = Violation(rule, description, len(self._rows) - 1)
             if rule == UNWRITTEN:
                 self.history.unwritten = self.violation.exercise
-                stops.report(what)
+                stops.report(description)
 
     def _clock_us(self, member: Member) -> int | None:
         return None if self.now_us is None else member.clock_us(self.now_us)
@@ -326,6 +392,7 @@ class Runtime:
     def _log(
         self, kind: Kind, node: NodeId, data: Any = None, peer: NodeId | None = None, id: int = 0
     ) -> None:
+        """Append an event to the trace. ``nodes.trace`` lists what the fields mean for each kind."""
         self._rows.append((self.now_us, kind, node, peer, data, id))
 
 
@@ -336,5 +403,5 @@ def count_effects(effects: list[Effect]) -> int:
 
 def before_crash(effects: list[Effect], count: int) -> list[Effect]:
     """Return the first `count` effects. Prints do not count, so a debug print does not move the crash."""
-    places = [place for place, effect in enumerate(effects) if effect[0] != "print"]
-    return effects[: places[count]] if count < len(places) else effects
+    indexes = [index for index, effect in enumerate(effects) if effect[0] != "print"]
+    return effects[: indexes[count]] if count < len(indexes) else effects

@@ -7,6 +7,13 @@ omission.
 
 The recorded script repeats the run without the scenario's code. This is needed because students do not have
 the code of hidden checks.
+
+A script is a dict of JSON texts:
+
+- "link": the initial link settings.
+- "calls": each call of the scenario, as (time, events processed at that time, method, arguments, options).
+- "fates": for each delivery that a message rule selected, whether it was dropped, held or copied.
+- "crashes": for each handler in which a rule crashed its node, the number of effects before the crash.
 """
 
 from __future__ import annotations
@@ -27,15 +34,17 @@ from labkit.nodes.system import System, sides_of
 from labkit.runs.interception import CRASH, INTERCEPTION, Delivery, Rule
 from labkit.runs.network import Channel, Link, Network
 from labkit.runs.runtime import Derive, Member
-from labkit.runs.simulation import CONTROL, LATE_COPY, Simulation
+from labkit.runs.simulation import CONTROL, LATE_COPY, TIME, PendingEvent, Simulation
 
 Omission = tuple[str, int, int]
 """A set of events to omit: (FAULTS, OPERATIONS or a single kind, first microsecond, last microsecond)."""
 
 FOREVER = 1 << 52
+"""A time in microseconds that is later than the end of any run."""
 POLL_COST = 5
 """The amount that each call of ``run`` adds to ``cost``, for the scenario's own work between calls."""
-FAULTS, OPERATIONS = "faults", "operations"
+FAULTS = "faults"
+OPERATIONS = "operations"
 """The two groups of events that can be omitted.
 
 Each group has several *kinds*: a fault's key in ``Simulation.faults``, or "operations of c1" for client c1.
@@ -86,23 +95,27 @@ class ScriptedSimulation(Simulation):
         """By time, the partitions that were made through ``network``. They are never omitted."""
         self.cuts_at: dict[int, frozenset[Ends]] = {}
         """By time, the links that were cut after the scenario's last call at that time."""
-        self._work, self._stop = 0, stop
-        self._link = link or Link()
-        self._calls: list[tuple[Any, ...]] = []
+        self.rules_at: dict[int, Rule] = {}
+        """The message rules, by the row that announces them."""
+
+        self._work = 0  # the part of ``cost`` that the trace does not show
+        self._stop = stop
         self._omitted: dict[str, list[tuple[int, int]]] = {}
         for kind, first_us, last_us in omitted:
             self._omitted.setdefault(kind, []).append((first_us, last_us))
-        self._instant_us, self._played, self._is_nested = 0, 0, False
-        self.rules_at: dict[int, Rule] = {}
-        """The message rules, by the row that announces them."""
+
+        # The parts of the script
+        self._link = link or Link()
+        self._calls: list[tuple[Any, ...]] = []
         self._fates: dict[Delivery, str] = {}
-        self._crashes: dict[tuple[NodeId, int], int] = {}
-        self._methods: dict[str, Callable[..., None]] = {}
-        owners = (self, "", METHODS + RULE_METHODS), (self.network, "network.", NETWORK_METHODS)
-        for owner, prefix, names in owners:
-            for name in names:
-                self._methods[prefix + name] = self._recording(prefix + name, getattr(owner, name))
-                setattr(owner, name, self._methods[prefix + name])
+        self._crashes: dict[tuple[NodeId, int], int] = {}  # by (node, number of earlier events in the run)
+
+        self._instant_us = 0  # the time of the latest event
+        self._events_at_instant = 0
+        self._is_nested = False  # a recorded method is running, so the calls that it makes are not recorded
+        self._methods: dict[str, Callable[..., None]] = {}  # by their names in a script
+        self._record_calls(self, METHODS + RULE_METHODS)
+        self._record_calls(self.network, NETWORK_METHODS, prefix="network.")
         self.network.arrivals = self._arrivals  # type: ignore[method-assign]
 
     @property
@@ -121,7 +134,7 @@ class ScriptedSimulation(Simulation):
 
     def injected_of(self, group: str) -> list[Injected]:
         """Return the injected events that belong to `group`: FAULTS, OPERATIONS or a single kind."""
-        return [one for one in self.injected if group in (one.kind, group_of(one.kind))]
+        return [event for event in self.injected if group in (event.kind, group_of(event.kind))]
 
     def timers(self, id: NodeId) -> list[Any]:
         """Return the names of the pending timers of node `id`."""
@@ -131,7 +144,10 @@ class ScriptedSimulation(Simulation):
         """Encode the link settings, the scenario's calls and the rules' decisions as JSON, for ``follow``."""
         link = {name: getattr(self._link, name) for name in Link.__slots__}
         calls = [*self._calls, (*self._position(), "end", (), ())]
-        script: dict[str, Any] = {"link": canonical(link), "calls": [canonical(encode(one)) for one in calls]}
+        script: dict[str, Any] = {
+            "link": canonical(link),
+            "calls": [canonical(encode(call)) for call in calls],
+        }
         for name, decisions in ("fates", self._fates), ("crashes", self._crashes):
             if decisions:
                 script[name] = canonical([[*key, value] for key, value in decisions.items()])
@@ -139,31 +155,49 @@ class ScriptedSimulation(Simulation):
 
     def follow(self, script: Mapping[str, Any], classes: Mapping[str, type]) -> None:
         """Replay the calls of a script at their recorded times. Raise ValueError for an invalid script."""
-        self._fates = {(a, b, count): fate for a, b, count, fate in json.loads(script.get("fates", "[]"))}
-        self._crashes = {(id, event): count for id, event, count in json.loads(script.get("crashes", "[]"))}
+        fates = json.loads(script.get("fates", "[]"))
+        self._fates = {(source, destination, sequence): fate for source, destination, sequence, fate in fates}
+        crashes = json.loads(script.get("crashes", "[]"))
+        self._crashes = {(node, event): count for node, event, count in crashes}
         self._is_intercepting = bool(self._fates)
-        self._watch_sends()
+        self._watch_effects()
+
         with without_collection():
             for call in script["calls"]:
-                time_us, played, name, arguments, options = decode(json.loads(call), classes)
-                while self._heap and self.violation is None and self._is_due(time_us, played):
-                    self._play(heappop(self._heap))
-                if self.violation is None:
-                    self.now_us = max(self.now_us, time_us)
+                time_us, event_count, name, arguments, options = decode(json.loads(call), classes)
+                self._run_to_position(time_us, event_count)
                 if name in self._methods:
                     self._methods[name](*arguments, **dict(options))
                 elif name != "end":
                     raise ValueError(f"the script has an unknown action {name!r}")
 
-    def _is_due(self, time_us: int, played: int) -> bool:
-        so_far = self._played if self._instant_us == time_us else 0
-        return bool((self._heap[0][0], so_far) < (time_us, played))
+    def _run_to_position(self, time_us: int, event_count: int) -> None:
+        """Process all events before `time_us`, and the first `event_count` events at that time."""
+        while self._heap and self.violation is None:
+            next_position = (self._heap[0][TIME], self._events_at(time_us))
+            if next_position >= (time_us, event_count):
+                break
+            self._play(heappop(self._heap))
+        if self.violation is None:
+            self.now_us = max(self.now_us, time_us)
+
+    def _events_at(self, time_us: int) -> int:
+        return self._events_at_instant if self._instant_us == time_us else 0
 
     def _position(self) -> tuple[int, int]:
         """Return the current time in microseconds, and the number of events processed at that instant."""
-        return self.now_us, self._played if self._instant_us == self.now_us else 0
+        return self.now_us, self._events_at(self.now_us)
+
+    def _record_calls(self, owner: object, names: Iterable[str], prefix: str = "") -> None:
+        """Replace the named methods of `owner` with wrappers that record their calls."""
+        for name in names:
+            wrapper = self._recording(prefix + name, getattr(owner, name))
+            self._methods[prefix + name] = wrapper
+            setattr(owner, name, wrapper)
 
     def _recording(self, name: str, method: Callable[..., None]) -> Callable[..., None]:
+        """Wrap `method`, so that each call is either omitted, or added to the script and made."""
+
         def record(*arguments: Any, **options: Any) -> None:
             if self._is_nested:
                 return method(*arguments, **options)
@@ -171,23 +205,30 @@ class ScriptedSimulation(Simulation):
                 return None
             if name.endswith("partition"):
                 arguments = tuple(sides_of(arguments))
-            kind = f"{OPERATIONS} of {arguments[0]}" if name == "invoke" and arguments else FAULT_OF.get(name)
+            kind = _kind_of_call(name, arguments)
             if kind and self._omits(kind):
                 return None
+
             self._calls.append((*self._position(), name, _plain(arguments), _plain(tuple(options.items()))))
-            row, self._is_nested = len(self._rows), True
+            row = len(self._rows)
+            self._is_nested = True
             try:
                 method(*arguments, **options)
             finally:
                 self._is_nested = False
-            if name in FAULT_OF and len(self._rows) > row:
-                self.injected.append(Injected(FAULT_OF[name], self.now_us, row))
-            if name in ("network.cut", "network.partition"):
-                self.direct_cuts[self.now_us] = Injected("partition", self.now_us, row)
-            self.cuts_at[self.now_us] = self.network.cuts
+            self._note_faults_of_call(name, row)
             return None
 
         return record
+
+    def _note_faults_of_call(self, name: str, row: int) -> None:
+        """Record what a call of the method `name` has injected. Before it, the trace had `row` rows."""
+        had_effect = len(self._rows) > row
+        if name in FAULT_OF and had_effect:
+            self.injected.append(Injected(FAULT_OF[name], self.now_us, row))
+        if name in ("network.cut", "network.partition"):
+            self.direct_cuts[self.now_us] = Injected("partition", self.now_us, row)
+        self.cuts_at[self.now_us] = self.network.cuts
 
     def _omits(self, kind: str) -> bool:
         intervals = (*self._omitted.get(kind, ()), *self._omitted.get(group_of(kind), ()))
@@ -202,37 +243,43 @@ class ScriptedSimulation(Simulation):
 
     def _add(self, rule: Rule) -> Rule:
         """Install a rule unless it is omitted. Crash rules are omitted later, in ``_crash_point``."""
-        is_kept = rule._action == CRASH or (
-            not self.violation and self._injects(INTERCEPTION, len(self._rows))
-        )
-        if not is_kept:
+        if rule._action == CRASH:
+            return super()._add(rule)
+        if self.violation or not self._injects(INTERCEPTION, len(self._rows)):
             return rule
-        if rule._action != CRASH:
-            self.rules_at[len(self._rows)] = rule
+        self.rules_at[len(self._rows)] = rule
         return super()._add(rule)
 
     def _action_for(self, delivery: Delivery, message: Any) -> str | None:
+        """Record the rules' decision on a message. A replay has no rules, and uses the recorded one."""
         if action := super()._action_for(delivery, message):
             self._fates[delivery] = action
         return self._fates.get(delivery)
 
     def _crash_point(self, member: Member, effects: list[Effect]) -> int | None:
-        if self._rules and not self._omits("crash") and (count := super()._crash_point(member, effects)):
-            self._crashes[member.id, self.events] = count
+        """Record where a rule crashes the node. A replay has no rules, and uses the recorded point."""
+        if self._rules and not self._omits("crash"):
+            effect_count = super()._crash_point(member, effects)
+            if effect_count:
+                self._crashes[member.id, self.events] = effect_count
         return self._crashes.get((member.id, self.events))
 
-    def _play(self, item: tuple[Any, ...]) -> None:
+    def _play(self, event: PendingEvent) -> None:
         self._work += 1
-        time_us, kind, source, _, _, _ = item
-        if kind != CONTROL or not source:  # ``at`` callbacks are not replayed, so do not count them
-            self._played = self._played + 1 if time_us == self._instant_us else 1
+        time_us, kind, source, _, _, _ = event
+        if kind == CONTROL and source:
+            pass  # ``at`` callbacks are not replayed, so do not count them
+        elif time_us == self._instant_us:
+            self._events_at_instant += 1
+        else:
             self._instant_us = time_us
-        super()._play(item)
+            self._events_at_instant = 1
+        super()._play(event)
 
     def _invoke(self, member: Member) -> None:
         if self._injects(f"{OPERATIONS} of {member.id}", len(self._rows)):
             return super()._invoke(member)
-        member.waiting += 1
+        member.waiting += 1  # skip the omitted operation
         if member.waiting < len(member.calls):
             self._may_invoke(member, first=False)
         return None
@@ -241,15 +288,18 @@ class ScriptedSimulation(Simulation):
         if member.crash_after is not None and not self._injects("crash", len(self._rows) - 1):
             member.crash_after = None
         super()._apply(member, effects)
-        if self._stop and self.events == self._stop[0]:
-            self.violation = replace(self._stop[1], at=len(self._rows) - 1)
+        if self._stop:
+            last_event, violation = self._stop
+            if self.events == last_event:
+                self.violation = replace(violation, at=len(self._rows) - 1)
 
     def _arrivals(self, channel: Channel, message: Any) -> list[tuple[int, Any]]:
         """Like ``Network.arrivals``, but without the omitted faults.
 
         A fault is drawn first and then undone, so that later messages get the same random numbers.
         """
-        copies, row = Network.arrivals(self.network, channel, message), len(self._rows) - 1
+        copies = Network.arrivals(self.network, channel, message)
+        row = len(self._rows) - 1
         usual_us = (channel.least_us + channel.most_us) // 2
 
         def is_undone(kind: str) -> bool:
@@ -259,16 +309,28 @@ class ScriptedSimulation(Simulation):
             return True
 
         if not copies:
-            return [(usual_us, message)] if not channel.is_cut and is_undone("loss") else []
+            if not channel.is_cut and is_undone("loss"):
+                return [(usual_us, message)]
+            return []
         if len(copies) > 1 and is_undone("duplication"):
             copies = copies[:1]
-        return [
-            (
-                usual_us if delay_us > channel.most_us and is_undone("late") else delay_us,
-                message if content is not message and is_undone("corruption") else content,
-            )
-            for delay_us, content in copies
-        ]
+
+        arrivals = []
+        for delay_us, content in copies:
+            if delay_us > channel.most_us and is_undone("late"):
+                delay_us = usual_us
+            if content is not message and is_undone("corruption"):
+                content = message
+            arrivals.append((delay_us, content))
+        return arrivals
+
+
+def _kind_of_call(name: str, arguments: Sequence[Any]) -> str | None:
+    """Return the kind of fault or operation that a call injects, or None if it is never omitted."""
+    if name == "invoke" and arguments:
+        client = arguments[0]
+        return f"{OPERATIONS} of {client}"
+    return FAULT_OF.get(name)
 
 
 def group_of(kind: str) -> str:
@@ -282,6 +344,7 @@ def link_of(script: Mapping[str, Any]) -> Link:
 
 
 def _plain(value: Any) -> Any:
+    """Convert lists to tuples and network changes to strings, as in the fields of a message."""
     if isinstance(value, NetworkChange):
         return str(value)
     return tuple(map(_plain, value)) if type(value) in (list, tuple) else value

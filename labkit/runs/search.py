@@ -5,6 +5,10 @@ duplication. The search uses subsumption: it skips a state if an earlier state h
 at least the same messages. This is sound because messages may be lost. As in DSLabs, deep bugs are reached in
 stages: search until a goal holds, then start a new search from that state.
 
+A global state is a pair: the local state of each node and client, and ``emitted``, an int that is the bit set
+of the sent messages, asserted facts and remaining restarts. ``states`` computes the transitions (*edges*). A
+*place* is the index of a node or client among the local states.
+
 With FIFO links the network is a queue per link instead (``fifo``). This gives many more states.
 
 The search checks invariants (see ``nodes.facts``), but not properties of client histories such as
@@ -41,7 +45,8 @@ WORK_MAX = 2
 Without this limit, an endless exchange of replies would take minutes. Most searches use a tenth of the limit.
 """
 
-COMPLETE, INCOMPLETE = "search complete within the bounds", "search incomplete"
+COMPLETE = "search complete within the bounds"
+INCOMPLETE = "search incomplete"
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,35 +89,43 @@ class Found:
 
     def __str__(self) -> str:
         size = f"{self.states:,} states explored with {self.handlers:,} handler calls"
-        end = COMPLETE if self.is_complete else INCOMPLETE
-        end = "violation found" if self.violation else end
+        if self.violation:
+            outcome = "violation found"
+        elif self.is_complete:
+            outcome = COMPLETE
+        else:
+            outcome = INCOMPLETE
         beyond = f" ({self.bounded:,} transitions exceeded the bounds)" if self.bounded else ""
-        return f"{size}, {end}{beyond}"
+        return f"{size}, {outcome}{beyond}"
 
 
 class Search:
     """One breadth-first search: its states in order of discovery, each with the edge from its parent."""
 
     def __init__(self, space: Space, start: Global, path: tuple[Step, ...] = ()) -> None:
-        self.space, self._path = space, path
+        self.space = space
+        self._path = path  # the steps that led to `start`
         self.states: list[Global] = [start]
-        self._parents: list[tuple[int, Edge | None]] = [(-1, None)]
-        self._covers: dict[tuple[Local, ...], dict[int, int]] = defaultdict(dict)
-        self._covered: set[int] = set()
+        self._parents: list[tuple[int, Edge | None]] = [(-1, None)]  # parallel to ``states``
+
+        self._covers: dict[tuple[Local, ...], dict[int, int]] = defaultdict(dict)  # see ``_is_new``
+        self._subsumed: set[int] = set()  # the indexes of the states that need not be expanded
+
         self.violation: Violation | None = None
-        self.end = 0
+        self.end = 0  # the index of the state at which the search ended
         self.is_complete = False
-        self.bounded = 0
+        self.bounded = 0  # the number of transitions that exceeded the bounds
 
     def run(
         self, states_max: int, goal: Goal | None = None, only: Sequence[NodeId] = (), work_max: float = inf
     ) -> bool:
         """Search for `goal` and return whether it was reached. Stop early at a violation or a limit."""
-        places = [p for p, m in enumerate(self.space.members) if not only or m.id in only]
+        places = [place for place, member in enumerate(self.space.members) if not only or member.id in only]
         if goal and goal(self._views(0)):
             return True
-        for index, here in enumerate(self.states):  # the list is the BFS queue: ``_expand`` appends to it
-            if index not in self._covered and self._expand(index, here, places, goal):
+
+        for index, state in enumerate(self.states):  # the list is the BFS queue: ``_expand`` appends to it
+            if index not in self._subsumed and self._expand(index, state, places, goal):
                 return self.violation is None
             if len(self.states) >= states_max or self.space.work >= work_max:
                 return False
@@ -121,43 +134,54 @@ class Search:
 
     def schedule(self) -> tuple[Step, ...]:
         """Return the steps that led to the state at which the search ended."""
-        steps, index = [], self.end
-        while self._parents[index][1] is not None:
-            index, edge = self._parents[index]
-            assert edge is not None
+        steps = []
+        parent, edge = self._parents[self.end]
+        while edge is not None:
             steps.append(edge.step)
+            parent, edge = self._parents[parent]
         return self._path + tuple(reversed(steps))
 
-    def _expand(self, index: int, here: Global, places: list[int], goal: Goal | None) -> bool:
-        """Explore the successors of a state. Return whether the search should stop."""
-        (locals_, emitted), options, covers = here, self.space.options, self._covers
-        ways: list[tuple[int, list[Edge]]] = []
+    def _expand(self, index: int, state: Global, places: list[int], goal: Goal | None) -> bool:
+        """Explore the successors of a state. Return whether the search should stop.
+
+        This is the model checker's inner loop, so its two stages are not separate functions.
+        """
+        local_states, emitted = state
+        covers = self._covers
+
+        # Collect the enabled edges. If a self-loop emits anything new, its successor subsumes this state,
+        # so only that successor is explored.
+        enabled: list[tuple[int, list[Edge]]] = []
         for place in places:
-            edges, loops = options(place, locals_[place], emitted)
+            edges, loops = self.space.options(place, local_states[place], emitted)
             for edge in loops:
-                if (
-                    edge.emitted | emitted != emitted
-                ):  # expand only this successor, which subsumes the current state
-                    larger = emitted | edge.emitted
-                    is_new = self._is_new(covers[locals_], larger)
-                    return is_new and self._reach(index, edge, (locals_, larger), goal)
+                emitted_after = emitted | edge.emitted
+                if emitted_after != emitted:
+                    is_new = self._is_new(covers[local_states], emitted_after)
+                    return is_new and self._reach(index, edge, (local_states, emitted_after), goal)
             if edges:
-                ways.append((place, edges))
-        left = emitted & self.space.restarts
-        spent = emitted ^ left | left >> 1  # use up one restart: the low bits count them in unary
-        for place, edges in ways:
-            changed = list(locals_)
+                enabled.append((place, edges))
+
+        # The low bits count the remaining restarts in unary, so shifting them uses one up.
+        restarts = emitted & self.space.restarts
+        after_restart = (emitted ^ restarts) | (restarts >> 1)
+
+        # Follow each edge.
+        for place, edges in enabled:
+            draft = list(local_states)
             for edge in edges:
                 if not edge.after.is_within:
                     self.bounded += 1
                     continue
-                changed[place] = edge.after
-                after = tuple(changed)
-                now = edge.emitted | (spent if edge.cost else emitted)
-                seen = covers[after]
-                if now in seen and not edge.broken:
+                draft[place] = edge.after
+                locals_after = tuple(draft)
+                emitted_after = edge.emitted | (after_restart if edge.cost else emitted)
+
+                seen = covers[locals_after]
+                if emitted_after in seen and not edge.violation:
                     continue  # fast path: most revisited states are exact duplicates
-                if (self._is_new(seen, now) or edge.broken) and self._reach(index, edge, (after, now), goal):
+                should_add = self._is_new(seen, emitted_after) or edge.violation
+                if should_add and self._reach(index, edge, (locals_after, emitted_after), goal):
                     return True
         return False
 
@@ -166,33 +190,40 @@ class Search:
         self.end = len(self.states)
         self.states.append(state)
         self._parents.append((index, edge))
-        if edge.broken or edge.facts:
-            known = self.states[index][1]
-            self.violation = edge.broken or self.space.clash(edge.facts & ~known, state[1])
-        return self.violation is not None or (goal is not None and goal(self._views(self.end)))
+        if edge.violation or edge.facts:
+            _, emitted_before = self.states[index]
+            _, emitted_after = state
+            new_facts = edge.facts & ~emitted_before
+            self.violation = edge.violation or self.space.clash(new_facts, emitted_after)
+
+        if self.violation is not None:
+            return True
+        return goal is not None and goal(self._views(self.end))
 
     def _is_new(self, covers: dict[int, int], emitted: int) -> bool:
         """Add the message set `emitted` to `covers` and return True, unless a set in `covers` subsumes it.
 
         `covers` maps each message set seen with the same local states to the index of its global state.
         """
-        smaller = []
+        subsets = []
         for known in covers:
-            both = known | emitted
-            if both == known:
+            union = known | emitted
+            if union == known:
                 return False
-            if both == emitted:
-                smaller.append(known)
-        for known in smaller:
-            self._covered.add(covers.pop(known))
+            if union == emitted:
+                subsets.append(known)
+
+        for known in subsets:
+            self._subsumed.add(covers.pop(known))
         if len(covers) > COVERS_MAX:
             covers.popitem()
         covers[emitted] = len(self.states)
         return True
 
     def _views(self, index: int) -> dict[NodeId, Mapping[str, Any]]:
-        locals_ = self.states[index][0]
-        return {member.id: locals_[place].view for place, member in enumerate(self.space.members)}
+        """Return the observable state of each node and client in the global state at `index`."""
+        local_states, _ = self.states[index]
+        return {member.id: local_states[place].view for place, member in enumerate(self.space.members)}
 
 
 class FifoSearch(Search):
@@ -201,37 +232,45 @@ class FifoSearch(Search):
     space: FifoSpace
     queue_max = 0
 
-    def _expand(self, index: int, here: Global, places: list[int], goal: Goal | None) -> bool:
-        locals_, emitted = here
-        queues: Any = locals_[-1]
-        left = emitted & self.space.restarts
+    def _expand(self, index: int, state: Global, places: list[int], goal: Goal | None) -> bool:
+        local_states, emitted = state
+        queues: Any = local_states[-1]
+        restarts = emitted & self.space.restarts
+        after_restart = (emitted ^ restarts) | (restarts >> 1)  # as in ``Search._expand``
+
         for place in places:
-            for edge, sent in self.space.moves(place, locals_[place], queues):
-                if edge.cost and not left:
+            for edge, sent in self.space.moves(place, local_states[place], queues):
+                if edge.cost and not restarts:
                     continue
-                now_queued: Any = fifo.after(queues, edge.step, sent)
-                if not edge.after.is_within or any(len(queue) > self.queue_max for _, queue in now_queued):
+                queues_after: Any = fifo.after(queues, edge.step, sent)
+                if not edge.after.is_within or any(len(queue) > self.queue_max for _, queue in queues_after):
                     self.bounded += 1
                     continue
-                now = edge.emitted | (emitted ^ left | left >> 1 if edge.cost else emitted)
-                state = (*locals_[:place], edge.after, *locals_[place + 1 : -1], now_queued), now
-                is_new = self._is_new(self._covers[state[0]], now)
-                if (is_new or edge.broken) and self._reach(index, edge, state, goal):
+
+                locals_after = (
+                    *local_states[:place],
+                    edge.after,
+                    *local_states[place + 1 : -1],
+                    queues_after,
+                )
+                emitted_after = edge.emitted | (after_restart if edge.cost else emitted)
+                should_add = self._is_new(self._covers[locals_after], emitted_after) or edge.violation
+                if should_add and self._reach(index, edge, (locals_after, emitted_after), goal):
                     return True
         return False
 
 
 def _space(experiment: Experiment, bounds: Bounds) -> Space:
-    kind = FifoSpace if experiment.system.fifo else Space
-    return kind(experiment, restarts=bounds.restarts, cuts=bounds.cuts, within=bounds.within)
+    space_class = FifoSpace if experiment.system.fifo else Space
+    return space_class(experiment, restarts=bounds.restarts, cuts=bounds.cuts, within=bounds.within)
 
 
 def _search_from(space: Space, start: Global, bounds: Bounds, path: tuple[Step, ...] = ()) -> Search:
     if not isinstance(space, FifoSpace):
         return Search(space, start, path)
-    bounded = FifoSearch(space, start, path)
-    bounded.queue_max = bounds.queue_max
-    return bounded
+    fifo_search = FifoSearch(space, start, path)
+    fifo_search.queue_max = bounds.queue_max
+    return fifo_search
 
 
 @without_collection()
@@ -246,23 +285,30 @@ def search(experiment: Experiment, bounds: Bounds | None = None, stages: Sequenc
 
 
 def _search_in_stages(space: Space, bounds: Bounds, stages: Sequence[Stage]) -> Found:
-    state, broken = space.start()
-    if broken:
-        return Found(broken, (), 1, space.handlers, False)
-    seen, bounded = 0, 0
+    state, violation = space.start()
+    if violation:
+        return Found(violation, schedule=(), states=1, handlers=space.handlers, is_complete=False)
+
+    explored = 0
+    bounded = 0
     path: tuple[Step, ...] = ()
-    for stage in [*stages, Stage(lambda _: False)]:
-        one = _search_from(space, state, bounds, path)
-        goal = stage.goal if stage in stages else None
-        reached = one.run(bounds.states_max - seen, goal, stage.only, WORK_MAX * bounds.states_max)
-        seen, bounded = seen + len(one.states), bounded + one.bounded
-        if one.violation or not reached:
+    exhaustive = Stage(lambda _: False)  # the last stage has no goal, so it explores everything
+    for stage in [*stages, exhaustive]:
+        current = _search_from(space, state, bounds, path)
+        goal = None if stage is exhaustive else stage.goal
+        reached = current.run(bounds.states_max - explored, goal, stage.only, WORK_MAX * bounds.states_max)
+        explored += len(current.states)
+        bounded += current.bounded
+        if current.violation or not reached:
             break
-        state, path = one.states[one.end], one.schedule()
-    if stage in stages and not one.violation:
-        raise LookupError(f"stage {stages.index(stage) + 1} did not reach its goal in {seen:,} states")
-    schedule = one.schedule() if one.violation else ()
-    return Found(one.violation, schedule, seen, space.handlers, one.is_complete, bounded)
+        state = current.states[current.end]
+        path = current.schedule()
+
+    if stage is not exhaustive and not current.violation:
+        number = stages.index(stage) + 1
+        raise LookupError(f"stage {number} did not reach its goal in {explored:,} states")
+    schedule = current.schedule() if current.violation else ()
+    return Found(current.violation, schedule, explored, space.handlers, current.is_complete, bounded)
 
 
 def stuck(
@@ -279,23 +325,28 @@ def stuck(
     """
     bounds = bounds or Bounds()
     space = _space(experiment, bounds)
-    reach = _search_from(space, space.start()[0], bounds)
-    reach.run(bounds.states_max)
-    _require_complete(reach, bounds)
-    asked: set[tuple[Local, ...]] = set()
-    for index, (locals_, emitted) in enumerate(reach.states):
-        if locals_ not in asked:
-            asked.add(locals_)
-            onward = _search_from(space, (locals_, emitted & space.facts), bounds)
-            if not onward.run(bounds.states_max, goal, only):
-                _require_complete(onward, bounds)
-                reach.end = index
-                return reach.schedule()
+    start, _ = space.start()
+    reachable = _search_from(space, start, bounds)
+    reachable.run(bounds.states_max)
+    _require_complete(reachable, bounds)
+
+    checked: set[tuple[Local, ...]] = set()
+    for index, (local_states, emitted) in enumerate(reachable.states):
+        if local_states in checked:
+            continue
+        checked.add(local_states)
+        facts_only = emitted & space.facts  # no messages, and no restarts left
+        onward = _search_from(space, (local_states, facts_only), bounds)
+        if not onward.run(bounds.states_max, goal, only):
+            _require_complete(onward, bounds)
+            reachable.end = index
+            return reachable.schedule()
     return None
 
 
-def _require_complete(one: Search, bounds: Bounds) -> None:
-    if one.violation:
-        raise LookupError(f"the search ended at a safety violation: {one.violation.what.splitlines()[0]}")
-    if not one.is_complete:
+def _require_complete(finished: Search, bounds: Bounds) -> None:
+    if finished.violation:
+        summary = finished.violation.what.splitlines()[0]
+        raise LookupError(f"the search ended at a safety violation: {summary}")
+    if not finished.is_complete:
         raise LookupError(f"more than {bounds.states_max:,} states: tighten the bounds, or raise states_max")

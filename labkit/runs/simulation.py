@@ -5,16 +5,19 @@ that channel). A global sequence number would make the run depend on the order i
 over a set. Each link and each node's timers have separate random streams, so adding a node or a fault does
 not change the other draws. The same seed gives the same run on any machine. The clock jumps to the next
 event, so idle time costs nothing. Handlers take no virtual time.
+
+This module decides when events happen. ``Runtime`` applies what the handlers do, and records it in the
+*trace*, one *row* for each event. A *member* is a node or a client. The methods under "the engine" run for
+every event, so they use plain tuples and avoid calls.
 """
 
 from __future__ import annotations
 
 import weakref
-from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import partial
 from heapq import heappop, heappush
-from typing import Any
+from typing import Any, Final
 
 from labkit.nodes import network_change
 from labkit.nodes.events import Row
@@ -28,10 +31,26 @@ from labkit.nodes.system import System, sides_of
 from labkit.nodes.trace import DATA, ID, KIND, Event
 from labkit.runs.disk import Damage
 from labkit.runs.interception import Interception
-from labkit.runs.network import Link, Network, Stream
-from labkit.runs.runtime import Derive, Ends, Member
+from labkit.runs.network import DRAW_BITS, Link, Network, Stream
+from labkit.runs.runtime import MILLION, Derive, Ends, Member
 
-CONTROL, DELIVER, TIMER, INVOKE = range(4)
+# The kinds of pending event. Events with the same time are processed in this order.
+CONTROL = 0  # a boot, or a call scheduled with ``at``; the payload is (function, *arguments)
+DELIVER = 1  # the payload is the message's "send" row in the trace
+TIMER = 2  # the payload is the timer's name
+INVOKE = 3  # a client starts its next operation; there is no payload
+
+PendingEvent = tuple[int, int, NodeId, NodeId, int, Any]
+"""An entry of the heap: (time in microseconds, kind, source, destination, sequence number, payload)."""
+
+Deadline = tuple[int, int]
+"""When a timer is due: (time in microseconds, serial number of the ``set_timer`` call on that member)."""
+
+TIME: Final = 0
+"""The position of the time in a ``PendingEvent`` and in a ``Deadline``."""
+SERIAL = 1
+"""The position of the serial number in a ``Deadline``."""
+
 LATE_COPY = "late copy"
 """The key in ``Simulation.faults`` for the calls of ``deliver_copy``."""
 
@@ -59,33 +78,37 @@ class Simulation(Interception):
         self.network = Network(seed, link, fifo=system.fifo)
         self.network.on_heal = partial(_record_heal, weakref.ref(self))  # a cycle would delay freeing the run
         self.faults = self.network.faults
-        self._cuts, self._channels = self.network.cut_links, self.network.channels
-        self._heap: list[tuple[Any, ...]] = []
-        self._controls: Counter[str] = Counter()
-        self._sends: list[tuple[Any, ...]] = []
-        self._sends_read = 0
-        for id, member in self._members.items():
-            member.timer_bits = Stream(seed, f"timers of {id}").bits
-            self._push(0, CONTROL, "", id, 0, (self._boot, id))
+        self._cuts = self.network.cut_links
+        self._channels = self.network.channels
+
+        self._heap: list[PendingEvent] = []
+        self._scheduled_calls = 0
+        self._send_rows: list[Row] = []  # collected on demand by ``deliver_copy``
+        self._rows_scanned = 0  # the length of the trace when ``_send_rows`` was last updated
+
+        for member_id, member in self._members.items():
+            member.timer_bits = Stream(seed, f"timers of {member_id}").bits
+            self._push(0, CONTROL, "", member_id, 0, (self._boot, member_id))
 
     # -- running --------------------------------------------------------------------------------
 
     def run(self, until_ms: float) -> Simulation:
         """Process events until `until_ms` of virtual time or the first violation. Return the simulation."""
-        heap, limit = self._heap, round(until_ms * 1000)
-        play = self._play
+        heap = self._heap
+        until_us = round(until_ms * 1000)
         with without_collection():
-            while heap and heap[0][0] <= limit and self.violation is None:
-                play(heappop(heap))
+            while heap and heap[0][TIME] <= until_us and self.violation is None:
+                self._play(heappop(heap))
         if self.violation is None:
-            self.now_us = max(self.now_us, limit)  # advance the clock even if no event was due
+            self.now_us = max(self.now_us, until_us)  # advance the clock even if no event was due
         return self
 
     def run_until(self, condition: Callable[[], bool], until_ms: float) -> Simulation:
         """Like ``run``, but stop as soon as `condition()` is true after an event."""
-        heap, limit = self._heap, round(until_ms * 1000)
+        heap = self._heap
+        until_us = round(until_ms * 1000)
         while not condition():
-            if self.violation is not None or not heap or heap[0][0] > limit:
+            if self.violation is not None or not heap or heap[0][TIME] > until_us:
                 return self.run(until_ms)
             self._play(heappop(heap))
         return self
@@ -95,8 +118,8 @@ class Simulation(Interception):
         time_us = round(time_ms * 1000)
         if time_us < self.now_us:
             raise ValueError(f"at({time_ms} ms) is in the past: it is now {self.now_ms} ms. Use a later one.")
-        self._controls["at"] += 1
-        self._push(time_us, CONTROL, "at", "", self._controls["at"], (action, *given))
+        self._scheduled_calls += 1
+        self._push(time_us, CONTROL, "at", "", self._scheduled_calls, (action, *given))
         return self
 
     @property
@@ -142,16 +165,18 @@ class Simulation(Interception):
             return
         member.paused = False
         self._log("resume", id)
-        held, member.held = member.held, []
-        for item in held:
+
+        backlog = member.backlog
+        member.backlog = []
+        for _, kind, source, destination, sequence, payload in backlog:
             if self.violation is None:
-                self._play((self.now_us, *item[1:]))
+                self._play((self.now_us, kind, source, destination, sequence, payload))
 
     def partition(self, *groups: Iterable[NodeId]) -> None:
         """Cut all links between nodes in different groups, in both directions."""
         sides = sides_of(groups)
         self.network.partition(*sides)
-        self._fault("partition", network_change.partition(sides))
+        self._record_fault("partition", network_change.partition(sides))
 
     def isolate(self, id: NodeId) -> None:
         """Cut all links of one node, including those to clients."""
@@ -160,31 +185,34 @@ class Simulation(Interception):
     def cut(self, source: NodeId, destination: NodeId) -> None:
         """Drop all messages from `source` to `destination`, until ``heal``."""
         self.network.cut(source, destination)
-        self._fault("cut link", network_change.cut(source, destination))
+        self._record_fault("cut link", network_change.cut(source, destination))
 
     def slow(self, id: NodeId, delay_ms: tuple[float, float]) -> None:
         """Delay every message to or from this node by `delay_ms`, a (min, max) pair, until ``heal``."""
         self.network.slow(id, delay_ms)
-        self._fault("slow", network_change.slow(id, delay_ms))
+        self._record_fault("slow", network_change.slow(id, delay_ms))
 
     def set_link(self, *ends: NodeId, **changes: Any) -> None:
         """Change one directed link or all links: ``set_link("n1", "n2", loss=0.1, delay_ms=(5, 9))``."""
         self.network.set_link(*ends, **changes)
-        self._fault("link", network_change.set_link(ends, changes))
+        self._record_fault("link", network_change.set_link(ends, changes))
 
     def heal(self, *ids: NodeId) -> None:
         """Restore all links, or only those of the given nodes."""
-        for id in ids or (None,):
-            self.network.restore(id)
+        if not ids:
+            self.network.restore(None)
+        for member_id in ids:
+            self.network.restore(member_id)
         self._announce(network_change.heal(*ids))
 
     def set_clock(self, id: NodeId, *, skew_ms: float = 0, drift_ppm: int = 0) -> None:
         """Offset the node's clock by `skew_ms`, and make it run fast by `drift_ppm` parts per million."""
         member = self._members[id]
-        member.skew_us, member.drift_ppm = round(skew_ms * 1000), drift_ppm
+        member.skew_us = round(skew_ms * 1000)
+        member.drift_ppm = drift_ppm
         member.is_on_time = not (skew_ms or drift_ppm)
         ahead_ms = (member.clock_us(self.now_us) - self.now_us) / 1000
-        self._fault("clock", network_change.set_clock(id, ahead_ms, drift_ppm))
+        self._record_fault("clock", network_change.set_clock(id, ahead_ms, drift_ppm))
 
     def deliver_copy(self, id: int) -> None:
         """Deliver a late copy of the message that has this `id` in the trace, at once.
@@ -193,11 +221,13 @@ class Simulation(Interception):
         """
         if self.system.fifo:
             raise ValueError("FIFO links never reorder or duplicate messages; use drop or slow instead")
-        self._sends += [row for row in self._rows[self._sends_read :] if row[KIND] == "send"]
-        self._sends_read = len(self._rows)
-        if not 0 < id <= len(self._sends):  # a replay on changed code may have sent fewer messages
+
+        self._send_rows += [row for row in self._rows[self._rows_scanned :] if row[KIND] == "send"]
+        self._rows_scanned = len(self._rows)
+        if not 0 < id <= len(self._send_rows):  # a replay on changed code may have sent fewer messages
             return
-        _, _, source, destination, message, _ = self._sends[id - 1]
+
+        _, _, source, destination, message, _ = self._send_rows[id - 1]
         member = self._members[destination]
         if member.up and not member.paused and self.violation is None:
             self.faults[LATE_COPY] += 1
@@ -209,7 +239,8 @@ class Simulation(Interception):
         """Add an operation to the end of a client's workload."""
         member = self._members[client]
         member.calls = (*member.calls, (f, key, value))
-        if member.up and not member.busy and member.waiting == len(member.calls) - 1:  # the client is idle
+        is_next = member.waiting == len(member.calls) - 1
+        if member.up and not member.busy and is_next:
             self._may_invoke(member, first=True)
 
     def queued(self, client: NodeId) -> int:
@@ -218,37 +249,51 @@ class Simulation(Interception):
 
     # -- the engine -----------------------------------------------------------------------------
 
-    def _push(self, time_us: int, kind: int, source: NodeId, id: NodeId, count: int, data: Any) -> None:
-        heappush(self._heap, (time_us, kind, source, id, count, data))
+    def _push(
+        self, time_us: int, kind: int, source: NodeId, destination: NodeId, sequence: int, payload: Any
+    ) -> None:
+        heappush(self._heap, (time_us, kind, source, destination, sequence, payload))
 
-    def _play(self, item: tuple[Any, ...]) -> None:
-        now, kind, source, id, count, data = item
-        self.now_us = now
+    def _play(self, event: PendingEvent) -> None:
+        """Advance the clock to an event from the heap, and process the event."""
+        now_us, kind, source, destination, sequence, payload = event
+        self.now_us = now_us
         if kind == CONTROL:
-            data[0](*data[1:])
+            function, *arguments = payload
+            function(*arguments)
             return
-        member = self._members[id]
-        if kind == TIMER and not self._should_fire(member, data, count):
+
+        member = self._members[destination]
+        if kind == TIMER and not self._should_fire(member, payload, sequence):
             return
+
         if member.paused:
-            member.held.append(item)
-        elif kind == DELIVER:
-            message, number = data[DATA], data[ID]  # `data` is the message's "send" row
-            if member.up and not (self._cuts and (source, id) in self._cuts):
-                if self._is_intercepting and self._intercepts((source, id, count), data):
-                    return
-                self._rows.append((now, "deliver", id, source, message, number))
-                clock_us = now if member.is_on_time else member.clock_us(now)
-                self._apply(member, member.handle.deliver(source, message, clock_us))
-            else:
-                self.faults["cut" if member.up else "sent to a crashed node"] += 1
-                self._rows.append((now, "drop", id, source, message, number))
-                if self._released:
-                    self._note_loss(data, "the link is cut" if member.up else f"{id} is down")
+            member.backlog.append(event)
+        elif kind == DELIVER:  # the most frequent kind, so it is handled inline
+            is_cut = self._cuts and (source, destination) in self._cuts
+            if is_cut or not member.up:
+                self._drop_undeliverable(member, payload)
+                return
+            if self._is_intercepting and self._intercepts((source, destination, sequence), payload):
+                return
+            message = payload[DATA]
+            self._rows.append((now_us, "deliver", destination, source, message, payload[ID]))
+            clock_us = now_us if member.is_on_time else member.clock_us(now_us)
+            self._apply(member, member.handle.deliver(source, message, clock_us))
         elif kind == TIMER:
-            self._fire(member, data)
+            self._fire(member, payload)
         elif member.up:
             self._invoke(member)
+
+    def _drop_undeliverable(self, recipient: Member, send_row: Row) -> None:
+        """Drop an arriving message because its link is cut or its recipient is down."""
+        _, _, source, destination, message, message_id = send_row
+        fault = "cut" if recipient.up else "sent to a crashed node"
+        self.faults[fault] += 1
+        self._rows.append((self.now_us, "drop", destination, source, message, message_id))
+        if self._released:
+            reason = "the link is cut" if recipient.up else f"{destination} is down"
+            self._note_loss(send_row, reason)
 
     def _should_fire(self, member: Member, name: Any, serial: int) -> bool:
         """Return whether a timer's heap entry should fire. If the timer was postponed, requeue it.
@@ -257,91 +302,113 @@ class Simulation(Interception):
         Postponing or cancelling a timer leaves that entry in place until it is popped.
         """
         alarm = member.alarms.get(name)
-        if alarm is None or alarm[1] != serial:
+        if alarm is None or alarm[SERIAL] != serial:
             return False  # stale: from before a crash, or superseded by an earlier deadline
-        due = member.timers.get(name)
-        if due is alarm:
+        deadline = member.timers.get(name)
+        if deadline is alarm:
             return True
         del member.alarms[name]
-        if due is not None:
-            self._wait(member, name, due)
+        if deadline is not None:
+            self._queue_timer(member, name, deadline)
         return False
 
-    def _wait(self, member: Member, name: Any, due: tuple[int, int]) -> None:
-        member.alarms[name] = due
-        heappush(self._heap, (due[0], TIMER, "", member.id, due[1], name))
+    def _queue_timer(self, member: Member, name: Any, deadline: Deadline) -> None:
+        member.alarms[name] = deadline
+        time_us, serial = deadline
+        heappush(self._heap, (time_us, TIMER, "", member.id, serial, name))
 
     def _fire(self, member: Member, name: Any) -> None:
         del member.timers[name], member.alarms[name]
-        now = self.now_us
-        self._rows.append((now, "timer", member.id, None, name, 0))
-        self._apply(member, member.handle.fire(name, now if member.is_on_time else member.clock_us(now)))
+        now_us = self.now_us
+        self._rows.append((now_us, "timer", member.id, None, name, 0))
+        clock_us = now_us if member.is_on_time else member.clock_us(now_us)
+        self._apply(member, member.handle.fire(name, clock_us))
 
     def _send(self, source: NodeId, destination: NodeId, message: Any) -> None:
-        self._sent = number = self._sent + 1
-        now, rows = self.now_us, self._rows
-        send_row: Row = now, "send", source, destination, message, number
-        rows.append(send_row)
+        """Record a send, and schedule its deliveries: none if it is lost, and two if it is duplicated."""
+        self._sent += 1
+        message_id = self._sent
+        now_us = self.now_us
+        send_row: Row = (now_us, "send", source, destination, message, message_id)
+        self._rows.append(send_row)
+
         channel = self._channels.get((source, destination))
         if channel is None:
             channel = self.network.channel(source, destination)
-        if channel.is_plain and not channel.is_cut:  # fast path: a link without faults
-            channel.count = count = channel.count + 1
-            after = channel.least_us + (channel.bits(53) * channel.span_us >> 53)
-            heappush(self._heap, (now + after, DELIVER, source, destination, count, send_row))
-            return
-        copies = self.network.arrivals(channel, message)
-        if not copies:
-            rows.append((now, "drop", destination, source, message, number))
-        for delay_us, content in copies:
+
+        if channel.is_plain and not channel.is_cut:
+            # Fast path for a link without faults, with ``Stream.between`` and ``_push`` inlined.
             channel.count += 1
-            send_row = now, "send", source, destination, content, number
-            channel.last_us = max(now + delay_us, channel.last_us if channel.is_fifo else 0)
+            delay_us = channel.least_us + (channel.bits(DRAW_BITS) * channel.span_us >> DRAW_BITS)
+            heappush(self._heap, (now_us + delay_us, DELIVER, source, destination, channel.count, send_row))
+            return
+
+        arrivals = self.network.arrivals(channel, message)
+        if not arrivals:
+            self._rows.append((now_us, "drop", destination, source, message, message_id))
+        for delay_us, content in arrivals:
+            channel.count += 1
+            send_row = (now_us, "send", source, destination, content, message_id)
+            earliest_us = channel.last_us if channel.is_fifo else 0  # no overtaking on a FIFO link
+            channel.last_us = max(now_us + delay_us, earliest_us)
             self._push(channel.last_us, DELIVER, source, destination, channel.count, send_row)
 
-    def _deliver_now(self, source: NodeId, destination: NodeId, send_row: Any) -> None:
+    def _deliver_now(self, source: NodeId, destination: NodeId, send_row: Row) -> None:
         channel = self._channels[source, destination]
         channel.count += 1
         self._push(self.now_us, DELIVER, source, destination, channel.count, send_row)
 
     def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
-        pending, self._heap[:] = sorted(self._heap), []
-        for item in pending:
-            _, kind, source, destination, _, send_row = item
+        pending = sorted(self._heap)
+        self._heap.clear()  # in place, because ``run`` holds a reference to the list
+        for event in pending:
+            _, kind, source, destination, _, send_row = event
             if kind == DELIVER and is_lost((source, destination)):
                 self._log("drop", destination, send_row[DATA], source, send_row[ID])
                 self._channels[source, destination].last_us = 0
             else:
-                self._heap.append(item)  # a sorted list is a valid heap
+                self._heap.append(event)  # a sorted list is a valid heap
 
     def _set_timer(self, member: Member, name: Any, least_us: int, most_us: int) -> None:
-        member.serial = serial = member.serial + 1
-        after = least_us + (member.timer_bits(53) * (most_us - least_us + 1) >> 53)
+        span_us = most_us - least_us + 1
+        delay_us = least_us + (member.timer_bits(DRAW_BITS) * span_us >> DRAW_BITS)  # as ``Stream.between``
         if member.drift_ppm:
-            after = after * 1_000_000 // (1_000_000 + member.drift_ppm)
-        now = self.now_us
-        self._rows.append((now, "set_timer", member.id, None, (name, least_us, most_us), 0))
-        member.timers[name] = due = now + after, serial
+            delay_us = delay_us * MILLION // (MILLION + member.drift_ppm)
+        self._rows.append((self.now_us, "set_timer", member.id, None, (name, least_us, most_us), 0))
+
+        member.timer_serial += 1
+        due_us = self.now_us + delay_us
+        deadline = (due_us, member.timer_serial)
+        member.timers[name] = deadline
+
+        # If the heap has an earlier entry for this timer, ``_should_fire`` requeues it when it is popped.
         alarm = member.alarms.get(name)
-        if alarm is None or alarm[0] > due[0]:  # otherwise _should_fire requeues the existing, earlier entry
-            self._wait(member, name, due)
+        if alarm is None or alarm[TIME] > due_us:
+            self._queue_timer(member, name, deadline)
 
     def _may_invoke(self, member: Member, first: bool) -> None:
         wait_us = 0 if first else round(self.system.gap_ms * 1000)
         self._push(self.now_us + wait_us, INVOKE, "", member.id, member.waiting, None)
 
-    def _fault(self, kind: str, change: NetworkChange) -> None:
+    def _record_fault(self, kind: str, change: NetworkChange) -> None:
         self.faults[kind] += 1
         self._announce(change)
 
     def _announce(self, text: str) -> None:
-        self._log("net", "", text if isinstance(text, NetworkChange) else read_rule_change(text))
-        clocks = {id: (m.skew_us, m.drift_ppm) for id, m in self._members.items() if not m.is_on_time}
+        """Record a change of the network in the trace, with the current cut links and clock errors."""
+        change = text if isinstance(text, NetworkChange) else read_rule_change(text)
+        self._log("net", "", change)
+        clocks = {
+            member.id: (member.skew_us, member.drift_ppm)
+            for member in self._members.values()
+            if not member.is_on_time
+        }
         self.fault_details[len(self._rows) - 1] = self.network.cuts, clocks
 
 
 def _record_heal(owner: weakref.ref[Simulation], source: NodeId | None, destination: NodeId | None) -> None:
     """Record a direct call of ``run.network.heal``, so that figures can end the fault's band."""
-    if (run := owner()) is not None:
+    run = owner()
+    if run is not None:
         event = Event(run.now_us, "net", "", None, network_change.heal_link(source, destination))
         run.trace.unlogged_heals.setdefault(len(run.trace), []).append(event)

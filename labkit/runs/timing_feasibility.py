@@ -4,18 +4,28 @@ Each message must arrive within the timed run's delay bounds, each timer must fi
 and a pending timer must not be overdue when its node takes a step. These are difference constraints of the
 form t(b) >= t(a) + w. They are unsatisfiable if and only if their graph has a cycle of positive weight, which
 Bellman-Ford detects (Cormen et al., "Difference constraints and shortest paths").
+
+A *step* is one handler call. Steps are numbered from 1, and all initial boots together are step 0.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
-from labkit.nodes.trace import ENDS, KIND, Trace
+from labkit.nodes.events import Row
+from labkit.nodes.trace import ENDS, ID, KIND, Trace
 from labkit.runs.network import Channel
 
 Constraint = tuple[int, int, int]
 """(a, b, w) means t(b) >= t(a) + w for steps a and b, in microseconds. w may be negative."""
+
+StepRows = list[tuple[int, Row]]
+"""The rows (events) of a trace, each with the number of the step that it belongs to."""
+
+DelayRanges = dict[tuple[str, str], tuple[int, int]]
+"""The (min, max) delay in microseconds of each link (source, destination)."""
 
 
 class Pace(NamedTuple):
@@ -38,137 +48,242 @@ class Pace(NamedTuple):
 
 def pace_of(trace: Trace, channels: Mapping[tuple[str, str], Channel] | None = None) -> Pace:
     """Measure a run's timing bounds. They can be widened by slow links, clock drift and pauses."""
-    configured = (channels or {}).items()
-    links = {ends: (one.least_us, one.tail_us if one.tail else one.most_us) for ends, one in configured}
-    sent: dict[tuple[Any, int], int] = {}
-    due: dict[tuple[str, Any], tuple[int, int]] = {}
-    delays, early, late = list[int](), 0, 0
-    ended, gaps = dict[str, int](), list[int]()
-    for now, kind, node, peer, data, number in trace.rows:
+    observed = _observed_delays(trace)
+    early_us, late_us = _timer_errors(trace)
+    return Pace(
+        least_us=min(map(min, observed.values()), default=0),
+        most_us=max(map(max, observed.values()), default=0),
+        early_us=early_us,
+        late_us=late_us,
+        gap_us=_shortest_gap_us(trace),
+        links=_link_ranges(channels, observed) if channels else (),
+        # A pause counts as loss here, because it can leave messages undelivered beyond their maximum delay.
+        lossless=not any(row[KIND] in ("drop", "pause") for row in trace.rows),
+    )
+
+
+def _observed_delays(trace: Trace) -> DelayRanges:
+    sent_us: dict[tuple[str, int], int] = {}
+    delays: dict[tuple[str, str], list[int]] = {}
+    for now_us, kind, node, peer, _, message_id in trace.rows:
         if kind == "send":
-            sent[node, number] = now
-        elif kind == "deliver" and (peer, number) in sent:
-            delays.append(took := now - sent[peer, number])
-            least, most = links.get((peer, node), (took, took))
-            links[peer, node] = min(least, took), max(most, took)
-        elif kind in ENDS:
-            ended[node] = now
-        elif kind == "invoke" and node in ended:
-            gaps.append(now - ended[node])
-        elif kind == "set_timer":
-            name, least, most = data
-            due[node, name] = now + least, now + most
-        elif kind == "timer" and (node, data) in due:
-            least, most = due[node, data]
-            early, late = max(early, least - now), max(late, now - most)
-    ranges = tuple((*ends, *limits) for ends, limits in sorted(links.items())) if channels else ()
-    # A pause counts as loss here, because it can leave messages undelivered beyond their maximum delay.
-    lossless = not any(row[KIND] in ("drop", "pause") for row in trace.rows)
-    least, most = min(delays, default=0), max(delays, default=0)
-    return Pace(least, most, early, late, min(gaps, default=0), ranges, lossless)
+            sent_us[node, message_id] = now_us
+        elif kind == "deliver" and (peer, message_id) in sent_us:
+            delays.setdefault((peer, node), []).append(now_us - sent_us[peer, message_id])
+    return {ends: (min(link_delays), max(link_delays)) for ends, link_delays in delays.items()}
+
+
+def _link_ranges(
+    channels: Mapping[tuple[str, str], Channel], observed: DelayRanges
+) -> tuple[tuple[str, str, int, int], ...]:
+    """Widen each link's configured range of delays to cover the observed ones, for ``Pace.links``."""
+    ranges = dict(observed)
+    for ends, channel in channels.items():
+        most_us = channel.tail_us if channel.tail else channel.most_us
+        limits = (channel.least_us, most_us, *observed.get(ends, ()))
+        ranges[ends] = (min(limits), max(limits))
+    return tuple((*ends, *ranges[ends]) for ends in sorted(ranges))
+
+
+def _timer_errors(trace: Trace) -> tuple[int, int]:
+    """Return the most microseconds by which any timer fired early, and by which any fired late."""
+    windows: dict[tuple[str, Any], tuple[int, int]] = {}
+    early_us = 0
+    late_us = 0
+    for now_us, kind, node, _, data, _ in trace.rows:
+        if kind == "set_timer":
+            name, least_us, most_us = data
+            windows[node, name] = (now_us + least_us, now_us + most_us)
+        elif kind == "timer" and (node, data) in windows:
+            earliest_us, latest_us = windows[node, data]
+            early_us = max(early_us, earliest_us - now_us)
+            late_us = max(late_us, now_us - latest_us)
+    return early_us, late_us
+
+
+def _shortest_gap_us(trace: Trace) -> int:
+    ended_us: dict[str, int] = {}
+    gaps: list[int] = []
+    for now_us, kind, client, _, _, _ in trace.rows:
+        if kind in ENDS:
+            ended_us[client] = now_us
+        elif kind == "invoke" and client in ended_us:
+            gaps.append(now_us - ended_us[client])
+    return min(gaps, default=0)
 
 
 def fits(trace: Trace, pace: Pace) -> bool:
     """Return whether the steps of an untimed trace can be given times that satisfy `pace`."""
-    constraints = [*_constraints(trace, pace), *_gaps(trace, pace), *_in_flight(trace, pace)]
-    earliest, cause = {0: 0}, dict[int, int]()
-    for a, b, _ in constraints:
-        earliest.setdefault(a, 0)
-        earliest.setdefault(b, 0)
+    rows = _with_steps(trace)
+    constraints = [
+        *_step_order(rows),
+        *_message_delays(rows, pace),
+        *_timer_delays(rows, pace),
+        *_gaps(rows, pace),
+        *_in_flight(rows, pace),
+    ]
+    constraints.sort()  # in the order of the steps, one pass carries a delay to the end of the schedule
+    return _is_satisfiable(constraints)
+
+
+def _is_satisfiable(constraints: list[Constraint]) -> bool:
+    """Run Bellman-Ford: postpone steps until all constraints hold, or steps postpone each other forever."""
+    earliest_us: dict[int, int] = {}
+    for source, target, _ in constraints:
+        earliest_us[source] = 0
+        earliest_us[target] = 0
+
+    predecessor: dict[int, int] = {}  # for each step, the step that last postponed it
     is_settled = False
     while not is_settled:
         is_settled = True
-        for a, b, after in constraints:
-            if earliest[a] + after > earliest[b]:
-                earliest[b], cause[b], is_settled = earliest[a] + after, a, False
-        if _has_cycle(cause):
+        for source, target, weight in constraints:
+            if earliest_us[source] + weight > earliest_us[target]:
+                earliest_us[target] = earliest_us[source] + weight
+                predecessor[target] = source
+                is_settled = False
+        if _has_cycle(predecessor):
             return False
     return True
 
 
-def _has_cycle(cause: dict[int, int]) -> bool:
+def _has_cycle(predecessor: dict[int, int]) -> bool:
     """Return whether the predecessor graph has a cycle."""
     checked: set[int] = set()
-    for step in cause:
+    for step in predecessor:
         path: set[int] = set()
-        here: int | None = step
-        while here is not None and here not in checked:
-            if here in path:
+        current: int | None = step
+        while current is not None and current not in checked:
+            if current in path:
                 return True
-            path.add(here)
-            here = cause.get(here)
+            path.add(current)
+            current = predecessor.get(current)
         checked |= path
     return False
 
 
-def _is_step(kind: str, number: int) -> bool:
-    return kind in ("deliver", "timer", "invoke") or (kind == "start" and number > 1)
+# -- constraints --------------------------------------------------------------------------------
 
 
-def _gaps(trace: Trace, pace: Pace) -> Iterator[Constraint]:
+def _at_least(delay_us: int, earlier: int, later: int) -> Constraint:
+    """Require at least `delay_us` between two steps."""
+    return earlier, later, delay_us
+
+
+def _at_most(delay_us: int, earlier: int, later: int) -> Constraint:
+    """Allow at most `delay_us` between two steps."""
+    return later, earlier, -delay_us
+
+
+def _with_steps(trace: Trace) -> StepRows:
+    rows = []
+    step = 0
+    for row in trace.rows:
+        is_restart = row[KIND] == "start" and row[ID] > 1  # the id of a start is the incarnation
+        if is_restart or row[KIND] in ("deliver", "timer", "invoke"):
+            step += 1
+        rows.append((step, row))
+    return rows
+
+
+def _step_order(rows: StepRows) -> Iterator[Constraint]:
+    """Yield the constraints that keep the steps in their order."""
+    for step in range(_last_step(rows)):
+        yield _at_least(0, step, step + 1)
+
+
+def _last_step(rows: StepRows) -> int:
+    if not rows:
+        return 0
+    step, _ = rows[-1]
+    return step
+
+
+def _gaps(rows: StepRows, pace: Pace) -> Iterator[Constraint]:
     """Yield constraints for the minimum gap between a client's operations."""
-    step, ended = 0, dict[str, int]()
-    for _, kind, node, _, _, number in trace.rows:
-        step += _is_step(kind, number)
+    ended: dict[str, int] = {}  # the step that ended each client's latest operation
+    for step, (_, kind, client, _, _, _) in rows:
         if kind in ENDS:
-            ended[node] = step
-        elif kind == "invoke" and node in ended:
-            yield ended[node], step, pace.gap_us
+            ended[client] = step
+        elif kind == "invoke" and client in ended:
+            yield _at_least(pace.gap_us, ended[client], step)
 
 
-def _in_flight(trace: Trace, pace: Pace) -> Iterator[Constraint]:
+def _in_flight(rows: StepRows, pace: Pace) -> Iterator[Constraint]:
     """For a lossless run, yield constraints ensuring that no in-flight message is overdue at the end."""
     if not pace.lossless:
         return
-    slowest = {(source, to): most for source, to, _, most in pace.links}
-    step, undelivered = 0, dict[int, tuple[int, int]]()
-    for _, kind, node, peer, _, number in trace.rows:
-        step += _is_step(kind, number)
+    slowest_us = {(source, destination): most_us for source, destination, _, most_us in pace.links}
+    last_step = _last_step(rows)
+
+    undelivered: dict[int, Constraint] = {}
+    for step, (_, kind, node, peer, _, message_id) in rows:
         if kind == "send":
-            undelivered[number] = step, slowest.get((node, peer or ""), pace.most_us)
+            most_us = slowest_us.get((node, peer or ""), pace.most_us)
+            undelivered[message_id] = _at_most(most_us, step, last_step)
         elif kind == "deliver":
-            undelivered.pop(number, None)
-    for sent, most in undelivered.values():
-        yield step, sent, -most
+            undelivered.pop(message_id, None)
+    yield from undelivered.values()
 
 
-def _constraints(trace: Trace, pace: Pace) -> Iterator[Constraint]:
-    """Yield the constraints for step order, message delays and timers. All initial boots are step 0.
+def _message_delays(rows: StepRows, pace: Pace) -> Iterator[Constraint]:
+    """Yield the constraints that keep each delivery within its link's range of delays."""
+    ranges = {(source, destination): (least, most) for source, destination, least, most in pace.links}
+    sending_step: dict[int, int] = {}  # by message id
+    latest_send: dict[tuple[str, str, Any], int] = {}  # by (source, destination, message)
+    for step, (_, kind, node, peer, message, message_id) in rows:
+        if kind == "send":
+            sending_step[message_id] = step
+            latest_send[node, peer, message] = step
+        elif kind == "deliver":
+            least_us, most_us = ranges.get((peer or "", node), (pace.least_us, pace.most_us))
+            yield _at_least(least_us, sending_step[message_id], step)
+            # Identical messages are interchangeable, so the maximum delay is measured from the latest send.
+            yield _at_most(most_us, latest_send[peer, node, message], step)
+
+
+class _TimerSetting(NamedTuple):
+    """The step that set a timer, and the range of delays after which the timer may fire."""
+
+    step: int
+    least_us: int
+    most_us: int
+
+
+def _timer_delays(rows: StepRows, pace: Pace) -> Iterator[Constraint]:
+    """Yield the constraints that no timer fires early, and that none stays pending when it is overdue.
 
     A node may have crashed right after its last step, so its timers constrain only the steps up to that one.
     """
-    step, last = 0, dict[str, int]()
-    sent, alike = dict[int, int](), dict[tuple[str, str | None, Any], int]()
-    timers: dict[tuple[str, Any], tuple[int, int, int]] = {}
-    links = {(source, to): (least, most) for source, to, least, most in pace.links}
+    pending: dict[str, dict[Any, _TimerSetting]] = defaultdict(dict)  # by node and name
+    latest_step: dict[str, int] = defaultdict(int)  # by node
+    previous_step = 0
+    for step, (_, kind, node, _, data, _) in rows:
+        if step != previous_step:  # a step's first row names the node that takes it
+            latest_step[node] = step
+            previous_step = step
 
-    def not_due(keys: Iterable[tuple[str, Any]], at: int) -> Iterator[Constraint]:
-        for key in keys:
-            since, _, most = timers.pop(key, (at, 0, 0))
-            yield at, since, -most - pace.late_us
-
-    for _, kind, node, peer, data, number in trace.rows:
-        if _is_step(kind, number):
-            step += 1
-            yield step - 1, step, 0
-            last[node] = step
-        if kind == "send":
-            sent[number] = alike[node, peer, data] = step
-        elif kind == "deliver":
-            # Identical messages are interchangeable, so the maximum delay is measured from the latest send.
-            least, most = links.get((peer or "", node), pace[:2])
-            yield sent[number], step, least
-            yield step, alike[peer, node, data], -most
-        elif kind == "timer":
-            since, least, most = timers.pop((node, data))
-            yield since, step, least - pace.early_us
-            yield step, since, -most - pace.late_us
-        elif kind == "cancel_timer":
-            yield from not_due([(node, data)], step)
+        timers = pending[node]
+        if kind == "timer":
+            timer = timers.pop(data)
+            yield _at_least(timer.least_us, timer.step, step)
+            yield _not_overdue(timer, step)
+        elif kind == "cancel_timer" and data in timers:
+            yield _not_overdue(timers.pop(data), step)
         elif kind == "set_timer":
-            yield from not_due([(node, data[0])], step)
-            timers[node, data[0]] = step, *data[1:]
+            name, least_us, most_us = data
+            if name in timers:
+                yield _not_overdue(timers[name], step)
+            timers[name] = _TimerSetting(step, least_us - pace.early_us, most_us + pace.late_us)
         elif kind == "crash":
-            yield from not_due([key for key in timers if key[0] == node], last.get(node, 0))
-    for key in list(timers):
-        yield from not_due([key], last.get(key[0], 0))
+            for timer in timers.values():
+                yield _not_overdue(timer, latest_step[node])
+            timers.clear()
+
+    for node, timers in pending.items():
+        for timer in timers.values():
+            yield _not_overdue(timer, latest_step[node])
+
+
+def _not_overdue(timer: _TimerSetting, step: int) -> Constraint:
+    return _at_most(timer.most_us, timer.step, step)

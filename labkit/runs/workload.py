@@ -15,11 +15,15 @@ Workload = dict[NodeId, list[Call]]
 
 
 def writes(clients: int, each: int, *, f: str = "append", key: object = None) -> Workload:
-    """Generate `each` writes per client. In ``writes(2, 3)``, c1 writes "c1-1", "c1-2" and "c1-3"."""
-    return {
-        f"c{client}": [(f, key, f"c{client}-{number}") for number in range(1, each + 1)]
-        for client in range(1, clients + 1)
-    }
+    """Generate `each` writes per client. In ``writes(2, 3)``, c1 writes "c1-1", "c1-2" and "c1-3".
+
+    Each operation is a tuple of `f` (its name), `key` and the value.
+    """
+    workload: Workload = {}
+    for client_number in range(1, clients + 1):
+        client = f"c{client_number}"
+        workload[client] = [(f, key, f"{client}-{number}") for number in range(1, each + 1)]
+    return workload
 
 
 def reads_and_writes(
@@ -34,10 +38,12 @@ def reads_and_writes(
 ) -> Workload:
     """Generate `each` random operations per client on `keys`. `reads` is the probability of a read."""
     rng = Stream(seed, "workload")
-    work: Workload = {}
-    for id, calls in writes(clients, each, f=write).items():
-        work[id] = [
-            (read, rng.choice(keys), None) if rng.chance(reads) else (f, rng.choice(keys), value)
-            for f, _, value in calls
-        ]
-    return work
+    workload: Workload = {}
+    for client, calls in writes(clients, each).items():
+        workload[client] = []
+        for _, _, value in calls:
+            if rng.chance(reads):
+                workload[client].append((read, rng.choice(keys), None))
+            else:
+                workload[client].append((write, rng.choice(keys), value))
+    return workload

@@ -7,6 +7,9 @@ the same type on the same channel. This lets a schedule be shrunk, or replayed o
 
 On FIFO links, only the oldest message may be delivered. If `gaps` is true, a later message may be delivered
 instead, and the earlier messages are then lost. This option is used to replay a timed run that lost messages.
+
+A step's ``cut`` is the number of effects (sends, saves and so on) after which its node crashes, or None.
+Random walks and shrinking take millions of steps, so this module uses plain tuples and caches.
 """
 
 from __future__ import annotations
@@ -29,9 +32,12 @@ from labkit.runs.duplicates import Duplicates
 from labkit.runs.runtime import Derive, Ends, Member, Runtime
 
 Option = tuple[HandlerKind, NodeId, NodeId | None, Any]
-"""An enabled event, as the fields of a ``Step``."""
+"""An enabled event, as the fields of a ``Step``: (kind, node, source, message or timer or operation)."""
 
-_Item = tuple[NodeId, NodeId, int, int, Any]
+_KIND: Final = 0
+_link_of_option = itemgetter(1, 2)
+
+_Envelope = tuple[NodeId, NodeId, int, int, Any]
 """A sent message: (source, destination, sequence number on that channel, trace id, message).
 
 The first three fields identify it, so sorting never compares the messages themselves.
@@ -39,18 +45,18 @@ The first three fields identify it, so sorting never compares the messages thems
 _SOURCE: Final = 0
 _DESTINATION: Final = 1
 _MESSAGE: Final = 4
-"""Positions in an ``_Item``."""
+"""Positions in an ``_Envelope``."""
 
 
 def _oldest(deliveries: list[Option]) -> list[Option]:
     """Return the delivery of the oldest message on each link."""
-    return [next(queue) for _, queue in groupby(deliveries, key=itemgetter(1, 2))]
+    return [next(queue) for _, queue in groupby(deliveries, key=_link_of_option)]
 
 
 class World(Runtime):
     """An untimed run, in which the caller chooses each step with ``perform``.
 
-    All *members* (nodes and clients) boot on construction.
+    All *members* (nodes and clients) boot on construction. ``explorer.Experiment`` describes the options.
     """
 
     def __init__(
@@ -66,29 +72,38 @@ class World(Runtime):
         gaps: bool = False,
     ) -> None:
         super().__init__(program, system, seed=seed, derive=derive, events_max=events_max)
-        self._copies_max, self._gaps = 0 if system.fifo else copies_max, gaps
-        self._copies_left = (
-            None if duplicates is None else {(a, b, kind): count for a, b, kind, count in duplicates}
-        )
-        self._in_flight: list[_Item] = []
-        self._deliveries: list[Option] = []  # the delivery of each message in flight, cached for options()
-        self._delivered: dict[Ends, list[_Item]] = defaultdict(list)
-        self._channels: dict[tuple[NodeId, NodeId], int] = {}
-        self._free: set[NodeId] = set()
-        self._acts: dict[NodeId, list[Option]] = {id: [] for id in self._members}
-        self._all_acts: list[Option] = []
-        self._stale = set(self._members)  # members whose entry in _acts is stale
-        for id in self._members:
-            self._boot(id)
+        self._gaps = gaps
+        self._copies_max = 0 if system.fifo else copies_max
+        self._copies_left: dict[tuple[NodeId, NodeId, str], int] | None = None  # None permits any duplicate
+        if duplicates is not None:
+            self._copies_left = {
+                (source, destination, type_name): count
+                for source, destination, type_name, count in duplicates
+            }
+
+        self._in_flight: list[_Envelope] = []  # sorted, so each link's messages are adjacent, oldest first
+        self._delivered: dict[Ends, list[_Envelope]] = defaultdict(list)
+        self._sent_by_link: dict[Ends, int] = {}
+        self._idle_clients: set[NodeId] = set()  # the clients that can invoke an operation now
+
+        # Caches for ``options``. A member's *local options* are its timers and its next operation.
+        self._deliveries: list[Option] = []  # parallel to ``_in_flight``
+        self._local_options: dict[NodeId, list[Option]] = {member_id: [] for member_id in self._members}
+        self._all_local_options: list[Option] = []
+        self._stale = set(self._members)  # the members whose local options may have changed
+
+        for member_id in self._members:
+            self._boot(member_id)
 
     def copies(self) -> list[Option]:
         """Return the possible duplicate deliveries: one for each message that was already delivered."""
-        links = () if self.system.fifo else sorted(self._delivered)
-        return [
-            ("deliver", to, source, item[_MESSAGE])
-            for source, to in links
-            for item in self._delivered[source, to]
-        ]
+        if self.system.fifo:
+            return []
+        options: list[Option] = []
+        for source, destination in sorted(self._delivered):
+            for envelope in self._delivered[source, destination]:
+                options.append(("deliver", destination, source, envelope[_MESSAGE]))
+        return options
 
     @property
     def has_copies(self) -> bool:
@@ -97,35 +112,42 @@ class World(Runtime):
 
     def choose_copy(self, below: Callable[[int], int]) -> Option:
         """Choose one of ``copies()`` without building the list. ``below(n)`` picks an index less than n."""
-        place = below(sum(map(len, self._delivered.values())))
+        index = below(sum(map(len, self._delivered.values())))
         for link in sorted(self._delivered):
-            if place < len(self._delivered[link]):
+            if index < len(self._delivered[link]):
                 break
-            place -= len(self._delivered[link])
-        return "deliver", link[1], link[0], self._delivered[link][place][4]
+            index -= len(self._delivered[link])
+        source, destination, _, _, message = self._delivered[link][index]
+        return "deliver", destination, source, message
 
     def options(self, *, timers: bool = True) -> list[Option]:
         """Return the enabled events in a deterministic order. Include timers only if `timers` is true."""
         deliveries = _oldest(self._deliveries) if self.system.fifo else self._deliveries
-        if not (timers or self._free):
+        if not (timers or self._idle_clients):
             return deliveries.copy()
-        if self._stale:
-            for id in self._stale:
-                self._acts[id] = self._acts_of(self._members[id])
-            self._stale.clear()
-            self._all_acts = list(chain.from_iterable(self._acts.values()))
-        return deliveries + (self._all_acts if timers else [a for a in self._all_acts if a[0] != "timer"])
 
-    def _acts_of(self, member: Member) -> list[Option]:
+        if self._stale:
+            for member_id in self._stale:
+                self._local_options[member_id] = self._local_options_of(self._members[member_id])
+            self._stale.clear()
+            self._all_local_options = list(chain.from_iterable(self._local_options.values()))
+
+        if timers:
+            return deliveries + self._all_local_options
+        return deliveries + [option for option in self._all_local_options if option[_KIND] != "timer"]
+
+    def _local_options_of(self, member: Member) -> list[Option]:
         """Return a member's enabled timers and invocation. Only its own steps can change them."""
-        found: list[Option] = [("timer", member.id, None, name) for name in sorted(member.timers, key=str)]
-        if member.id in self._free:
-            found.append(("invoke", member.id, None, member.calls[member.waiting]))
-        return found
+        options: list[Option] = [("timer", member.id, None, name) for name in sorted(member.timers, key=str)]
+        if member.id in self._idle_clients:
+            options.append(("invoke", member.id, None, member.calls[member.waiting]))
+        return options
 
     def steps(self, *, duplicates: bool = False) -> list[Step]:
         """Return the enabled events as schedule steps."""
-        options = self.options() + (self.copies() if duplicates else [])
+        options = self.options()
+        if duplicates:
+            options += self.copies()
         return [Step(*option) for option in options]
 
     def perform(self, step: Step) -> Step | None:
@@ -133,13 +155,15 @@ class World(Runtime):
         member = self._members.get(step.node)
         if member is None:
             return None
+
         # Fast path: a delivery rarely changes the set of timers, so the cached options can stay valid.
         if step.kind == "deliver" and step.cut is None:
-            pending = len(member.timers)
+            timer_count = len(member.timers)
             taken = self._deliver(member, step)
-            if len(member.timers) != pending:
+            if len(member.timers) != timer_count:
                 self._stale.add(member.id)
             return taken
+
         member.crash_after = step.cut
         taken = self._take(member, step)
         member.crash_after = None
@@ -154,7 +178,9 @@ class World(Runtime):
         if step.kind == "timer":
             return self._fire(member, step)
         if step.kind == "invoke":
-            return self._call(member, step)
+            return self._start_operation(member, step)
+
+        # A "start" step is a crash and a restart.
         member.crash_after = None
         self._crash(member, None)
         if step.cut is not None:  # crashes inside on_start are not modelled: boot normally
@@ -162,52 +188,75 @@ class World(Runtime):
         return step
 
     def _deliver(self, member: Member, step: Step) -> Step | None:
-        place, item = self._match(step)
-        if item is None:
+        index, envelope = self._match(step)
+        if envelope is None:
             return None
-        source, to, _, number, message = item
-        if place is None:
+        source, destination, _, message_id, message = envelope
+
+        if index is None:
             self.faults["duplication"] += 1
             if self._copies_left is not None:
-                self._copies_left[source, to, type(message).__name__] -= 1
+                self._copies_left[source, destination, type(message).__name__] -= 1
         else:
-            del self._in_flight[place], self._deliveries[place]
-            insort(self._delivered[source, to], item)
+            del self._in_flight[index], self._deliveries[index]
+            insort(self._delivered[source, destination], envelope)
             if self.system.fifo:
-                self._drop(self._in_flight[bisect_left(self._in_flight, (source, to)) : place])
-        self._rows.append((None, "deliver", to, source, message, number))
-        self._apply(member, member.handle.deliver(source, message, None))
-        return step if message is step.data else Step(step.kind, to, source, message, step.cut)
+                oldest = bisect_left(self._in_flight, (source, destination))
+                self._drop(self._in_flight[oldest:index])  # the messages that were overtaken
 
-    def _match(self, step: Step) -> tuple[int | None, _Item | None]:
+        self._rows.append((None, "deliver", destination, source, message, message_id))
+        self._apply(member, member.handle.deliver(source, message, None))
+        return step if message is step.data else Step(step.kind, destination, source, message, step.cut)
+
+    def _match(self, step: Step) -> tuple[int | None, _Envelope | None]:
         """Find the message to deliver for `step`. Return (index among the messages in flight, message).
 
         Prefer the recorded message if it is in flight, then a permitted duplicate of it, then the newest
         message of the same type on that channel. The index is None for a duplicate, and both results are None
         if nothing matches.
         """
-        in_flight, source, to, data = self._in_flight, step.source or "", step.node, step.data
-        alike, kind = None, type(data).__name__
-        for place in range(bisect_left(in_flight, (source, to)), len(in_flight)):
-            item = in_flight[place]
-            if item[_DESTINATION] != to or item[_SOURCE] != source:
+        in_flight = self._in_flight
+        source = step.source or ""
+        destination = step.node
+        recorded = step.data
+        type_name = type(recorded).__name__
+
+        newest_of_type = None
+        oldest_on_link = bisect_left(in_flight, (source, destination))
+        for index in range(oldest_on_link, len(in_flight)):
+            envelope = in_flight[index]
+            if envelope[_DESTINATION] != destination or envelope[_SOURCE] != source:
                 break
-            if item[_MESSAGE] is data:
-                return place, item
-            if type(item[_MESSAGE]).__name__ == kind:
-                if item[_MESSAGE] == data:
-                    return place, item
-                alike = place
+            message = envelope[_MESSAGE]
+            if message is recorded:
+                return index, envelope
+            if type(message).__name__ == type_name:
+                if message == recorded:
+                    return index, envelope
+                newest_of_type = index
             if self.system.fifo and not self._gaps:
                 break
-        is_allowed = self._copies_left is None or self._copies_left.get((source, to, kind))
-        if is_allowed and self.faults.get("duplication", 0) < self._copies_max:
-            for item in self._delivered.get((source, to), ()):
-                if type(item[_MESSAGE]).__name__ == kind and (
-                    item[_MESSAGE] is data or item[_MESSAGE] == data
-                ):
-                    return None, item
-        return alike, None if alike is None else in_flight[alike]
+
+        duplicate = self._permitted_duplicate(source, destination, recorded)
+        if duplicate is not None:
+            return None, duplicate
+        if newest_of_type is not None:
+            return newest_of_type, in_flight[newest_of_type]
+        return None, None
+
+    def _permitted_duplicate(self, source: NodeId, destination: NodeId, recorded: Any) -> _Envelope | None:
+        """Find `recorded` among a link's delivered messages, if the limits allow another duplicate."""
+        type_name = type(recorded).__name__
+        if self._copies_left is not None and not self._copies_left.get((source, destination, type_name)):
+            return None
+        if self.faults.get("duplication", 0) >= self._copies_max:
+            return None
+
+        for envelope in self._delivered.get((source, destination), ()):
+            message = envelope[_MESSAGE]
+            if type(message).__name__ == type_name and (message is recorded or message == recorded):
+                return envelope
+        return None
 
     def _fire(self, member: Member, step: Step) -> Step | None:
         if step.data not in member.timers:
@@ -217,13 +266,14 @@ class World(Runtime):
         self._apply(member, member.handle.fire(step.data, None))
         return step
 
-    def _call(self, member: Member, step: Step) -> Step | None:
-        if member.id not in self._free:
+    def _start_operation(self, member: Member, step: Step) -> Step | None:
+        if member.id not in self._idle_clients:
             return None
-        self._free.discard(member.id)
-        left = member.calls[member.waiting :]
-        # skip the operations that shrinking deleted from the schedule
-        member.waiting += left.index(step.data) if step.data in left else 0
+        self._idle_clients.discard(member.id)
+
+        remaining = member.calls[member.waiting :]
+        if step.data in remaining:  # skip the operations that shrinking deleted from the schedule
+            member.waiting += remaining.index(step.data)
         call = member.calls[member.waiting]
         self._invoke(member)
         return step if call == step.data else Step(step.kind, member.id, None, call, step.cut)
@@ -231,28 +281,32 @@ class World(Runtime):
     def _send(self, source: NodeId, destination: NodeId, message: Any) -> None:
         self._sent += 1
         ends = source, destination
-        self._channels[ends] = count = self._channels.get(ends, 0) + 1
-        item = source, destination, count, self._sent, message
-        place = bisect_left(self._in_flight, item)
-        self._in_flight.insert(place, item)
-        self._deliveries.insert(place, ("deliver", destination, source, message))
+        sequence = self._sent_by_link.get(ends, 0) + 1
+        self._sent_by_link[ends] = sequence
+
+        envelope = source, destination, sequence, self._sent, message
+        index = bisect_left(self._in_flight, envelope)
+        self._in_flight.insert(index, envelope)
+        self._deliveries.insert(index, ("deliver", destination, source, message))
         self._rows.append((None, "send", source, destination, message, self._sent))
 
     def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
-        self._drop([item for item in self._in_flight if is_lost((item[_SOURCE], item[_DESTINATION]))])
+        self._drop(
+            [envelope for envelope in self._in_flight if is_lost((envelope[_SOURCE], envelope[_DESTINATION]))]
+        )
 
-    def _drop(self, items: list[_Item]) -> None:
-        for source, to, count, number, message in items:
-            place = bisect_left(self._in_flight, (source, to, count))
-            del self._in_flight[place], self._deliveries[place]
-            self._log("drop", to, message, source, number)
+    def _drop(self, envelopes: list[_Envelope]) -> None:
+        for source, destination, sequence, message_id, message in envelopes:
+            index = bisect_left(self._in_flight, (source, destination, sequence))
+            del self._in_flight[index], self._deliveries[index]
+            self._log("drop", destination, message, source, message_id)
 
     def _set_timer(self, member: Member, name: Any, least_us: int, most_us: int) -> None:
         if name not in member.timers:
-            member.timers[name] = 0
+            member.timers[name] = 0  # there is no deadline in an untimed run
             self._stale.add(member.id)
         self._rows.append((None, "set_timer", member.id, None, (name, least_us, most_us), 0))
 
     def _may_invoke(self, member: Member, first: bool) -> None:
-        self._free.add(member.id)
+        self._idle_clients.add(member.id)
         self._stale.add(member.id)
