@@ -1,4 +1,9 @@
-"""Lay out the values of one field on several nodes as the cells of a table."""
+"""Lay out the values of one field on several nodes as the cells of a table.
+
+There are two layouts, each with a row for each node. A *value table* has a column for each simple field. A
+*strip* shows one log or dict, with a column for each of its most important indexes or keys. A field *agrees*
+if its replicas should converge, and its differences are then marked. MISSING stands for an absent value.
+"""
 
 from __future__ import annotations
 
@@ -14,14 +19,26 @@ from labkit.state.tables import GAP, Cell, Table
 from labkit.state.text import brief, cut, readable, short_form_of
 from labkit.state.values import MISSING, entries, fields_of, is_same, is_unchanged
 
-TABLE_WIDTH, VALUE_WIDTH, KEY_WIDTH, DETAIL_MAX = 108, 40, 24, 400
+TABLE_WIDTH = 108
+VALUE_WIDTH = 40
+KEY_WIDTH = 24
+DETAIL_MAX = 400
 """Limits in characters, which make a table fit a notebook in a window of 1,280 pixels."""
-NARROW_COLUMNS, WIDE_COLUMNS, NARROW_WIDTH = 10, 6, 8
+NARROW_COLUMNS = 10
+WIDE_COLUMNS = 6
+NARROW_WIDTH = 8
 """A strip has up to NARROW_COLUMNS if no entry is longer than NARROW_WIDTH, and else up to WIDE_COLUMNS."""
 ENTRIES_WIDTH = 80
 """The room for entries without a term, which fits a terminal beside the nodes' names."""
 COLUMNS_MIN = 3
+VALUE_PADDING = 3
+ENTRY_PADDING = 2
+"""The space between the columns of a value table, and between those of a strip."""
 PARTS_MAX = 8
+LABEL_DEPTH_MAX = 2
+"""A cell lists up to PARTS_MAX parts of an entry, and flattens the parts down to this depth."""
+DIGITS_MAX = 20
+"""For sorting, the numbers in a key are padded to this length."""
 
 
 class Row(NamedTuple):
@@ -45,6 +62,7 @@ class Row(NamedTuple):
 
 
 Column = tuple[Field, Sequence[Row]]
+"""A field, and its row for each node that has it."""
 
 
 # -- single values ------------------------------------------------------------------------------
@@ -55,10 +73,11 @@ def value_tables(columns: Sequence[Column], ids: Sequence[str]) -> Iterator[Tabl
     chunk: list[Column] = []
     room = TABLE_WIDTH
     for field, rows in columns:
-        width = 3 + max(len(field.label), *(len(brief(row.value, VALUE_WIDTH)) for row in rows))
+        width = VALUE_PADDING + max(len(field.label), *(len(brief(row.value, VALUE_WIDTH)) for row in rows))
         if chunk and width > room:
             yield _value_table(chunk, ids)
-            chunk, room = [], TABLE_WIDTH
+            chunk = []
+            room = TABLE_WIDTH
         chunk.append((field, rows))
         room -= width
     if chunk:
@@ -66,12 +85,20 @@ def value_tables(columns: Sequence[Column], ids: Sequence[str]) -> Iterator[Tabl
 
 
 def _value_table(columns: Sequence[Column], ids: Sequence[str]) -> Table:
-    labels = {row.id: row.label for _, rows in columns for row in rows}
-    cells = [{row.id: _value_cell(row) for row in rows} for _, rows in columns]
-    lines = [(labels[id], [column.get(id, Cell()) for column in cells]) for id in ids if id in labels]
-    differs = (field.agrees and _differ(row.value for row in rows) for field, rows in columns)
-    differing = [place for place, is_different in enumerate(differs) if is_different]
-    return Table("", ["node", *(field.label for field, _ in columns)], lines, differing)
+    labels: dict[str, str] = {}
+    cells = {node: [Cell()] * len(columns) for node in ids}
+    headings = ["node"]
+    differing = []
+    for index, (field, rows) in enumerate(columns):
+        headings.append(field.label)
+        for row in rows:
+            labels[row.id] = row.label
+            cells[row.id][index] = _value_cell(row)
+        if field.agrees and _differ(row.value for row in rows):
+            differing.append(index)
+
+    lines = [(labels[node], cells[node]) for node in ids if node in labels]
+    return Table("", headings, lines, differing)
 
 
 def _cell(text: str, value: Any, old: Any, is_conflict: bool) -> Cell:
@@ -99,23 +126,40 @@ def _detail(value: Any) -> str:
 
 
 def strip(field: Field, rows: Sequence[Row], mentioned: Collection[str], around: Any) -> Table:
-    """Return a table with a column for each of the most important keys of a log or a dict."""
+    """Return a table with a column for each of the most important keys of a log or a dict.
+
+    These are the keys near the index `around`. If that is None, ``_important_keys`` chooses them.
+    """
     keys = _sorted_keys(chain.from_iterable((*row.entries, *row.old_entries, *row.conflicts) for row in rows))
     differing = [key for key in keys if field.agrees and _differ(_entries_at(key, rows))]
-    important = (
-        _important_keys(rows, keys, differing, mentioned) if around is None else _nearest(keys, around)
-    )
+    if around is None:
+        important = _important_keys(rows, keys, differing, mentioned)
+    else:
+        important = _nearest(keys, around)
     columns = _columns(rows, keys, important)
-    places = _with_gaps(keys, columns)
-    grid = [columns.get(key, [Cell()] * len(rows)) for key in places]
-    heading = _heading(field, rows)
+    column_keys = _with_gaps(keys, columns)
+
+    key_name = _heading(field, rows)
+    headings = [GAP if key is MISSING else brief(key, KEY_WIDTH) for key in column_keys]
+    note = f"first difference at {key_name} {brief(differing[0], KEY_WIDTH)}" if differing else ""
     return Table(
-        field.label,
-        [heading, *(GAP if key is MISSING else brief(key, KEY_WIDTH) for key in places)],
-        [(row.label, [cells[number] for cells in grid]) for number, row in enumerate(rows)],
-        [place for place, key in enumerate(places) if key in differing],
-        f"first difference at {heading} {brief(differing[0], KEY_WIDTH)}" if differing else "",
+        title=field.label,
+        columns=[key_name, *headings],
+        rows=_strip_rows(rows, column_keys, columns),
+        differing=[index for index, key in enumerate(column_keys) if key in differing],
+        note=note,
     )
+
+
+def _strip_rows(
+    rows: Sequence[Row], column_keys: Sequence[Any], columns: Mapping[Any, Sequence[Cell]]
+) -> list[tuple[str, list[Cell]]]:
+    """Turn columns of cells into labelled rows. A gap gets an empty cell."""
+    lines = []
+    for index, row in enumerate(rows):
+        cells = [columns[key][index] if key in columns else Cell() for key in column_keys]
+        lines.append((row.label, cells))
+    return lines
 
 
 def _heading(field: Field, rows: Sequence[Row]) -> str:
@@ -132,26 +176,46 @@ def _sorted_keys(keys: Iterable[Any]) -> list[Any]:
     """Remove duplicates, and sort in natural order, which puts "k2" before "k10"."""
 
     def natural(key: Any) -> list[str]:
-        return [part.zfill(20) if part.isdecimal() else part for part in re.split(r"(\d+)", brief(key))]
+        parts = re.split(r"(\d+)", brief(key))
+        return [part.zfill(DIGITS_MAX) if part.isdecimal() else part for part in parts]
 
     unique = list(dict.fromkeys(keys))
-    return sorted(unique, key=None if all(type(key) is int for key in unique) else natural)
+    if all(type(key) is int for key in unique):
+        return sorted(unique)
+    return sorted(unique, key=natural)
 
 
 def _important_keys(
     rows: Sequence[Row], keys: Sequence[Any], differing: Sequence[Any], mentioned: Collection[str]
 ) -> list[Any]:
     """Return the keys that should get a column, the most important first."""
-    conflicts = [key for row in rows for key in row.conflicts]
+    conflicts: list[Any] = []
+    changed: list[Any] = []
+    for row in rows:
+        conflicts += row.conflicts
+        changed += changed_keys(row.old_entries, row.entries)
     named = [key for key in keys if type(key) in (int, str) and brief(key).strip("'") in mentioned]
-    changed = [key for row in rows for key in changed_keys(row.old_entries, row.entries)]
-    commits = [row.field.commit_index for row in rows if row.field.commit_index]
-    ends = [max(row.entries) for row in rows if set(map(type, row.entries)) == {int}]
-    extremes = [pick(points) for pick in (max, min) for points in (commits, ends) if points]
-    return [*conflicts, *differing[:1], *changed[:1], *named[-3:], *extremes, *differing[1:3]]
+
+    return [
+        *conflicts,
+        *differing[:1],  # where the replicas begin to differ
+        *changed[:1],  # the first change of the current step
+        *named[-3:],  # the last keys that the failure's description mentions
+        *_extreme_indexes(rows),
+        *differing[1:3],
+    ]
+
+
+def _extreme_indexes(rows: Sequence[Row]) -> list[int]:
+    """Return the highest commit index and last index among the nodes, and then the lowest of each."""
+    commit_indexes = [row.field.commit_index for row in rows if row.field.commit_index]
+    last_indexes = [max(row.entries) for row in rows if set(map(type, row.entries)) == {int}]
+    groups = [indexes for indexes in (commit_indexes, last_indexes) if indexes]
+    return [*map(max, groups), *map(min, groups)]
 
 
 def _nearest(keys: Sequence[Any], around: Any) -> list[Any]:
+    """Return a list of one key: the index closest to `around`, or else `around` itself."""
     indexes = [key for key in keys if type(key) is type(around) is int]
     return [min(indexes, key=lambda index: abs(index - around), default=around)]
 
@@ -159,12 +223,20 @@ def _nearest(keys: Sequence[Any], around: Any) -> list[Any]:
 def _columns(rows: Sequence[Row], keys: Sequence[Any], important: Sequence[Any]) -> dict[Any, list[Cell]]:
     """Return each node's cell for the keys that fit. Long entries get fewer and wider columns."""
     shown = _with_neighbours(keys, important, NARROW_COLUMNS)
-    columns = {key: [_entry_cell(key, row) for row in rows] for key in shown}
-    if any(len(cell.text) > NARROW_WIDTH for cells in columns.values() for cell in cells):
+    columns = {}
+    for key in shown:
+        columns[key] = [_entry_cell(key, row) for row in rows]
+
+    all_cells = chain.from_iterable(columns.values())
+    if any(len(cell.text) > NARROW_WIDTH for cell in all_cells):
         shown = _with_neighbours(keys, important, WIDE_COLUMNS)
     if all(row.field.term == "" for row in rows):
         shown = _legible(shown, columns)
-    return {key: _fitted(columns[key], min(VALUE_WIDTH, TABLE_WIDTH // len(shown))) for key in shown}
+    if not shown:
+        return {}
+
+    width = min(VALUE_WIDTH, TABLE_WIDTH // len(shown))
+    return {key: _fitted(columns[key], width) for key in shown}
 
 
 def _legible(keys: Sequence[Any], columns: Mapping[Any, Sequence[Cell]]) -> list[Any]:
@@ -172,49 +244,69 @@ def _legible(keys: Sequence[Any], columns: Mapping[Any, Sequence[Cell]]) -> list
     room = ENTRIES_WIDTH
     for count, key in enumerate(keys):
         texts = [brief(key, KEY_WIDTH), *(cell.text for cell in columns[key])]
-        room -= 2 + min(VALUE_WIDTH, max(map(len, texts)))
+        room -= ENTRY_PADDING + min(VALUE_WIDTH, max(map(len, texts)))
         if room < 0 and count >= COLUMNS_MIN:
             return list(keys[:count])
     return list(keys)
 
 
-def _with_neighbours(keys: Sequence[Any], important: Sequence[Any], most: int) -> list[Any]:
-    """Choose up to `most` keys: the `important` ones, and then those beside them."""
-    places = {key: place for place, key in enumerate(keys)}
-    centres = [places[key] for key in important if key in places] or [0]
-    near = (centre + step for distance in range(most) for centre in centres for step in (-distance, distance))
-    return [keys[place] for place in dict.fromkeys(near) if 0 <= place < len(keys)][:most]
+def _with_neighbours(keys: Sequence[Any], important: Sequence[Any], limit: int) -> list[Any]:
+    """Choose up to `limit` keys: the `important` ones, and then those beside them."""
+    index_of = {key: index for index, key in enumerate(keys)}
+    centres = [index_of[key] for key in important if key in index_of] or [0]
+
+    nearby = []
+    for distance in range(limit):
+        for centre in centres:
+            nearby += [centre - distance, centre + distance]
+    chosen = [keys[index] for index in dict.fromkeys(nearby) if 0 <= index < len(keys)]
+    return chosen[:limit]
 
 
 def _with_gaps(keys: Sequence[Any], shown: Collection[Any]) -> list[Any]:
     """Replace each run of keys that are not shown with one MISSING."""
-    return [key for key, _ in groupby(key if key in shown else MISSING for key in keys)]
+    masked = [key if key in shown else MISSING for key in keys]
+    return [key for key, _ in groupby(masked)]
 
 
 def _entry_cell(key: Any, row: Row) -> Cell:
-    entry, old = row.entries.get(key, MISSING), row.old_entries.get(key, MISSING)
-    is_conflict, commit_index = row.is_conflict(key, entry), row.field.commit_index
+    entry = row.entries.get(key, MISSING)
+    old = row.old_entries.get(key, MISSING)
+    is_conflict = row.is_conflict(key, entry)
+    commit_index = row.field.commit_index
     if entry is MISSING:
-        text = "(removed)" if old is not MISSING else "(missing)" if is_conflict else ""
-        return _cell(text, entry, old, is_conflict)
+        return _cell(_absence_text(old, is_conflict), entry, old, is_conflict)
+
     tag, rest = _without_term(entry, row.field.term)
     is_committed = commit_index is not None and type(key) is int and key <= commit_index
     return _cell(_label(rest), entry, old, is_conflict)._replace(tag=tag, is_committed=is_committed)
 
 
+def _absence_text(old: Any, is_conflict: bool) -> str:
+    if old is not MISSING:
+        return "(removed)"
+    return "(missing)" if is_conflict else ""
+
+
 def _without_term(entry: Any, term: str | int) -> tuple[str, Any]:
-    """Split a log entry into a tag, such as "term 3", and its other parts."""
-    parts = dict(fields_of(entry) if isinstance(term, str) and isinstance(entry, tuple) else entries(entry))
+    """Split a log entry into a tag, such as "term 3", and its other parts.
+
+    `term` is the name or the position of the entry's term, or "" if it has none.
+    """
+    is_named = isinstance(term, str)
+    parts = dict(fields_of(entry) if is_named and isinstance(entry, tuple) else entries(entry))
     if term == "" or term not in parts:
         return "", entry
-    number = _label(parts.pop(term)).replace(" ", ".")
-    return cut(f"{term if isinstance(term, str) else 'term'} {number}", KEY_WIDTH), tuple(parts.values())
+
+    name = term if is_named else "term"
+    number = _label(parts.pop(term)).replace(" ", ".")  # a ballot such as (3, "n1") becomes "3.n1"
+    return cut(f"{name} {number}", KEY_WIDTH), tuple(parts.values())
 
 
 def _label(value: Any, depth: int = 0) -> str:
     """List the values in an entry without names or brackets, as in "c1 3 put x"."""
     parts = list(value if isinstance(value, tuple) else fields_of(value).values())
-    if not parts or depth > 2 or short_form_of(value):
+    if not parts or depth > LABEL_DEPTH_MAX or short_form_of(value):
         return brief(value, DETAIL_MAX)
     text = " ".join(_label(part, depth + 1) for part in parts[:PARTS_MAX])
     return f"{text} …" if len(parts) > PARTS_MAX else text
@@ -225,6 +317,13 @@ def _fitted(cells: Sequence[Cell], width: int) -> list[Cell]:
     texts = list({cell.text for cell in cells if cell.text})
     is_cut = len(texts) > 1 and max(map(len, texts)) > width
     shared = len(commonprefix(texts)) if is_cut else 0  # noqa: RUF071 - not paths
-    start = shared - width // 4 if shared >= width // 2 - 1 else 0
-    rests = ["…" + cell.text[start:] if start and cell.text else cell.text for cell in cells]
-    return [cell._replace(text=cut(rest, width)) for cell, rest in zip(cells, rests, strict=True)]
+
+    # ``cut`` removes the middle of a text. If the difference may be there, skip most of the shared prefix.
+    may_hide_difference = shared >= width // 2 - 1
+    start = shared - width // 4 if may_hide_difference else 0
+
+    fitted = []
+    for cell in cells:
+        text = "…" + cell.text[start:] if start and cell.text else cell.text
+        fitted.append(cell._replace(text=cut(text, width)))
+    return fitted

@@ -1,4 +1,9 @@
-"""Find the values that violate an invariant, and the step at which each was set."""
+"""Find the values that violate an invariant, and the step at which each was set.
+
+A violation names values with ``Mark``s. ``evidence_for`` looks them up in the nodes' recorded states, and
+returns *conflicts*, the table cells to highlight, and *origins*, the steps that a report links to. A
+*declared* field is one that the node's ``__display__`` method lists (see ``declaration``).
+"""
 
 from __future__ import annotations
 
@@ -55,28 +60,47 @@ class Evidence(NamedTuple):
     origins: Sequence[Origin] = ()
 
 
+class _OriginMoment(NamedTuple):
+    """The moment that an ``Origin`` refers to, and its sentence."""
+
+    moment: Moment
+    text: str
+
+
 def evidence_for(marks: Sequence[Mark], moments: Iterable[Moment]) -> Evidence:
     """Resolve `marks` in a run. A mark on an undeclared field yields no conflict, but may yield an origin."""
-    moments = list(moments) if marks else []
-    conflicts, origins = [], []
+    moments = list(moments) if marks else []  # they may be computed lazily
+    conflicts: list[Conflict] = []
+    origins: list[_OriginMoment] = []
     for mark in marks:
-        own = _moments_until(mark, moments)
-        if own and mark.claim:
-            origins.append((own[-1], cut(mark.claim, CLAIM_MAX)))
-        if own and (field := _marked_field(mark, own[-1].state)):
-            key = None if field.kind == VALUE else mark.key
-            value = own[-1].state.read(field, key)
-            conflicts.append(Conflict(mark.node, field.name, key, value))
-            if not mark.claim and value is not MISSING:
-                origins.append(_origin(own, field, key, value))
+        history = _moments_until(mark, moments)
+        if not history:
+            continue
+        latest = history[-1]
+        if mark.claim:
+            origins.append(_OriginMoment(latest, cut(mark.claim, CLAIM_MAX)))
+
+        field = _marked_field(mark, latest.state)
+        if field is None:
+            continue
+        key = None if field.kind == VALUE else mark.key
+        value = latest.state.read(field, key)
+        conflicts.append(Conflict(mark.node, field.name, key, value))
+        if not mark.claim and value is not MISSING:
+            origins.append(_origin(history, field, key, value))
+
     if any(mark.fact for mark in marks) and _are_equal_entries(conflicts):
         conflicts = []  # the fact is about something else, such as what the nodes have applied
-    origins.sort(key=lambda origin: origin[0].row)
+    origins.sort(key=lambda origin: origin.moment.row)
     return Evidence(conflicts, [Origin(moment.step, moment.node, text) for moment, text in origins])
 
 
 def _moments_until(mark: Mark, moments: Sequence[Moment]) -> list[Moment]:
-    return [one for one in moments if one.node == mark.node and (mark.row is None or one.row <= mark.row)]
+    """Return the moments of the marked node, up to the marked row."""
+    history = [moment for moment in moments if moment.node == mark.node]
+    if mark.row is None:
+        return history
+    return [moment for moment in history if moment.row <= mark.row]
 
 
 def _marked_field(mark: Mark, state: Snapshot) -> Field | None:
@@ -86,8 +110,8 @@ def _marked_field(mark: Mark, state: Snapshot) -> Field | None:
     return fields.get(mark.field)
 
 
-def _origin(moments: Sequence[Moment], field: Field, key: Any, value: Any) -> tuple[Moment, str]:
-    """Return the first of the final moments in which a node had `value`, and a sentence about it."""
+def _origin(moments: Sequence[Moment], field: Field, key: Any, value: Any) -> _OriginMoment:
+    """Return the moment since which a node has had `value` without interruption."""
     first = moments[-1]
     for moment in reversed(moments):
         declared = moment.state.display.fields.get(field.name, field)
@@ -95,9 +119,9 @@ def _origin(moments: Sequence[Moment], field: Field, key: Any, value: Any) -> tu
             break
         first = moment
     name = field.label if key is None else f"{field.label}[{brief(key)}]"
-    return first, f"{first.node} set {name} = {brief(value)}"
+    return _OriginMoment(first, f"{first.node} set {name} = {brief(value)}")
 
 
 def _are_equal_entries(conflicts: Sequence[Conflict]) -> bool:
-    values = [one.value for one in conflicts if one.key is not None]
+    values = [conflict.value for conflict in conflicts if conflict.key is not None]
     return len(values) == 2 and is_same(*values)

@@ -15,8 +15,15 @@ from typing import Any, NamedTuple
 
 from labkit.state.values import MISSING, Instance, entries, lookup
 
-VALUE, TABLE, LOG = "value", "table", "log"
-FIELDS_MAX, NAME_MAX, INDEX_MAX = 32, 100, 1 << 53
+# The kinds of field
+VALUE = "value"
+TABLE = "table"
+LOG = "log"
+
+# Limits on a declaration, which may come from untrusted code
+FIELDS_MAX = 32
+NAME_MAX = 100
+INDEX_MAX = 1 << 53
 
 
 class Field(NamedTuple):

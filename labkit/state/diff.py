@@ -1,4 +1,8 @@
-"""Compare two snapshots of a node. Each change is named by its path, such as ``books[6].locks['x']``."""
+"""Compare two snapshots of a node. Each change is named by its path, such as ``books[6].locks['x']``.
+
+``values`` defines the types in a snapshot: an ``Instance`` is a copied object, an ``Extended`` is a container
+that also has attributes, and MISSING stands for an absent value.
+"""
 
 from __future__ import annotations
 
@@ -27,6 +31,8 @@ from labkit.state.values import (
 DEPTH_MAX = 8
 IN_PLACE_MAX = 3
 """If more items of a sequence are replaced, they are listed as removed and added, not by position."""
+SHORT_PAIR_MAX = 2 * SHORT_MAX + len("(, )")
+"""The length of two short values, formatted as a pair."""
 
 
 class Change(NamedTuple):
@@ -44,8 +50,12 @@ class Change(NamedTuple):
     def describe(self, limit: int = 200) -> str:
         """Describe the change in one line, truncating each value to about `limit` characters."""
         if self.is_items:
-            parts = (("removed", self.old), ("added", self.new))
-            return f"{self.name}: " + "; ".join(f"{verb} {listed(xs, limit)}" for verb, xs in parts if xs)
+            parts = []
+            if self.old:
+                parts.append(f"removed {listed(self.old, limit)}")
+            if self.new:
+                parts.append(f"added {listed(self.new, limit)}")
+            return f"{self.name}: " + "; ".join(parts)
         if self.old is MISSING:
             return f"{self.name} = {text(self.new, limit)}"
         if self.new is MISSING:
@@ -72,26 +82,36 @@ def differences(before: Snapshot, after: Snapshot) -> list[Change]:
     >>> list(map(str, differences(Snapshot({"v": {"a": 1}}), Snapshot({"v": {"a": 2}, "log": [1]}))))
     ["v['a']: 1 → 2", 'log = [1]']
     """
-    old, new, differ = before.attributes, after.attributes, _Differ(before, after)
+    old = before.attributes
+    new = after.attributes
+    differ = _Differ(before, after)
     changes: list[Change] = []
     for name in changed_keys(old, new):
-        values = old.get(name, MISSING), new.get(name, MISSING)
-        if isinstance(last := new.get(name), LastChange):  # other nodes may have changed it in between
-            values = last.before, last.after
-        changes += differ.compare((name,), name, *values)
+        old_value = old.get(name, MISSING)
+        new_value = new.get(name, MISSING)
+        if isinstance(new_value, LastChange):  # a shared value: other nodes may have changed it in between
+            changes += differ.compare((name,), name, new_value.before, new_value.after)
+        else:
+            changes += differ.compare((name,), name, old_value, new_value)
     return changes
 
 
 def changed_keys(old: Mapping[Any, Any], new: Mapping[Any, Any]) -> list[Any]:
     """Return the keys that were added, changed or removed."""
-    keys = {**new, **old} if old is not new else ()
+    if old is new:
+        return []
+    keys = {**new, **old}
     return [key for key in keys if not is_unchanged(old.get(key, MISSING), new.get(key, MISSING))]
 
 
 class _Differ:
+    """Compares values recursively. In each method, `path` leads to the values, and `name` is its text."""
+
     def __init__(self, before: Snapshot, after: Snapshot) -> None:
-        logs = (field for field in after.display.fields.values() if field.kind == LOG)
-        self._logs = {log.name: (before.display.fields.get(log.name, log), log) for log in logs}
+        self._logs: dict[str, tuple[Field, Field]] = {}  # each log's declaration, before and after
+        for field in after.display.fields.values():
+            if field.kind == LOG:
+                self._logs[field.name] = (before.display.fields.get(field.name, field), field)
 
     def compare(self, path: Path, name: str, old: Any, new: Any) -> Iterable[Change]:
         if is_unchanged(old, new):
@@ -99,46 +119,53 @@ class _Differ:
         inner: list[Change] = []
         if is_same_type(old, new) and len(path) <= DEPTH_MAX:
             with suppress(Exception):  # a key or a set's member may have an __eq__ or a __hash__ that raises
-                inner = list(self._inside(path, name, old, new))
+                inner = list(self._compare_inside(path, name, old, new))
         return inner or [Change(path, name, old, new)]
 
-    def _inside(self, path: Path, name: str, old: Any, new: Any) -> Iterable[Change]:
+    def _compare_inside(self, path: Path, name: str, old: Any, new: Any) -> Iterable[Change]:
         """Compare the parts of two values. If this finds nothing, the values are shown whole."""
         if isinstance(new, Extended):
-            return self._extended(path, name, old, new)
+            return self._compare_extended(path, name, old, new)
         if name in self._logs and isinstance(new, list | tuple):
-            return _log_changes(path, *self._logs[name], old, new)
+            old_log, new_log = self._logs[name]
+            return _log_changes(path, old_log, new_log, old, new)
         if isinstance(new, set | frozenset) and old != new:
             return [Change(path, name, ordered(old - new), ordered(new - old), is_items=True)]
         if _is_clearer_whole(old, new):
             return []
         if isinstance(new, list | tuple) and not is_named_tuple(new):
-            return self._sequences(path, name, old, new)
-        return self._parts(path, name, old, new, changed_keys(entries(old), entries(new)))
+            return self._compare_sequences(path, name, old, new)
+        return self._compare_parts(path, name, old, new, changed_keys(entries(old), entries(new)))
 
-    def _extended(self, path: Path, name: str, old: Extended, new: Extended) -> Iterator[Change]:
+    def _compare_extended(self, path: Path, name: str, old: Extended, new: Extended) -> Iterator[Change]:
         yield from self.compare(path, name, contents(old), contents(new))
         for key in changed_keys(old.attributes, new.attributes):
-            values = old.attributes.get(key, MISSING), new.attributes.get(key, MISSING)
-            yield from self.compare((*path, Attribute(key)), f"{name}.{key}", *values)
+            old_part = old.attributes.get(key, MISSING)
+            new_part = new.attributes.get(key, MISSING)
+            yield from self.compare((*path, Attribute(key)), f"{name}.{key}", old_part, new_part)
 
-    def _parts(self, path: Path, name: str, old: Any, new: Any, keys: Iterable[Any]) -> Iterator[Change]:
-        before, after = entries(old), entries(new)
+    def _compare_parts(
+        self, path: Path, name: str, old: Any, new: Any, keys: Iterable[Any]
+    ) -> Iterator[Change]:
+        before = entries(old)
+        after = entries(new)
         for key in keys:
-            one, other = before.get(key, MISSING), after.get(key, MISSING)
-            yield from self.compare((*path, key), name + subscript(new, key), one, other)
+            old_part = before.get(key, MISSING)
+            new_part = after.get(key, MISSING)
+            yield from self.compare((*path, key), name + subscript(new, key), old_part, new_part)
 
-    def _sequences(self, path: Path, name: str, old: Any, new: Any) -> Iterable[Change]:
+    def _compare_sequences(self, path: Path, name: str, old: Any, new: Any) -> Iterable[Change]:
         if len(old) == len(new):
             replaced = changed_keys(entries(old), entries(new))
             if len(replaced) <= IN_PLACE_MAX:
-                return self._parts(path, name, old, new, replaced)
-        first = _common_prefix(old, new)
-        last = _common_prefix(old[first:][::-1], new[first:][::-1])
-        removed = old[first : len(old) - last]
-        added = new[first : len(new) - last]
-        if added and last and not removed:  # an insertion must not look like an append
-            name += f"[{first}:{first}]"
+                return self._compare_parts(path, name, old, new, replaced)
+
+        prefix_length = _common_prefix(old, new)
+        suffix_length = _common_prefix(old[prefix_length:][::-1], new[prefix_length:][::-1])
+        removed = old[prefix_length : len(old) - suffix_length]
+        added = new[prefix_length : len(new) - suffix_length]
+        if added and suffix_length and not removed:  # an insertion must not look like an append
+            name += f"[{prefix_length}:{prefix_length}]"
         return [Change(path, name, removed, added, is_items=True)]
 
 
@@ -152,29 +179,38 @@ def _is_clearer_whole(old: Any, new: Any) -> bool:
         return True
     if readable(old, MESSAGE_MAX) == readable(new, MESSAGE_MAX):  # a short form may hide the difference
         return False
-    if fits((old, new), 2 * SHORT_MAX + 4):
+    if fits((old, new), SHORT_PAIR_MAX):
         return True
-    return is_message(new) and fits(new, MESSAGE_MAX) and len(changed_keys(entries(old), entries(new))) > 1
+    is_short_message = is_message(new) and fits(new, MESSAGE_MAX)
+    return is_short_message and len(changed_keys(entries(old), entries(new))) > 1
 
 
-def _log_changes(path: Path, earlier: Field, log: Field, old: Any, new: Any) -> Iterator[Change]:
+def _log_changes(path: Path, old_log: Field, log: Field, old: Any, new: Any) -> Iterator[Change]:
     """Compare a log by index. Consecutive entries that were all added, or all removed, are one change."""
-    before, after = earlier.entries(old), log.entries(new)
+    before = old_log.entries(old)
+    after = log.entries(new)
     changed = sorted(changed_keys(before, after))
     for (was_there, is_there), run in groupby(changed, key=lambda index: (index in before, index in after)):
         indexes = list(run)
+        range_name = f"{log.name}[{indexes[0]}..{indexes[-1]}]"
         if len(indexes) == 1 or (was_there and is_there):
             for index in indexes:
-                place = (*path, index - (log.first_index or 0)) if is_there else path
-                values = before.get(index, MISSING), after.get(index, MISSING)
-                yield Change(place, f"{log.name}[{index}]", *values)
+                position = index - (log.first_index or 0)
+                entry_path = (*path, position) if is_there else path
+                old_entry = before.get(index, MISSING)
+                new_entry = after.get(index, MISSING)
+                yield Change(entry_path, f"{log.name}[{index}]", old_entry, new_entry)
+        elif was_there:
+            removed = [before[index] for index in indexes]
+            yield Change(path, range_name, removed, [], is_items=True)
         else:
-            removed, added = ([some[index] for index in indexes if index in some] for some in (before, after))
-            yield Change(path, f"{log.name}[{indexes[0]}..{indexes[-1]}]", removed, added, is_items=True)
+            added = [after[index] for index in indexes]
+            yield Change(path, range_name, [], added, is_items=True)
 
 
-def _common_prefix(one: Any, other: Any) -> int:
-    shorter = min(len(one), len(other))
-    if is_unchanged(one[:shorter], other[:shorter]):
+def _common_prefix(old: Any, new: Any) -> int:
+    """Return the number of items at the start of two sequences that are unchanged."""
+    shorter = min(len(old), len(new))
+    if is_unchanged(old[:shorter], new[:shorter]):
         return shorter
-    return next((place for place in range(shorter) if not is_unchanged(one[place], other[place])), shorter)
+    return next((index for index in range(shorter) if not is_unchanged(old[index], new[index])), shorter)

@@ -1,4 +1,8 @@
-"""Show an expected value above the actual one, with carets under the parts that differ."""
+"""Show an expected value above the actual one, with carets under the parts that differ.
+
+The two values are split recursively into *pairs* of corresponding parts. Each pair is formatted as three
+*rows* of equal width (expected, actual and carets), so that joining them keeps the parts aligned.
+"""
 
 from __future__ import annotations
 
@@ -63,13 +67,16 @@ def mismatch(actual: Any, expected: Any) -> str:
     whole = _Pair(expected, actual)
     path, part, rows = _narrowed(whole)
     lines = [f"expected: {rows.expected}", f"actual:   {rows.actual}", f"          {rows.carets}"]
+
     notes = [f"at {cut(path, WIDTH)}"] if path else []
     if part is not whole and _lengths_differ(whole):
         notes.append(f"the length is {len(actual):,}, expected {len(expected):,}")
-    if hidden := _count(whole) - _count(part):
-        notes.append(f"{hidden:,} more {'difference' if hidden == 1 else 'differences'}")
+    hidden = _count_differences(whole) - _count_differences(part)
+    if hidden:
+        noun = "difference" if hidden == 1 else "differences"
+        notes.append(f"{hidden:,} more {noun}")
     if notes:
-        lines.append(f"({'; '.join(notes)})")
+        lines.append("(" + "; ".join(notes) + ")")
     return "\n".join(line.rstrip() for line in lines)
 
 
@@ -95,18 +102,22 @@ def _narrowed(pair: _Pair) -> tuple[str, _Pair, _Rows]:
     return path, pair, _window(*_texts(pair))
 
 
-def _count(pair: _Pair, depth: int = 0) -> int:
+def _count_differences(pair: _Pair, depth: int = 0) -> int:
     """Count the innermost parts that differ."""
     group = _group(pair) if depth < LEVELS_MAX else None
     if group is None:
         return int(pair.differs)
-    return sum(_count(part, depth + 1) for part in group.pairs)
+    return sum(_count_differences(part, depth + 1) for part in group.pairs)
 
 
 def _group(pair: _Pair) -> _Group | None:
     """Split two values into pairs, unless no difference lies in their parts."""
-    group = _split(pair.expected, pair.actual) if pair.differs else None
-    return group if group and any(part.differs for part in group.pairs) else None
+    if not pair.differs:
+        return None
+    group = _split(pair.expected, pair.actual)
+    if group and any(part.differs for part in group.pairs):
+        return group
+    return None
 
 
 def _split(expected: Any, actual: Any) -> _Group | None:
@@ -121,13 +132,15 @@ def _split(expected: Any, actual: Any) -> _Group | None:
     if both_are(list):
         return _Group("[", _by_position(expected, actual), "]")
     if both_are(tuple):
-        return _Group("(", _by_position(expected, actual), ")", (_trailing(expected), _trailing(actual)))
+        return _Group(
+            "(", _by_position(expected, actual), ")", (_trailing_comma(expected), _trailing_comma(actual))
+        )
     if both_are(set, frozenset) and expected and actual:  # an empty set has no braces
         return _Group("{", list(_by_member(expected, actual)), "}")
     return None
 
 
-def _trailing(items: tuple[Any, ...]) -> str:
+def _trailing_comma(items: tuple[Any, ...]) -> str:
     return "," if len(items) == 1 else ""
 
 
@@ -161,10 +174,10 @@ def _unmatched(missing: Iterable[str], extra: Iterable[str]) -> Iterator[_Pair]:
 
 def _by_position(expected: Sequence[Any], actual: Sequence[Any]) -> list[_Pair]:
     """Pair the items. A common end is paired from the end, so that one missing item is one difference."""
-    start = _common_length(expected, actual)
-    shared = _common_length(expected[start:][::-1], actual[start:][::-1])
-    expected_end = len(expected) - shared
-    actual_end = len(actual) - shared
+    prefix_length = _common_length(expected, actual)
+    suffix_length = _common_length(expected[prefix_length:][::-1], actual[prefix_length:][::-1])
+    expected_end = len(expected) - suffix_length
+    actual_end = len(actual) - suffix_length
     items = list(zip_longest(expected[:expected_end], actual[:actual_end], fillvalue=MISSING))
     items += zip(expected[expected_end:], actual[actual_end:], strict=True)
     return [_Pair(*item, subscript=f"[{index}]") for index, item in enumerate(items)]
@@ -184,6 +197,7 @@ def _aligned(pair: _Pair, depth: int = 0) -> _Rows:
 
 
 def _item(pair: _Pair, depth: int = 0) -> _Rows:
+    """Format one item of a group with its label. A value that lacks the item gets blanks."""
     if pair.actual is MISSING:
         return _padded(pair.label + _text(pair.expected), "", is_marked=True)
     if pair.expected is MISSING:
@@ -192,6 +206,7 @@ def _item(pair: _Pair, depth: int = 0) -> _Rows:
 
 
 def _without_equal_parts(group: _Group) -> Iterator[_Rows]:
+    """Format the items that differ, and a GAP for each run of equal ones."""
     for differs, pairs in groupby(group.pairs, key=lambda pair: pair.differs):
         if differs:
             yield from map(_item, pairs)
@@ -216,12 +231,14 @@ def _comma(before: str, after: str) -> str:
 
 
 def _joined(parts: Iterable[_Rows]) -> _Rows:
-    return _Rows(*map("".join, zip(*parts, strict=True)))
+    expected, actual, carets = zip(*parts, strict=True)
+    return _Rows("".join(expected), "".join(actual), "".join(carets))
 
 
 def _padded(expected: str, actual: str, *, is_marked: bool = False) -> _Rows:
     width = max(len(expected), len(actual))
-    return _Rows(expected.ljust(width), actual.ljust(width), ("^" if is_marked else " ") * width)
+    marker = "^" if is_marked else " "
+    return _Rows(expected.ljust(width), actual.ljust(width), marker * width)
 
 
 def _window(expected: str, actual: str) -> _Rows:
@@ -229,19 +246,21 @@ def _window(expected: str, actual: str) -> _Rows:
     rows = _padded(expected, actual, is_marked=expected != actual)
     if len(rows.carets) <= WIDTH:
         return rows
-    first = _common_length(expected, actual)
-    end = len(rows.carets) - _common_length(rows.expected[::-1], rows.actual[::-1])
-    start = max(0, first - CONTEXT)
-    carets = " " * (first - start) + "^" * (end - first)
-    return _Rows(_columns(expected, start), _columns(actual, start), carets[:WIDTH])
+    difference_start = _common_length(expected, actual)
+    difference_end = len(rows.carets) - _common_length(rows.expected[::-1], rows.actual[::-1])
+    start = max(0, difference_start - CONTEXT)
+    carets = " " * (difference_start - start) + "^" * (difference_end - difference_start)
+    return _Rows(_excerpt(expected, start), _excerpt(actual, start), carets[:WIDTH])
 
 
-def _columns(text: str, start: int) -> str:
+def _excerpt(text: str, start: int) -> str:
+    """Return up to WIDTH characters of `text` from `start` on, with a GAP at each end that is cut."""
     shown = GAP + text[start + len(GAP) :] if start else text
     return shown if len(shown) <= WIDTH else shown[: WIDTH - len(GAP)] + GAP
 
 
 def _texts(pair: _Pair) -> tuple[str, str]:
+    """Format both values. If they differ but look the same, add their types."""
     expected = _text(pair.expected)
     actual = _text(pair.actual)
     if expected == actual and pair.differs:

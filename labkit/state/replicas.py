@@ -1,9 +1,14 @@
-"""Put the state of replicas side by side: logs by index, dicts by key, and other values in one table."""
+"""Put the state of replicas side by side: logs by index, dicts by key, and other values in one table.
+
+This module chooses the fields and reads their values, and ``cells`` lays them out. A *declared* field is one
+that the node's ``__display__`` method lists. For any other field, the layout is guessed from its values. A
+*strip* is the table of one log or dict. A *saved* value is one in the node's stable storage.
+"""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
 
@@ -25,8 +30,13 @@ from labkit.state.values import (
     public,
 )
 
-TABLES_MAX, ROWS_MAX, FIELDS_MAX = 16, 9, 80
+TABLES_MAX = 16
+ROWS_MAX = 9
+FIELDS_MAX = 80
 SAVED = "saved "
+"""The prefix of a saved value's name, where it is shown apart from the attribute of the same name."""
+_WORD = re.compile(r"[\w./-]*\w")
+"""Matches a word that may be a node's id, a key or an index."""
 
 ProtocolView = Callable[[Any, Sequence[tuple[Any, ...]], str], Sequence[Table]]
 """A lab's own tables, computed from a run's ``System``, the rows of its trace so far, and its failure."""
@@ -51,8 +61,9 @@ class Replica(NamedTuple):
         cls, now: Snapshot, storage: Mapping[str, Any], status: str = "up", before: Snapshot | None = None
     ) -> Replica:
         """Build a replica from the node's snapshots."""
-        attributes, display = before or (None, None)
-        return cls(now.attributes, storage, status, attributes, now.display, display)
+        if before is None:
+            return cls(now.attributes, storage, status, display=now.display)
+        return cls(now.attributes, storage, status, before.attributes, now.display, before.display)
 
 
 def comparison(
@@ -84,23 +95,48 @@ def compare(
     If not everything fits, the nodes, keys and indexes that the text `about` mentions are preferred, and the
     entries near the index `around`. `names` selects fields, and `conflicts` lists the cells to mark.
     """
-    mentioned = set(re.findall(r"[\w./-]*\w", about)) | {conflict.node for conflict in conflicts}
-    chosen = sorted(replicas, key=lambda id: id not in mentioned)[:ROWS_MAX]
-    shown = {id: replica for id, replica in replicas.items() if id in chosen}
-    declared = {name: field for one in shown.values() for name, field in one.display.fields.items()}
-    tables: list[Table] = []
-    for is_essential, fields in ((True, declared.values()), (False, _other_fields(shown, declared))):
-        columns = [(one, [*_rows(one, shown, conflicts)]) for one in fields if _is_selected(one, names)]
-        columns = [(field, rows) for field, rows in columns[:FIELDS_MAX] if rows]
-        group = [
+    mentioned = set(_WORD.findall(about)) | {conflict.node for conflict in conflicts}
+    shown = _replicas_to_show(replicas, mentioned)
+
+    def tables_of(fields: Iterable[Field]) -> list[Table]:
+        selected = [field for field in fields if _is_selected(field, names)]
+        columns = _read_columns(selected, shown, conflicts)
+        value_columns = [(field, rows) for field, rows in columns if field.kind == VALUE]
+        return [
             *_strips(LOG, columns, mentioned, around),
-            *value_tables([(field, rows) for field, rows in columns if field.kind == VALUE], list(shown)),
+            *value_tables(value_columns, list(shown)),
             *_strips(TABLE, columns, mentioned, around),
         ]
-        tables += [table._replace(is_essential=is_essential) for table in group]
+
+    declared = _declared_fields(shown)
+    tables = tables_of(declared.values())
+    for table in tables_of(_other_fields(shown, declared)):
+        tables.append(table._replace(is_essential=False))
+
     if tables and len(shown) < len(replicas):
         tables[0] = tables[0].with_note(f"{len(shown)} of {len(replicas)} nodes are shown")
     return tables
+
+
+def _replicas_to_show(replicas: Mapping[str, Replica], mentioned: set[str]) -> dict[str, Replica]:
+    """Keep up to ROWS_MAX replicas in their order, preferring the `mentioned` ones."""
+    chosen = sorted(replicas, key=lambda node: node not in mentioned)[:ROWS_MAX]
+    return {node: replica for node, replica in replicas.items() if node in chosen}
+
+
+def _declared_fields(replicas: Mapping[str, Replica]) -> dict[str, Field]:
+    fields: dict[str, Field] = {}
+    for replica in replicas.values():
+        fields.update(replica.display.fields)
+    return fields
+
+
+def _read_columns(
+    fields: Sequence[Field], replicas: Mapping[str, Replica], conflicts: Sequence[Conflict]
+) -> list[Column]:
+    """Pair up to FIELDS_MAX fields with their rows, and leave out those that no replica has."""
+    columns = [(field, list(_rows(field, replicas, conflicts))) for field in fields]
+    return [(field, rows) for field, rows in columns[:FIELDS_MAX] if rows]
 
 
 def _strips(kind: str, columns: Sequence[Column], mentioned: set[str], around: Any) -> Iterator[Table]:
@@ -121,6 +157,7 @@ def _other_fields(replicas: Mapping[str, Replica], declared: Mapping[str, Field]
     for replica in replicas.values():
         for name, value in _named_values(replica, declared):
             values.setdefault(name, []).append(value)
+
     for name in sorted(values, key=lambda name: name.startswith(SAVED)):
         if name in declared:
             continue
@@ -140,9 +177,11 @@ def _named_values(replica: Replica, declared: Mapping[str, Field]) -> Iterator[t
             yield name, contents(value)
             yield from _fields_by_path(name, value.attributes)
         elif isinstance(value, Instance) or is_named_tuple(value):
-            yield from _fields_by_path(name, value) if name not in declared else ()
+            if name not in declared:
+                yield from _fields_by_path(name, value)
         else:
             yield name, value
+
     for name, saved in replica.storage.items():
         if not is_saved(state.get(name, MISSING), saved):
             yield SAVED + name, saved
@@ -154,7 +193,7 @@ def _fields_by_path(name: str, record: Any) -> Iterator[tuple[str, Any]]:
 
 def unknown_declarations(replicas: Mapping[str, Replica]) -> list[str]:
     """Return the declared names that no replica has. They are misspelt, or not set yet."""
-    fields = {name: field for replica in replicas.values() for name, field in replica.display.fields.items()}
+    fields = _declared_fields(replicas)
     states = [{**replica.storage, **replica.attributes} for replica in replicas.values()]
     return [name for name, field in fields.items() if not _is_known(field, states)]
 
@@ -183,12 +222,16 @@ def _needs_columns(value: Any) -> bool:
 def _first_index(name: str, replica: Replica) -> int | None:
     """Look up ``<name>_first_index`` beside a log, in the node's state, and on the messages in that state."""
     name = name.removeprefix(SAVED)
-    *owner, attribute = name.split(".")
-    hook = f"{attribute.lstrip('_')}_first_index"
+    *owner_path, attribute = name.split(".")
+    index_name = f"{attribute.lstrip('_')}_first_index"
     state = {**replica.storage, **replica.attributes}
-    found = [lookup(state, (*owner, hook)), state.get(f"{name}_first_index"), state.get(hook)]
-    found += [getattr(value, hook, None) for value in state.values() if is_message(value)]
-    return next((index for index in found if type(index) is int), None)
+    candidates = [
+        lookup(state, (*owner_path, index_name)),
+        state.get(f"{name}_first_index"),
+        state.get(index_name),
+    ]
+    candidates += [getattr(value, index_name, None) for value in state.values() if is_message(value)]
+    return next((index for index in candidates if type(index) is int), None)
 
 
 def is_saved(value: Any, saved: Any) -> bool:
@@ -201,19 +244,37 @@ def is_saved(value: Any, saved: Any) -> bool:
 def _rows(field: Field, replicas: Mapping[str, Replica], conflicts: Sequence[Conflict]) -> Iterator[Row]:
     """Yield a row for each replica that has `field`."""
     name = field.name.removeprefix(SAVED)
-    for id, replica in replicas.items():
-        value, old = lookup(replica.attributes, field.path), lookup(replica.before or {}, field.path)
-        may_be_saved = name != field.name or not replica.attributes or name in replica.display.fields
-        if value is MISSING and may_be_saved:
-            value = replica.storage.get(name, MISSING)
+    for node, replica in replicas.items():
+        value = _current_value(field, replica)
         if value is MISSING:
             continue
-        own = replica.display.fields.get(name) or _borrowed(field, _first_index(name, replica))
-        entries = own.entries(value)
-        earlier = (replica.display_before or replica.display).fields.get(name, own)
-        before = (value, entries) if old is MISSING else (old, earlier.entries(old))
-        marked = {one.key: one.value for one in conflicts if (one.node, one.field) == (id, field.name)}
-        yield Row(id, _label(id, replica), own, value, entries, *before, marked)
+        declaration = replica.display.fields.get(name) or _borrowed(field, _first_index(name, replica))
+        entries = declaration.entries(value)
+
+        old_value = lookup(replica.before or {}, field.path)
+        if old_value is MISSING:  # show the field as unchanged
+            old_value = value
+            old_entries = entries
+        else:
+            old_display = replica.display_before or replica.display
+            old_entries = old_display.fields.get(name, declaration).entries(old_value)
+
+        marked = {
+            conflict.key: conflict.value
+            for conflict in conflicts
+            if (conflict.node, conflict.field) == (node, field.name)
+        }
+        yield Row(node, _label(node, replica), declaration, value, entries, old_value, old_entries, marked)
+
+
+def _current_value(field: Field, replica: Replica) -> Any:
+    """Read a field from a replica's attributes, or else from its storage. The result may be MISSING."""
+    value = lookup(replica.attributes, field.path)
+    name = field.name.removeprefix(SAVED)
+    may_be_saved = field.name.startswith(SAVED) or not replica.attributes or name in replica.display.fields
+    if value is MISSING and may_be_saved:
+        return replica.storage.get(name, MISSING)
+    return value
 
 
 def _borrowed(field: Field, first_index: int | None) -> Field:
@@ -222,8 +283,9 @@ def _borrowed(field: Field, first_index: int | None) -> Field:
     return field._replace(first_index=first_index, commit_index=None)
 
 
-def _label(id: str, replica: Replica) -> str:
+def _label(node: str, replica: Replica) -> str:
     if replica.status == "up":
-        return id
-    has_last_state = replica.status == "down" and replica.attributes
-    return f"{id} ({'before its crash' if has_last_state else replica.status})"
+        return node
+    if replica.status == "down" and replica.attributes:
+        return f"{node} (before its crash)"
+    return f"{node} ({replica.status})"

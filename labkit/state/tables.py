@@ -1,4 +1,7 @@
-"""The tables of a replica comparison, as plain strings that can be stored, printed or drawn."""
+"""The tables of a replica comparison, as plain strings that can be stored, printed or drawn.
+
+A ``Comparison`` holds several ``Table``s. Each has a row for each node, made of ``Cell``s.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,13 @@ GAP = "⋯"
 TEXT_COLUMNS = 92
 LEGIBLE_WIDTH = 8
 """In a terminal, a log entry that would be cut below this width shows only its term."""
-SUMMARY_LINES, ESSENTIAL_MAX = 3, 3
+CELL_WIDTH_MAX = 40
+CELL_WIDTH_MIN = 16
+LOG_CELL_WIDTH_MIN = 3
+"""Cells shrink to these widths at most. A table may then overflow the terminal, but it stays legible."""
+COLUMN_SEPARATOR = "  "
+SUMMARY_LINES = 3
+ESSENTIAL_MAX = 3
 
 
 class Cell(NamedTuple):
@@ -34,7 +43,7 @@ class Cell(NamedTuple):
     def short_tag(self) -> str:
         """The tag as it is displayed: "t3" for "term 3", and nothing for a single word."""
         name, _, number = self.tag.rpartition(" ")
-        return name and name[0] + number
+        return name[0] + number if name else ""
 
 
 class Table(NamedTuple):
@@ -54,7 +63,8 @@ class Table(NamedTuple):
     @property
     def headings(self) -> list[str]:
         """The column headings, with ≠ before those on which replicas differ."""
-        return ["≠ " * (place in self.differing) + name for place, name in enumerate(self.columns, -1)]
+        numbered = enumerate(self.columns, start=-1)  # the first column holds labels, not cells
+        return [f"≠ {name}" if position in self.differing else name for position, name in numbered]
 
     @property
     def cells(self) -> list[Cell]:
@@ -64,47 +74,91 @@ class Table(NamedTuple):
     @property
     def tags(self) -> dict[tuple[int, str], str]:
         """The tag of each cell, by row number and column heading."""
-        rows = (zip(self.columns[1:], cells, strict=False) for _, cells in self.rows)
-        return {(number, name): cell.tag for number, row in enumerate(rows) for name, cell in row}
+        tags = {}
+        for row_number, (_, cells) in enumerate(self.rows):
+            for heading, cell in zip(self.columns[1:], cells, strict=False):
+                tags[row_number, heading] = cell.tag
+        return tags
 
     def with_note(self, note: str) -> Table:
         """Return the table with one more note."""
-        return self._replace(note="; ".join(filter(None, [self.note, note])))
+        return self._replace(note=_join_present("; ", self.note, note))
 
     def lines(self) -> list[str]:
         """Format the table for a terminal, with the signs that ``Comparison.text`` explains."""
         has_terms = any(cell.short_tag for cell in self.cells)
-        for limit in range(40, 2 if has_terms else 15, -1):  # other cells may overflow, but stay legible
-            rows = [
-                self.headings,
-                *([label, *(_text(c, limit) for c in cells)] for label, cells in self.rows),
-            ]
+        narrowest = LOG_CELL_WIDTH_MIN if has_terms else CELL_WIDTH_MIN
+        for limit in range(CELL_WIDTH_MAX, narrowest - 1, -1):  # shrink the cells until the table fits
+            rows = self._text_rows(limit)
             widths = [max(map(len, column)) for column in zip(*rows, strict=False)]
-            if sum(widths) + 2 * len(widths) <= TEXT_COLUMNS:
+            if sum(widths) + len(COLUMN_SEPARATOR) * len(widths) <= TEXT_COLUMNS:
                 break
-        lines = ["  " + "  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
-        caption = ": ".join(filter(None, [self.title, self.note]))
-        return [caption, *lines] if caption else lines
+
+        caption = _join_present(": ", self.title, self.note)
+        lines = [caption] if caption else []
+        for row in rows:
+            padded = map(str.ljust, row, widths)
+            lines.append("  " + COLUMN_SEPARATOR.join(padded).rstrip())
+        return lines
+
+    def _text_rows(self, limit: int) -> list[list[str]]:
+        """Return the headings and each row as texts, with the values cut to `limit` characters."""
+        rows = [self.headings]
+        for label, cells in self.rows:
+            texts = [_cell_text(cell, limit) for cell in cells]
+            rows.append([label, *texts])
+        return rows
 
     def summary(self) -> list[str]:
         """Return one line for each column that differs, or nothing if that would not replace the table."""
         has_marks = any(cell.is_committed or cell.is_conflict for cell in self.cells)
         if len(self.differing) > SUMMARY_LINES or has_marks or not self.title:
             return []
-        name = ", ".join(filter(None, [self.title, self.columns[0]]))
-        return [
-            f"{name} {self.columns[place + 1]}".lstrip()
-            + ": "
-            + "; ".join(f"{label}: {_text(cells[place], 40) or '-'}" for label, cells in self.rows)
-            for place in self.differing
-        ]
+
+        name = _join_present(", ", self.title, self.columns[0])
+        lines = []
+        for position in self.differing:
+            heading = self.columns[position + 1]
+            values = []
+            for label, cells in self.rows:
+                text = _cell_text(cells[position], CELL_WIDTH_MAX) or "-"
+                values.append(f"{label}: {text}")
+            lines.append(f"{name} {heading}: ".lstrip() + "; ".join(values))
+        return lines
 
 
-def _text(cell: Cell, limit: int) -> str:
-    parts = [cell.short_tag, cut(cell.text, limit) if limit >= LEGIBLE_WIDTH or not cell.short_tag else ""]
-    text = " ".join(filter(None, parts))
-    text = f"[{text}]" if cell.is_committed else text
-    return f"{'!' if cell.is_conflict else ''}{text}{'*' if cell.is_changed else ''}"
+def _cell_text(cell: Cell, limit: int) -> str:
+    """Format a cell for a terminal, with the signs that ``_legend`` explains."""
+    if cell.short_tag and limit < LEGIBLE_WIDTH:
+        text = cell.short_tag
+    else:
+        text = _join_present(" ", cell.short_tag, cut(cell.text, limit))
+
+    if cell.is_committed:
+        text = f"[{text}]"
+    if cell.is_conflict:
+        text = f"!{text}"
+    if cell.is_changed:
+        text = f"{text}*"
+    return text
+
+
+def _legend(tables: Sequence[Table]) -> str:
+    """Explain the signs that occur in the text of `tables`."""
+    cells = [cell for table in tables for cell in table.cells]
+    signs = []
+    if any(cell.is_conflict for cell in cells):
+        signs.append("!violates the rule")
+    if any(cell.is_committed for cell in cells):
+        signs.append("[committed]")
+    if any(cell.is_changed for cell in cells):
+        signs.append("changed in this step*")
+    return ", ".join(signs)
+
+
+def _join_present(separator: str, *parts: str) -> str:
+    """Join the parts that are not empty."""
+    return separator.join(filter(None, parts))
 
 
 class Origin(NamedTuple):
@@ -141,7 +195,7 @@ class Comparison(NamedTuple):
     def others(self) -> Comparison | None:
         """Keep the tables that ``essentials`` leaves out, unless they are empty."""
         essential = self._essential_tables()
-        return self._only([one for one in self.tables if one.cells and one not in essential])
+        return self._only([table for table in self.tables if table.cells and table not in essential])
 
     def _essential_tables(self) -> list[Table]:
         declared = [table for table in self.tables if table.is_essential and table.cells]
@@ -149,14 +203,19 @@ class Comparison(NamedTuple):
         return [table for table in declared if table in by_priority[:ESSENTIAL_MAX]]
 
     def _only(self, tables: Sequence[Table]) -> Comparison | None:
-        return Comparison(self.title.partition(":")[0], tables) if tables else None
+        title_without_step, _, _ = self.title.partition(":")
+        return Comparison(title_without_step, tables) if tables else None
 
     @property
     def field_names(self) -> list[str]:
         """The labels of the fields in all tables."""
-        return [
-            name for table in self.tables for name in ([table.title] if table.title else table.columns[1:])
-        ]
+        names = []
+        for table in self.tables:
+            if table.title:
+                names.append(table.title)
+            else:
+                names.extend(table.columns[1:])
+        return names
 
     def text(self, *, brief: bool = False) -> str:
         """Format the tables for a terminal.
@@ -164,18 +223,19 @@ class Comparison(NamedTuple):
         If `brief`, a table with few differences lists only those, and a table that compares nothing is left
         out. The text may then be empty.
         """
-        tables = [table for table in self.tables if table.cells and not (brief and _compares_nothing(table))]
-        cells = [cell for table in tables for cell in table.cells]
-        signs = {
-            "!violates the rule": any(cell.is_conflict for cell in cells),
-            "[committed]": any(cell.is_committed for cell in cells),
-            "changed in this step*": any(cell.is_changed for cell in cells),
-        }
-        legend = ", ".join(sign for sign, is_used in signs.items() if is_used)
-        parts = [(brief and table.summary()) or table.lines() for table in tables]
+        tables = [table for table in self.tables if table.cells]
+        if brief:
+            tables = [table for table in tables if not _compares_nothing(table)]
+            if not tables:
+                return ""
+
+        legend = _legend(tables)
         lines = [f"{self.title} ({legend})" if legend else self.title]
-        lines += [f"  {line}" for part in parts for line in part]
-        return "\n".join(map(printable, lines)) if tables or not brief else ""
+        for table in tables:
+            summary = table.summary() if brief else []
+            for line in summary or table.lines():
+                lines.append(f"  {line}")
+        return "\n".join(map(printable, lines))
 
     def encoded(self) -> list[Any]:
         """Serialize the comparison to JSON values."""
@@ -184,8 +244,14 @@ class Comparison(NamedTuple):
     @classmethod
     def from_encoded(cls, raw: Any) -> Comparison:
         """Rebuild a comparison. Raise TypeError or ValueError if `raw` is malformed."""
-        title, tables, origins = raw if len(raw) > 2 else (*raw, ())  # a stored one may have no origins
-        return cls(str(title), tuple(_table(*one) for one in tables), tuple(_origin(*one) for one in origins))
+        if len(raw) <= 2:  # a stored comparison may have no origins
+            raw = (*raw, ())
+        title, tables, origins = raw
+        return cls(
+            str(title),
+            tuple(_decode_table(*table) for table in tables),
+            tuple(_decode_origin(*origin) for origin in origins),
+        )
 
 
 def _compares_nothing(table: Table) -> bool:
@@ -194,14 +260,19 @@ def _compares_nothing(table: Table) -> bool:
     return is_plain and not any(cell.is_conflict for cell in table.cells)
 
 
-def _origin(step: Any, node: Any, text: Any) -> Origin:
+def _decode_origin(step: Any, node: Any, text: Any) -> Origin:
     return Origin(int(step), str(node), printable(str(text)))
 
 
-def _table(title: Any, columns: Any, rows: Any, differing: Any, note: Any, is_essential: Any = True) -> Table:
-    def cell(text: Any, tag: Any, detail: Any, *flags: Any) -> Cell:
-        return Cell(str(text), str(tag), str(detail), *map(bool, flags))
+def _decode_table(
+    title: Any, columns: Any, rows: Any, differing: Any, note: Any, is_essential: Any = True
+) -> Table:
+    decoded_rows = []
+    for label, cells in rows:
+        decoded_rows.append((str(label), [_decode_cell(*cell) for cell in cells]))
+    positions = list(map(int, differing))
+    return Table(str(title), list(map(str, columns)), decoded_rows, positions, str(note), bool(is_essential))
 
-    checked = [(str(label), [cell(*one) for one in cells]) for label, cells in rows]
-    places = list(map(int, differing))
-    return Table(str(title), list(map(str, columns)), checked, places, str(note), bool(is_essential))
+
+def _decode_cell(text: Any, tag: Any, detail: Any, *flags: Any) -> Cell:
+    return Cell(str(text), str(tag), str(detail), *map(bool, flags))

@@ -3,6 +3,8 @@
 Unlike ``repr``, which checks measure and compare, this text is only for reading. A message with more than two
 fields names them and omits those that have their defaults. A value that is too long loses whole items, and
 only a single long string is cut in the middle.
+
+A message may define a *short form*: a method ``short_form()`` whose text replaces the list of its fields.
 """
 
 from __future__ import annotations
@@ -15,12 +17,23 @@ from typing import Any, NamedTuple
 
 from labkit.state.values import Extended, Instance, as_text, contents, fields_of, is_message, is_named_tuple
 
-VALUE_MAX, MESSAGE_MAX, SHORT_MAX, FIELD_MIN = 64, 140, 24, 12
-UNLIMITED, LEVELS_MAX = 1 << 30, 100
+# Lengths in characters
+VALUE_MAX = 64
+MESSAGE_MAX = 140
+SHORT_MAX = 24
+FIELD_MIN = 12
+"""A field or an item is omitted rather than shortened below this length."""
+COMMA_WIDTH = len(", ")
+UNLIMITED = 1 << 30
 SUMMARY_MAX = 200
 """``text`` uses short forms up to this limit."""
 RECORD_MIN = 48
 """The width at which a shortened message still shows the fields that identify it."""
+
+LEVELS_MAX = 100
+"""The deepest level of nesting that is formatted."""
+DECIMAL_BITS_MAX = 10_000
+"""A larger integer is shown in hexadecimal, because ``repr`` limits the number of digits."""
 POSITIONAL_MAX = 2
 """A message with at most this many fields is shown without their names."""
 UNNAMED = "__unnamed_fields__"
@@ -33,8 +46,12 @@ _DIGEST = re.compile("[0-9a-f]{64,}")
 
 def cut(text: str, limit: int) -> str:
     """Shorten `text` to at most `limit` characters by replacing its middle with an ellipsis."""
-    end = (limit - 1) // 2
-    return text if len(text) <= limit else f"{text[: limit - 1 - end]}…{text[len(text) - end :]}"
+    if len(text) <= limit:
+        return text
+    tail_length = (limit - 1) // 2
+    head = text[: limit - 1 - tail_length]
+    tail = text[len(text) - tail_length :]
+    return f"{head}…{tail}"
 
 
 def cut_message(message: str, limit: int) -> str:
@@ -42,24 +59,29 @@ def cut_message(message: str, limit: int) -> str:
 
     Those are a table, a comparison or a traceback, so whole lines are omitted from their middle, and counted.
     """
-    first, *rows = (cut(line, limit) for line in message.split("\n"))
-    kept = 0
+    first, *lines = (cut(line, limit) for line in message.split("\n"))
+    shown_count = 0
     room = limit
-    while kept < len(rows):
-        room -= len(rows[-1 - kept // 2] if kept % 2 else rows[kept // 2]) + 1  # from each end in turn
-        if room < 0 and kept >= 2:
+    while shown_count < len(lines):
+        index = (
+            -1 - shown_count // 2 if shown_count % 2 else shown_count // 2
+        )  # from each end in turn: 0, -1, 1, -2, ...
+        room -= len(lines[index]) + len("\n")
+        if room < 0 and shown_count >= 2:
             break
-        kept += 1
-    omitted = len(rows) - kept
+        shown_count += 1
+
+    omitted = len(lines) - shown_count
     if omitted > 1:
-        start = kept - kept // 2
-        rows[start : start + omitted] = [f"… {omitted:,} more lines"]
-    return "\n".join([first, *rows])
+        start = shown_count - shown_count // 2
+        lines[start : start + omitted] = [f"… {omitted:,} more lines"]
+    return "\n".join([first, *lines])
 
 
 def brief(value: Any, limit: int | None = None) -> str:
     """Like ``readable``, but without quotes around a simple string, and with a default limit of one line."""
-    limit = limit or (_message_limit(value) if is_message(value) else VALUE_MAX)
+    if not limit:
+        limit = _message_limit(value) if is_message(value) else VALUE_MAX
     is_bare = type(value) is str and _BARE.fullmatch(value)
     return cut(_abbreviated(value), limit) if is_bare else readable(value, limit)
 
@@ -68,9 +90,11 @@ def _message_limit(message: Any) -> int:
     """Return MESSAGE_MAX, or more if a field would be omitted otherwise. Any field may be the wrong one."""
     if short_form_of(message):
         return MESSAGE_MAX
-    shown = _shown_fields(message, is_exact=False)
-    lengths = (len(label) + min(FIELD_MIN, len(_prefix(part, FIELD_MIN))) + 2 for label, part in shown)
-    return min(2 * MESSAGE_MAX, max(MESSAGE_MAX, len(type(message).__name__) + sum(lengths)))
+    needed = len(type(message).__name__)
+    for label, value in _shown_fields(message, is_exact=False):
+        value_length = min(FIELD_MIN, len(_format_up_to(value, FIELD_MIN)))
+        needed += len(label) + value_length + COMMA_WIDTH
+    return min(2 * MESSAGE_MAX, max(MESSAGE_MAX, needed))
 
 
 def readable(value: Any, limit: int = UNLIMITED, *, is_exact: bool = False) -> str:
@@ -81,17 +105,20 @@ def readable(value: Any, limit: int = UNLIMITED, *, is_exact: bool = False) -> s
     >>> readable({"n1": frozenset({2, 1})}), readable(tuple(range(100)), 26)
     ("{'n1': {1, 2}}", '(0, 1, … 96 more, 98, 99)')
     """
-    if is_exact and len(text := _prefix(value, limit, is_exact=True)) <= limit:
-        return text
-    text = _prefix(value, limit)
+    if is_exact:
+        text = _format_up_to(value, limit, is_exact=True)
+        if len(text) <= limit:
+            return text
+    text = _format_up_to(value, limit)
     if len(text) <= limit:
         return text
+
     if short_form_of(value):  # if little of it fits, its beginning says the most
-        return cut(text, limit) if limit >= SHORT_MAX else f"{text[: max(0, limit - 1)]}…"
+        return cut(text, limit) if limit >= SHORT_MAX else text[: max(0, limit - 1)] + "…"
     group = _group(value)
-    if group is None or not group.items or limit < len(group.opening) + 2:
+    if group is None or not group.items or limit < len(group.opening) + len("…)"):
         return cut(text, limit)
-    return _within(group, limit)
+    return _shortened(group, limit)
 
 
 def text(value: Any, limit: int = SUMMARY_MAX) -> str:
@@ -101,27 +128,27 @@ def text(value: Any, limit: int = SUMMARY_MAX) -> str:
 
 def listed(items: Iterable[Any], limit: int) -> str:
     """Format items with commas between them, and no brackets around them."""
-    return readable(list(items), limit + 2, is_exact=limit > SUMMARY_MAX)[1:-1]
+    return readable(list(items), limit + len("[]"), is_exact=limit > SUMMARY_MAX)[1:-1]
 
 
 def fits(value: Any, limit: int) -> bool:
     """Whether the whole value can be formatted in `limit` characters."""
-    return len(_prefix(value, limit)) <= limit
+    return len(_format_up_to(value, limit)) <= limit
 
 
 def ordered(members: Iterable[Any]) -> list[Any]:
     """Sort the members of a set, whose own order differs between processes."""
     members = list(members)
-    if all(type(one) is int for one in members):
+    if all(type(member) is int for member in members):
         return sorted(members)
-    return sorted(members, key=lambda member: _prefix(member, UNLIMITED, is_exact=True))
+    return sorted(members, key=lambda member: _format_up_to(member, UNLIMITED, is_exact=True))
 
 
 def printable(line: str) -> str:
     """Replace control characters, with which a node could disturb a terminal."""
     if line.isprintable():
         return line
-    return "".join(c if c.isprintable() or c == "\N{NO-BREAK SPACE}" else "\ufffd" for c in line)
+    return "".join(char if char.isprintable() or char == "\N{NO-BREAK SPACE}" else "\ufffd" for char in line)
 
 
 def short_form_of(message: Any) -> str:
@@ -135,17 +162,22 @@ def short_form_of(message: Any) -> str:
 
 def _shown_fields(message: Any, is_exact: bool) -> list[tuple[str, Any]]:
     """Return a (label, value) pair for each field that is displayed. A label is ``"term="``, or ""."""
-    given = [(field.name, getattr(message, field.name), field.default) for field in fields(message)]
+    values = [(field, getattr(message, field.name)) for field in fields(message)]
     if is_exact:
-        return [(f"{name}=", value) for name, value, _ in given]
-    if len(given) > POSITIONAL_MAX:
-        return [(f"{name}=", value) for name, value, default in given if not _is_same(value, default)]
-    while given and _is_same(*given[-1][1:]):
-        given.pop()
-    return [("", value) for _, value, _ in given]
+        return [(f"{field.name}=", value) for field, value in values]
+    if len(values) > POSITIONAL_MAX:
+        return [(f"{field.name}=", value) for field, value in values if not _is_default(value, field.default)]
+
+    # Without names, only the defaults at the end can be omitted.
+    while values:
+        field, value = values[-1]
+        if not _is_default(value, field.default):
+            break
+        values.pop()
+    return [("", value) for _, value in values]
 
 
-def _is_same(value: Any, default: Any) -> bool:
+def _is_default(value: Any, default: Any) -> bool:
     return type(value) is type(default) and value == default  # False does not stand for a default of 0
 
 
@@ -202,35 +234,49 @@ def _record(name: str, parts: Sequence[tuple[str, Any]]) -> _Group:
     return _Group(f"{name}(", [part for _, part in parts], ")", [label for label, _ in parts], is_record=True)
 
 
-def _prefix(value: Any, limit: int, *, is_exact: bool = False, depth: int = 0) -> str:
+def _format_up_to(value: Any, limit: int, *, is_exact: bool = False, depth: int = 0) -> str:
     """Format a value in full, but stop at the first item that ends beyond `limit` characters."""
-    if value is None or type(value) in (int, bool):
-        return hex(value) if value and value.bit_length() > 10_000 else repr(value)  # repr limits the digits
-    if type(value) is str:
-        return repr(value if is_exact else _abbreviated(value))
-    if not is_exact and type(value) is bytes and len(value) > SHORT_MAX:
-        return f"<{len(value)} bytes: {value[:3].hex()}…{value[-2:].hex()}>"
-    is_spelled_out = is_exact and is_message(value) and not hasattr(type(value), UNNAMED)
-    if not is_spelled_out and (text := short_form_of(value)):
+    text = _atomic_text(value, is_exact)
+    if text:
         return text
     group = _group(value, is_exact=is_exact)
     if group is None:
         return printable(_word(value))
     if depth > LEVELS_MAX:
         return group.elided
-    parts, length = [], len(group.opening)
+
+    parts = []
+    length = len(group.opening)
     for index, item in enumerate(group.items):
-        parts.append(group.label(index) + _prefix(item, limit - length, is_exact=is_exact, depth=depth + 1))
-        length += len(parts[-1]) + 2
-        if length > limit + 2:
+        part = group.label(index) + _format_up_to(item, limit - length, is_exact=is_exact, depth=depth + 1)
+        parts.append(part)
+        length += len(part)
+        if length > limit:
             break
-    return f"{group.opening}{', '.join(parts)}{group.closing}"
+        length += COMMA_WIDTH
+    return group.opening + ", ".join(parts) + group.closing
+
+
+def _atomic_text(value: Any, is_exact: bool) -> str:
+    """Return the text of a common scalar, or a message's short form. Return "" for any other value."""
+    if value is None or type(value) is bool:
+        return repr(value)
+    if type(value) is int:
+        return hex(value) if value.bit_length() > DECIMAL_BITS_MAX else repr(value)
+    if type(value) is str:
+        return repr(value if is_exact else _abbreviated(value))
+    if not is_exact and type(value) is bytes and len(value) > SHORT_MAX:
+        return f"<{len(value)} bytes: {value[:3].hex()}…{value[-2:].hex()}>"
+    is_spelled_out = is_exact and is_message(value) and not hasattr(type(value), UNNAMED)
+    return "" if is_spelled_out else short_form_of(value)
 
 
 def _word(value: Any) -> str:
-    if isinstance(value, Enum):  # an empty flag has no name
-        return value._value_ if isinstance(value._value_, str) else value._name_ or str(value._value_)
-    return str(as_text(value))
+    if not isinstance(value, Enum):
+        return str(as_text(value))
+    if isinstance(value._value_, str):
+        return value._value_
+    return value._name_ or str(value._value_)  # an empty flag has no name
 
 
 def _abbreviated(text: str) -> str:
@@ -238,14 +284,14 @@ def _abbreviated(text: str) -> str:
     return f"{text[:8]}…" if _DIGEST.fullmatch(text) else text
 
 
-def _within(group: _Group, limit: int) -> str:
+def _shortened(group: _Group, limit: int) -> str:
     """Shorten a group to `limit` characters. A few messages are all shown, each with its first fields."""
     room = limit - len(group.opening) - len(group.closing)
-    each = (room + 2) // len(group.items) - 2
+    item_limit = (room + COMMA_WIDTH) // len(group.items) - COMMA_WIDTH
     if group.is_record:
         body = _fields_within(group, room)
-    elif each >= RECORD_MIN and not group.labels and all(map(is_message, group.items)):
-        body = ", ".join(readable(item, each) for item in group.items)
+    elif item_limit >= RECORD_MIN and not group.labels and all(map(is_message, group.items)):
+        body = ", ".join(readable(item, item_limit) for item in group.items)
     else:
         body = _items_within(group, room)
     return f"{group.opening}{body}{group.closing}" if len(body) <= room else group.elided
@@ -253,12 +299,16 @@ def _within(group: _Group, limit: int) -> str:
 
 def _fields_within(group: _Group, room: int) -> str:
     """Shorten the longest fields first. If that is not enough, omit the last fields."""
-    lengths = sorted(len(_prefix(item, room)) for item in group.items)
-    spare = room - sum(map(len, group.labels)) - 2 * (len(lengths) - 1)
+    lengths = sorted(len(_format_up_to(item, room)) for item in group.items)
+    spare = room - sum(map(len, group.labels)) - COMMA_WIDTH * (len(lengths) - 1)
+    # A field that fits in an equal share stays whole. The longer fields share the remaining room.
     while len(lengths) > 1 and lengths[0] * len(lengths) <= spare:
         spare -= lengths.pop(0)
-    each = min(room, max(FIELD_MIN, spare // len(lengths)))
-    parts = [label + readable(item, each) for label, item in zip(group.labels, group.items, strict=True)]
+    item_limit = min(room, max(FIELD_MIN, spare // len(lengths)))
+
+    parts = [
+        label + readable(item, item_limit) for label, item in zip(group.labels, group.items, strict=True)
+    ]
     text = ", ".join(parts)
     while parts and len(text) > room:
         parts.pop()
@@ -269,19 +319,32 @@ def _fields_within(group: _Group, room: int) -> str:
 def _items_within(group: _Group, room: int) -> str:
     """Show items from both ends, starting with the last because logs differ there, and count the others."""
     count = len(group.items)
-    spare = room - (len(f"… {count:,} more") if count > 1 else -2)
-    first, last = list[str](), list[str]()
-    while len(first) + len(last) < count:
-        side, index = (last, count - 1 - len(last)) if len(last) <= len(first) else (first, len(first))
+    # Reserve room for the number of omitted items. A single item needs neither that nor a comma.
+    spare = room - len(f"… {count:,} more") if count > 1 else room + COMMA_WIDTH
+
+    head: list[str] = []
+    tail: list[str] = []  # last item first
+    while len(head) + len(tail) < count:
+        if len(tail) <= len(head):
+            side = tail
+            index = count - 1 - len(tail)
+        else:
+            side = head
+            index = len(head)
+
         label = group.label(index)
-        text = label + _prefix(group.items[index], spare)
-        if len(text) + 2 > spare:
-            if last or spare - len(label) - 2 < FIELD_MIN:
+        text = label + _format_up_to(group.items[index], spare)
+        if len(text) + COMMA_WIDTH > spare:
+            item_limit = spare - len(label) - COMMA_WIDTH
+            if tail or item_limit < FIELD_MIN:  # shorten an item only if nothing else is shown
                 break
-            text = label + readable(group.items[index], spare - len(label) - 2)
+            text = label + readable(group.items[index], item_limit)
         side.append(text)
-        spare -= len(text) + 2
-    omitted = count - len(first) - len(last)
-    if not last:
+        spare -= len(text) + COMMA_WIDTH
+
+    if not tail:
         return f"{count:,} items" if count > 1 else "…"
-    return ", ".join([*first, *[f"… {omitted:,} more"] * (omitted > 0), *reversed(last)])
+    omitted = count - len(head) - len(tail)
+    if omitted:
+        head.append(f"… {omitted:,} more")
+    return ", ".join([*head, *reversed(tail)])

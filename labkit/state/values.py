@@ -2,6 +2,9 @@
 
 A snapshot is a deep copy made of dicts, lists, tuples, sets and immutable values, such as messages. An object
 becomes an ``Instance``, a container with attributes becomes ``Extended``, and anything else becomes ``Text``.
+
+A node is copied after each step, so a snapshot shares its unchanged parts with the previous one. *Given code*
+is the code that a lab provides; its private fields are copied, but not displayed.
 """
 
 from __future__ import annotations
@@ -44,7 +47,9 @@ class _Missing:
 
 
 MISSING: Any = _Missing()
+"""Stands for a field, key or index that does not exist."""
 OMITTED = Text("…")
+"""Stands for a value that is nested too deeply, or that contains itself."""
 
 
 class Instance(dict[str, Any]):
@@ -52,10 +57,12 @@ class Instance(dict[str, Any]):
 
     def __init__(self, fields: Any = (), class_name: str = "", private: frozenset[str] = frozenset()) -> None:
         super().__init__(fields)
-        self.class_name, self.private = class_name, private
+        self.class_name = class_name
+        self.private = private
 
     def __repr__(self) -> str:
-        return f"{self.class_name}({', '.join(f'{name}={value!r}' for name, value in public(self).items())})"
+        fields = ", ".join(f"{name}={value!r}" for name, value in public(self).items())
+        return f"{self.class_name}({fields})"
 
 
 class LastChange(NamedTuple):
@@ -116,6 +123,9 @@ class Rules(NamedTuple):
     """Formats the snapshot of a mutable object in a set."""
 
 
+# -- reading a snapshot -------------------------------------------------------------------------
+
+
 def is_message(value: object) -> bool:
     """Whether `value` is an instance of a class decorated with ``@message``."""
     return hasattr(type(value), "__message_fields__")
@@ -157,7 +167,8 @@ def parts_of(value: Any) -> Mapping[Any, Any]:
     """Like ``entries``, but include the attributes of a container."""
     if not isinstance(value, Extended):
         return entries(value)
-    return {**entries(value), **{Attribute(name): part for name, part in value.attributes.items()}}
+    attributes = {Attribute(name): part for name, part in value.attributes.items()}
+    return {**entries(value), **attributes}
 
 
 def lookup(value: Any, path: Path) -> Any:
@@ -187,6 +198,9 @@ def is_private(value: Any, path: Path) -> bool:
             return True
         value = lookup(value, (key,))
     return False
+
+
+# -- comparing snapshots ------------------------------------------------------------------------
 
 
 def is_same(one: Any, other: Any) -> bool:
@@ -233,6 +247,7 @@ def is_same_type(new: Any, old: Any) -> bool:
 
 
 def _are_unchanged(new: Collection[Any], old: Collection[Any]) -> bool:
+    """Compare two collections item by item, in their order."""
     if len(new) != len(old):
         return False
     # Snapshots share most items, which this skips without a Python call for each.
@@ -241,9 +256,16 @@ def _are_unchanged(new: Collection[Any], old: Collection[Any]) -> bool:
         return True
     new = list(compress(new, is_distinct))
     old = list(compress(old, is_distinct))
-    if len(new) < BATCH_MIN or {*map(type, new), *map(type, old)} not in ({dict}, {list}, {tuple}):
-        return all(map(_is_unchanged, new, old))
-    return list(map(len, new)) == list(map(len, old)) and _are_unchanged(_flattened(new), _flattened(old))
+
+    if len(new) >= BATCH_MIN and _are_containers_of_one_type(new, old):
+        have_same_lengths = list(map(len, new)) == list(map(len, old))
+        return have_same_lengths and _are_unchanged(_flattened(new), _flattened(old))
+    return all(map(_is_unchanged, new, old))
+
+
+def _are_containers_of_one_type(new: Collection[Any], old: Collection[Any]) -> bool:
+    types = {*map(type, new), *map(type, old)}
+    return types in ({dict}, {list}, {tuple})
 
 
 def _flattened(containers: list[Any]) -> list[Any]:
@@ -262,8 +284,12 @@ def _has_same_items(new: dict[Any, Any], old: Any) -> bool:
 def _has_same_members(new: Collection[Any], old: Collection[Any]) -> bool:
     if new != old:
         return False
+    # Equal members may still differ in type, so compare each one with its counterpart.
     earlier = dict(zip(old, old, strict=True))
     return _are_unchanged(new, list(map(earlier.get, new)))
+
+
+# -- taking a snapshot --------------------------------------------------------------------------
 
 
 def as_text(value: Any) -> Text:
@@ -290,7 +316,8 @@ class _Copier:
     def __init__(self, rules: Rules) -> None:
         self._rules = rules
         self._immutable = (Enum, Text, *rules.immutable)
-        self._copies: dict[int, tuple[Any, Any]] = {}  # holding an original keeps its id unique
+        self._copies: dict[int, Any] = {}  # by the id of the original
+        self._originals: list[Any] = []  # holding an original keeps its id unique
 
     def copy(self, value: Any, previous: Any, depth: int) -> Any:
         kind: type = type(value)
@@ -300,87 +327,99 @@ class _Copier:
             return previous
         if depth > DEPTH_MAX:
             return OMITTED
-        if id(value) not in self._copies:
-            self._copies[id(value)] = value, OMITTED
+
+        address = id(value)
+        if address not in self._copies:
+            self._originals.append(value)
+            self._copies[address] = OMITTED  # what a cyclic reference finds while the copy is being made
             try:
-                self._copies[id(value)] = value, self._new_copy(value, previous, depth + 1)
+                self._copies[address] = self._new_copy(value, previous, depth + 1)
             except Exception:  # a learner's container or property may raise
-                self._copies[id(value)] = value, Text(f"<{kind.__name__} that cannot be shown>")
-        return self._copies[id(value)][1]
+                self._copies[address] = Text(f"<{kind.__name__} that cannot be shown>")
+        return self._copies[address]
 
     def _new_copy(self, value: Any, previous: Any, depth: int) -> Any:
         if isinstance(value, Instance):
-            made = Instance(self._items(value, previous, depth), value.class_name, value.private)
-            return previous if is_unchanged(made, previous) else made
+            copied = Instance(self._copy_dict(value, previous, depth), value.class_name, value.private)
+            return previous if is_unchanged(copied, previous) else copied
         if isinstance(value, dict | list | deque | set):
-            return self._container(value, previous, depth)
+            return self._copy_container(value, previous, depth)
         if isinstance(value, frozenset):
-            members = self._members(value, previous, depth)
+            members = self._copy_set(value, previous, depth)
             return value if members == value else frozenset(members)
         if isinstance(value, tuple):
-            return self._tuple(value, previous, depth)
+            return self._copy_tuple(value, previous, depth)
         if isinstance(value, bytearray):
             return bytes(value)
-        return self._object(value, previous, depth)
+        return self._copy_object(value, previous, depth)
 
-    def _container(self, value: Any, previous: Any, depth: int) -> Any:
+    def _copy_container(self, value: Any, previous: Any, depth: int) -> Any:
         items: Any
         if isinstance(value, dict):
-            items = self._items(value, previous, depth)
+            items = self._copy_dict(value, previous, depth)
         elif isinstance(value, set):
-            items = self._members(value, previous, depth)
+            items = self._copy_set(value, previous, depth)
         else:
-            items = self._sequence(list(value), previous, depth)
+            items = self._copy_sequence(list(value), previous, depth)
         if type(value) in _CONTAINERS:
             return items
+
+        # A subclass of a container may also have attributes.
         attributes = value.attributes if isinstance(value, Extended) else self._attributes(value)
         if not attributes:
             return items
-        made = extended(items, self._new_copy(attributes, getattr(previous, "attributes", MISSING), depth))
-        return previous if is_unchanged(made, previous) else made
+        previous_attributes = getattr(previous, "attributes", MISSING)
+        copied = extended(items, self._new_copy(attributes, previous_attributes, depth))
+        return previous if is_unchanged(copied, previous) else copied
 
-    def _members(self, value: Collection[Any], previous: Any, depth: int) -> set[Any]:
+    def _copy_set(self, value: Collection[Any], previous: Any, depth: int) -> set[Any]:
         """Copy a set. A mutable member's copy has no hash, so it becomes text, numbered if it is repeated."""
         members = set(value)
         texts = Counter[str]()
-        for member in members.difference(previous if isinstance(previous, set | frozenset) else ()):
-            made = member if _is_frozen(member) else self.copy(member, MISSING, depth)
-            if _has_instance(made):
-                text = self._rules.member_text(made)
+        old_members = previous if isinstance(previous, set | frozenset) else ()
+        for member in members.difference(old_members):
+            copied = member if _is_frozen(member) else self.copy(member, MISSING, depth)
+            if _has_instance(copied):
+                text = self._rules.member_text(copied)
                 texts[text] += 1
                 members.discard(member)
                 members.add(Text(text if texts[text] == 1 else f"{text} #{texts[text]}"))
         return members
 
-    def _tuple(self, value: tuple[Any, ...], previous: Any, depth: int) -> Any:
-        items = self._sequence(list(value), previous, depth)
+    def _copy_tuple(self, value: tuple[Any, ...], previous: Any, depth: int) -> Any:
+        items = self._copy_sequence(list(value), previous, depth)
         is_standard = type(value) is tuple or is_named_tuple(value)
         if is_standard and not any(map(is_not, items, value)):
             return value  # it is immutable throughout
-        return getattr(value, "_make", tuple)(items)
+        constructor = getattr(value, "_make", tuple)  # a named tuple keeps its class
+        return constructor(items)
 
-    def _items(self, value: dict[Any, Any], previous: Any, depth: int) -> dict[Any, Any]:
+    def _copy_dict(self, value: dict[Any, Any], previous: Any, depth: int) -> dict[Any, Any]:
         old = previous if isinstance(previous, dict) else {}
         items = _plain_dict(value)
         for key, item in items.items():
+            if type(item) in SCALARS:
+                continue
             # A snapshot shares only immutable values with the original, so an identical one needs no copy.
-            if type(item) not in SCALARS and item is not (before := old.get(key, MISSING)):
+            before = old.get(key, MISSING)
+            if item is not before:
                 items[key] = self.copy(item, before, depth)
         return items
 
-    def _sequence(self, items: list[Any], previous: Any, depth: int) -> list[Any]:
+    def _copy_sequence(self, items: list[Any], previous: Any, depth: int) -> list[Any]:
         old = list(previous) if isinstance(previous, list | tuple) else []
         if is_unchanged(items[: len(old)], old):  # fast path: items were only appended
             return old + [self.copy(item, MISSING, depth) for item in items[len(old) :]]
         old += [MISSING] * (len(items) - len(old))
         return [self.copy(item, before, depth) for item, before in zip(items, old, strict=False)]
 
-    def _object(self, value: Any, previous: Any, depth: int) -> Any:
+    def _copy_object(self, value: Any, previous: Any, depth: int) -> Any:
         kind: type = type(value)
         if isinstance(value, count):  # the only iterator whose repr shows its position
             return as_text(value)
         if callable(value) or isinstance(value, (Random, Iterator, ModuleType, *self._rules.opaque)):
-            return Text(f"<{getattr(value, '__name__', kind.__name__)}>")
+            name = getattr(value, "__name__", kind.__name__)
+            return Text(f"<{name}>")
         attributes = self._attributes(value)
         if not attributes or kind.__module__.partition(".")[0] in _LIBRARIES:
             return as_text(value)
@@ -395,14 +434,15 @@ class _Copier:
         return Instance(fields, kind.__name__, self._rules.private_names(kind) if fields else frozenset())
 
 
-def _has_instance(made: Any) -> bool:
+def _has_instance(copied: Any) -> bool:
     """Whether a snapshot is that of an object, or of a tuple with an object in it."""
-    return isinstance(made, Instance) or (isinstance(made, tuple) and any(map(_has_instance, made)))
+    return isinstance(copied, Instance) or (isinstance(copied, tuple) and any(map(_has_instance, copied)))
 
 
 def _is_frozen(value: Any) -> bool:
     """Whether `value` is an instance of a frozen dataclass."""
-    return getattr(getattr(type(value), "__dataclass_params__", None), "frozen", False)
+    parameters = getattr(type(value), "__dataclass_params__", None)
+    return getattr(parameters, "frozen", False)
 
 
 def _plain_dict(value: dict[Any, Any]) -> dict[Any, Any]:
@@ -414,5 +454,12 @@ def _plain_dict(value: dict[Any, Any]) -> dict[Any, Any]:
 
 @lru_cache(maxsize=256)
 def _slots(kind: type) -> tuple[str, ...]:
-    members = (item for base in kind.__mro__ if base is not defaultdict for item in vars(base).items())
-    return tuple(name for name, one in members if isinstance(one, MemberDescriptorType) and name[:2] != "__")
+    """Return the names in the ``__slots__`` of a class and of its bases."""
+    names = []
+    for base in kind.__mro__:
+        if base is defaultdict:  # its default_factory is not state
+            continue
+        for name, attribute in vars(base).items():
+            if isinstance(attribute, MemberDescriptorType) and not name.startswith("__"):
+                names.append(name)
+    return tuple(names)
