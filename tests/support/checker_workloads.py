@@ -6,10 +6,9 @@ from collections.abc import Callable, Iterator
 from random import Random
 from typing import Any
 
-import brute_force
-
 from labkit.consistency.models import Counter, GrowSet, KeyValue, Lock, Log, Model, Queue, Register
 from labkit.nodes.history import History
+from tests.support import brute_force
 
 Draw = Callable[[Random, int], tuple[str, Any]]
 

@@ -7,11 +7,10 @@ from itertools import permutations
 from random import Random
 from typing import Any
 
-from brute_force import exists_order
-
 from labkit.consistency import check_causal, check_pram, check_sequential, check_sessions
 from labkit.consistency.models import Register
 from labkit.nodes.history import History, Operation
+from tests.support.brute_force import exists_order
 
 Relation = set[tuple[int, int]]
 
