@@ -1,4 +1,8 @@
-"""The catalog of question kinds, and the function that generates a question from a kind and a seed."""
+"""The catalog of question kinds, and the function that generates a question from a kind and a seed.
+
+A *kind* is a question template, and a *case* is a named situation that it can present (see ``kind.py``). A
+*scenario* is one random instance of a kind, and its *variants* differ from it only in names and values.
+"""
 
 from __future__ import annotations
 
@@ -59,35 +63,43 @@ def generate(kind: str, seed: int | str, case: str = "") -> Question:
         raise ValueError(f"There is no kind of question named {kind!r}. The kinds are: {', '.join(KINDS)}.")
     if case:
         return next(variants(kind, seed, case))
-    return _scenario(KINDS[kind], Draw(f"{kind} {seed}"))[0]
+    question, _ = _scenario(KINDS[kind], Draw(f"{kind} {seed}"))
+    return question
 
 
 def variants(kind: str, seed: int | str, case: str) -> Iterator[Question]:
     """Draw one scenario of a case, and yield it endlessly with other names and values."""
-    found = KINDS[kind]
-    cases = {one.name: one for one in found.cases}
+    template = KINDS[kind]
+    cases = {candidate.name: candidate for candidate in template.cases}
     if case not in cases:
         raise ValueError(f"{kind} has no case named {case!r}. Its cases are: {'; '.join(cases)}.")
 
     def belongs(question: Question) -> bool:
-        return cases[case].fits(question) and found.losses(question) == cases[case].losses
+        return cases[case].fits(question) and template.losses(question) == cases[case].losses
 
+    # Find a scenario that belongs to the case.
     for attempt in count():
         draw = Draw(f"{kind} {seed} {attempt}", case)
-        question, state = _scenario(found, draw)
-        if found.reasoning:  # the case is the whole scenario, and the draws only rename it
+        question, state = _scenario(template, draw)
+        if template.reasoning:  # the case is the whole scenario, and the draws only rename it
             yield question
         elif belongs(question):
             break
+
+    # Replay its random draws with one variant after another.
     for number in count():
         draw.variant = f"{kind} {seed} {number}"
         draw.source.setstate(state)
+        draft = template.sample(draw)
+        if draft is None:
+            continue
+        question = _question(template, draft)
         # Other values can coincide by chance, and make a wrong method give the right answer.
-        if (draft := found.sample(draw)) and belongs(question := _question(found, draft)):
+        if belongs(question):
             yield question
 
 
-def _scenario(kind: Kind, draw: Draw) -> tuple[Question, Any]:
+def _scenario(kind: Kind, draw: Draw) -> tuple[Question, tuple[Any, ...]]:
     """Sample until the generator accepts an instance. Also return the random state that replays it."""
     while True:
         state = draw.source.getstate()
@@ -96,6 +108,13 @@ def _scenario(kind: Kind, draw: Draw) -> tuple[Question, Any]:
 
 
 def _question(kind: Kind, draft: Draft) -> Question:
-    body, parts = tuple(draft.body), tuple(draft.parts)
-    instance = instances.digest(kind.name, draft.data)
-    return Question(kind.name, kind.lab, kind.title, kind.minutes, body, parts, draft.data, instance)
+    return Question(
+        kind=kind.name,
+        lab=kind.lab,
+        title=kind.title,
+        minutes=kind.minutes,
+        body=tuple(draft.body),
+        parts=tuple(draft.parts),
+        data=draft.data,
+        instance=instances.digest(kind.name, draft.data),
+    )

@@ -2,6 +2,10 @@
 
 See Lamport (1978) for scalar clocks, Fidge (1988) and Mattern (1989) for vector clocks, and Chandy and
 Lamport (1985) for snapshots.
+
+A generator draws a random scenario and returns its question, or None to reject the scenario and be called
+again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
+`draw.order` varies only the names and values between the versions of an exam.
 """
 
 from __future__ import annotations
@@ -14,9 +18,15 @@ from typing import Any
 from grading.questions import figures
 from grading.questions.drafting import Draft, Draw, Rule, integer, listing, subset, table, vector
 from grading.questions.kind import Case, Kind
-from labkit.notebook.study.question_format import Figure, Question
+from labkit.notebook.study.question_format import Figure, Part, Question
 
 EVENTS = "abcdefghijk"
+_MESSAGES = ["m1", "m2", "m3", "m4"]
+_TOP, _MIDDLE, _BOTTOM = range(3)
+"""The indexes of the processes, which are the rows of the diagram."""
+
+Cut = tuple[int, ...]
+"""The number of events that a cut includes from each process."""
 
 
 @dataclass
@@ -26,40 +36,68 @@ class Execution:
     processes: dict[str, list[str]]
     order: list[str]
     messages: list[list[str]]
+    """Each message as [send event, receive event]."""
 
     def __post_init__(self) -> None:
+        """Compute each event's direct causes, vector timestamp and Lamport timestamp."""
         self.causes: dict[str, list[str]] = {}
         self.vectors: dict[str, tuple[int, ...]] = {}
         self.lamport: dict[str, int] = {}
-        lines = list(self.processes.values())
         for event in self.order:
-            own = next(line for line in lines if event in line)
-            causes = own[: own.index(event)][-1:] + [send for send, to in self.messages if to == event]
+            causes = self._direct_causes(event)
             self.causes[event] = causes
             self.lamport[event] = 1 + max((self.lamport[cause] for cause in causes), default=0)
-            self.vectors[event] = tuple(
-                max((self.vectors[cause][i] for cause in causes), default=0) + (line is own)
-                for i, line in enumerate(lines)
-            )
 
-    def cut(self, counts: tuple[int, ...]) -> list[str]:
-        return [e for line, count in zip(self.processes.values(), counts, strict=True) for e in line[:count]]
+            timestamp = []
+            for process, events in enumerate(self.processes.values()):
+                entry = max((self.vectors[cause][process] for cause in causes), default=0)
+                timestamp.append(entry + 1 if event in events else entry)
+            self.vectors[event] = tuple(timestamp)
+
+    def _direct_causes(self, event: str) -> list[str]:
+        """Return the previous event of the same process, and the matching send, where they exist."""
+        earlier = self.local_past(event)[:-1]
+        sends = [send for send, receive in self.messages if receive == event]
+        return earlier[-1:] + sends
+
+    def local_past(self, event: str) -> list[str]:
+        """Return the events of the same process, up to and including `event`."""
+        events = next(events for events in self.processes.values() if event in events)
+        return events[: events.index(event) + 1]
+
+    def cut(self, counts: Cut) -> list[str]:
+        """Return the events inside a cut."""
+        inside = []
+        for events, count in zip(self.processes.values(), counts, strict=True):
+            inside += events[:count]
+        return inside
+
+    def frontier(self, counts: Cut) -> list[str]:
+        """Return each process's last event inside a cut."""
+        return [events[count - 1] for events, count in zip(self.processes.values(), counts, strict=True)]
+
+    def shortest_prefixes(self, included: list[str]) -> Cut:
+        """Return the smallest cut that includes these events. It need not be consistent."""
+        counts = []
+        for events in self.processes.values():
+            positions = [position for position, event in enumerate(events, 1) if event in included]
+            counts.append(max(positions, default=0))
+        return tuple(counts)
 
     def past(self, event: str) -> list[str]:
         """Return the event's causal past: the event itself and all events that happen before it."""
         return self.cut(self.vectors[event])
 
-    def crossing(self, counts: tuple[int, ...], *, backward: bool) -> list[int]:
+    def crossing(self, counts: Cut, *, backward: bool) -> list[int]:
         """Return the indexes of the messages that cross a cut.
-
-        `counts` defines the cut: it gives the number of included events for each process.
 
         If `backward` is false, select the messages sent inside the cut and received outside it. Otherwise,
         select the messages sent outside the cut and received inside it.
         """
         inside = self.cut(counts)
         ends = [(send in inside, receive in inside) for send, receive in self.messages]
-        return [i for i, pair in enumerate(ends) if pair == (not backward, backward)]
+        wanted = (False, True) if backward else (True, False)
+        return [index for index, pair in enumerate(ends) if pair == wanted]
 
     def body(self) -> list[str | Figure]:
         sent = (f"m{i} from {send} to {receive}" for i, (send, receive) in enumerate(self.messages, 1))
@@ -74,47 +112,60 @@ class Execution:
 
 
 def _execution(draw: Draw) -> Execution | None:
-    owners = draw.shuffled([0, 1, 2] * 3 + draw.sample(range(3), 2))
-    by_process = sorted(range(11), key=owners.__getitem__)
-    order = [draw.order(EVENTS)[by_process.index(slot)] for slot in range(11)]
-    owners = [draw.order(range(3))[owner] for owner in owners]
-    free, pairs = list(range(11)), []
-    for _ in range(4):
-        send = draw.pick(free)
-        near = [slot for slot in free if 0 < abs(slot - send) <= 3 and owners[slot] != owners[send]]
-        if not near:
-            return None
-        send, receive = sorted([send, draw.pick(near)])
-        if owners[send] + owners[receive] == 2 and 1 in owners[send:receive]:
-            return None  # the arrow would pass too close to an event of the middle process
-        free = [slot for slot in free if slot not in (send, receive)]
-        pairs.append((send, receive))
-    processes = {f"P{p + 1}": [order[slot] for slot in range(11) if owners[slot] == p] for p in range(3)}
-    messages = [[order[send], order[receive]] for send, receive in draw.order(sorted(pairs))]
+    """Draw an execution. Each event takes one column of the diagram, and each process gets three or four."""
+    columns = range(len(EVENTS))
+    owners = draw.shuffled([_TOP, _MIDDLE, _BOTTOM] * 3 + draw.sample(range(3), 2))
+
+    # Name the events process by process, so that the names do not reveal their order.
+    names = draw.order(EVENTS)
+    by_process = sorted(columns, key=lambda column: owners[column])
+    order = [names[by_process.index(column)] for column in columns]
+
+    rows = draw.order(range(3))
+    owners = [rows[owner] for owner in owners]
+    arrows = _arrows(draw, owners)
+    if arrows is None:
+        return None
+
+    processes: dict[str, list[str]] = {"P1": [], "P2": [], "P3": []}
+    for event, owner in zip(order, owners, strict=True):
+        processes[f"P{owner + 1}"].append(event)
+    messages = [[order[send], order[receive]] for send, receive in draw.order(sorted(arrows))]
     return Execution(processes, order, messages)
 
 
+def _arrows(draw: Draw, owners: list[int]) -> list[tuple[int, int]] | None:
+    """Draw the (send, receive) columns of each message. `owners` gives the process of each column's event."""
+    free = list(range(len(owners)))
+    arrows = []
+    for _ in _MESSAGES:
+        end = draw.pick(free)
+        near = [column for column in free if abs(column - end) <= 3 and owners[column] != owners[end]]
+        if not near:
+            return None
+        send, receive = sorted([end, draw.pick(near)])
+        if {owners[send], owners[receive]} == {_TOP, _BOTTOM} and _MIDDLE in owners[send:receive]:
+            return None  # the arrow would pass too close to an event of the middle process
+        free.remove(send)
+        free.remove(receive)
+        arrows.append((send, receive))
+    return arrows
+
+
 def vector_clocks(draw: Draw) -> Draft | None:
+    """Ask for a Lamport timestamp, a vector timestamp, and the events concurrent with a third event."""
     run = _execution(draw)
     if run is None:
         return None
-    first, second, third = draw.sample(run.order[3:], 3)
-    before = [e for e in run.past(third) if e != third]
-    after = [e for e in EVENTS if e != third and third in run.past(e)]
-    concurrent = [e for e in EVENTS if e not in (*before, third, *after)]
-    own = next(line for line in run.processes.values() if first in line)
-    if (
-        0 in run.vectors[second]
-        or not 2 <= len(concurrent) <= 5
-        or run.lamport[first] <= own.index(first) + 1
-    ):
+
+    lamport_of, vector_of, concurrent_with = draw.sample(run.order[3:], 3)
+    if run.lamport[lamport_of] <= len(run.local_past(lamport_of)):
+        return None  # no message affects the Lamport timestamp
+    if 0 in run.vectors[vector_of] or not 2 <= len(_concurrent(run, concurrent_with)) <= 5:
         return None
-    chain = [first]
-    while run.causes[chain[0]]:
-        chain.insert(0, max(run.causes[chain[0]], key=run.lamport.__getitem__))
-    stamps = (f"{e} = {run.vectors[e]}" for e in run.order if e in run.past(second))
+
     return Draft(
-        [
+        body=[
             *run.body(),
             "All clocks start at 0. A process increments its Lamport clock, and its own entry of its vector "
             "clock, by 1 at every event, including sends and receives.",
@@ -124,113 +175,158 @@ def vector_clocks(draw: Draw) -> Draft | None:
                 "increments."
             ),
         ],
-        [
-            integer(
-                f"What is the Lamport timestamp of event {first}?",
-                run.lamport[first],
-                [
-                    "A Lamport timestamp is the length of the longest happens-before chain ending at the "
-                    "event.",
-                    f"Here that chain is {' → '.join(chain)}, with {len(chain)} events.",
-                ],
-            ),
-            vector(
-                f"What is the vector timestamp of event {second}, in the order (P1, P2, P3)?",
-                run.vectors[second],
-                [f"Apply the rule to each event that leads to {second}: {listing(stamps)}."],
-                2,
-            ),
-            subset(
-                f"Which events are concurrent with event {third}?",
-                [e for e in EVENTS if e != third],
-                concurrent,
-                [
-                    f"The events that happen before {third}: {listing(before)}.",
-                    f"The events that happen after {third}: {listing(after)}.",
-                    f"No chain of steps and messages orders {third} and any of {listing(concurrent)}.",
-                ],
-            ),
+        parts=[
+            _lamport_part(run, lamport_of),
+            _vector_part(run, vector_of),
+            _concurrency_part(run, concurrent_with),
         ],
-        run.data() | {"lamport_of": first, "vector_of": second, "concurrent_with": third},
+        data=run.data()
+        | {"lamport_of": lamport_of, "vector_of": vector_of, "concurrent_with": concurrent_with},
     )
 
 
-def _judge_cut(run: Execution, name: str, counts: tuple[int, ...]) -> str:
+def _concurrent(run: Execution, event: str) -> list[str]:
+    return [other for other in EVENTS if other not in run.past(event) and event not in run.past(other)]
+
+
+def _lamport_part(run: Execution, event: str) -> Part:
+    chain = [event]
+    while causes := run.causes[chain[0]]:
+        chain.insert(0, max(causes, key=lambda cause: run.lamport[cause]))
+    notes = [
+        "A Lamport timestamp is the length of the longest happens-before chain ending at the event.",
+        f"Here that chain is {' → '.join(chain)}, with {len(chain)} events.",
+    ]
+    return integer(f"What is the Lamport timestamp of event {event}?", run.lamport[event], notes)
+
+
+def _vector_part(run: Execution, event: str) -> Part:
+    timestamps = [f"{cause} = {run.vectors[cause]}" for cause in run.order if cause in run.past(event)]
+    return vector(
+        f"What is the vector timestamp of event {event}, in the order (P1, P2, P3)?",
+        answer=run.vectors[event],
+        steps=[f"Apply the rule to each event that leads to {event}: {listing(timestamps)}."],
+        points=2,
+    )
+
+
+def _concurrency_part(run: Execution, event: str) -> Part:
+    others = [other for other in EVENTS if other != event]
+    before = [other for other in run.past(event) if other != event]
+    after = [other for other in others if event in run.past(other)]
+    concurrent = _concurrent(run, event)
+    notes = [
+        f"The events that happen before {event}: {listing(before)}.",
+        f"The events that happen after {event}: {listing(after)}.",
+        f"No chain of steps and messages orders {event} and any of {listing(concurrent)}.",
+    ]
+    return subset(f"Which events are concurrent with event {event}?", others, concurrent, notes)
+
+
+def _explain_cut(run: Execution, name: str, counts: Cut) -> str:
     if orphans := run.crossing(counts, backward=True):
         send, receive = run.messages[orphans[0]]
         return f"{name} is inconsistent: it includes the receive {receive}, but not its send {send}."
-    received = [f"{to} (sent at {send})" for send, to in run.messages if to in run.cut(counts)]
+    received = [f"{receive} (sent at {send})" for send, receive in run.messages if receive in run.cut(counts)]
     return f"{name} is consistent. The receives in it: {listing(received)}."
 
 
+def _draw_cuts(draw: Draw, run: Execution) -> tuple[Cut, dict[str, Cut]] | None:
+    """Draw a snapshot with a message in flight, and four named cuts, of which one to three are consistent."""
+    prefix_lengths = [range(1, len(events) + 1) for events in run.processes.values()]
+    all_cuts = list(product(*prefix_lengths))[:-1]  # the last one is the whole execution
+    all_cuts.sort(key=itemgetter(*draw.order(range(3))))  # so that all exam versions draw the same cuts
+
+    consistent = [cut for cut in all_cuts if not run.crossing(cut, backward=True)]
+    barely_inconsistent = [cut for cut in all_cuts if len(run.crossing(cut, backward=True)) == 1]
+    snapshots = [cut for cut in consistent if run.crossing(cut, backward=False)]
+    if len(consistent) < 5 or len(barely_inconsistent) < 4 or not snapshots:
+        return None
+
+    snapshot = draw.pick(snapshots)
+    consistent.remove(snapshot)
+    count = 1 + draw.case % 3
+    picked = draw.shuffled(draw.sample(consistent, count) + draw.sample(barely_inconsistent, 4 - count))
+    names = draw.order(["C1", "C2", "C3", "C4"])
+    return snapshot, dict(sorted(zip(names, picked, strict=True)))
+
+
 def consistent_cuts(draw: Draw) -> Draft | None:
+    """Ask which cuts are consistent, which messages a snapshot records, and for a smallest consistent cut."""
     run = _execution(draw)
     if run is None:
         return None
-    lines = list(run.processes.values())
-    every = list(product(*(range(1, len(line) + 1) for line in lines)))[:-1]
-    every.sort(key=itemgetter(*draw.order(range(3))))
-    good = [cut for cut in every if not run.crossing(cut, backward=True)]
-    bad = [cut for cut in every if len(run.crossing(cut, backward=True)) == 1]
-    busy = [cut for cut in good if run.crossing(cut, backward=False)]
-    if len(good) < 5 or len(bad) < 4 or not busy:
+    drawn = _draw_cuts(draw, run)
+    if drawn is None:
         return None
-    snapshot, count = draw.pick(busy), 1 + draw.case % 3
-    good.remove(snapshot)
-    picked = draw.shuffled(draw.sample(good, count) + draw.sample(bad, 4 - count))
-    cuts = dict(sorted(zip(draw.order(["C1", "C2", "C3", "C4"]), picked, strict=True)))
-    one, other = sorted(draw.sample(draw.order(EVENTS), 2))
-    smallest = tuple(map(max, run.vectors[one], run.vectors[other]))
-    if smallest in (run.vectors[one], run.vectors[other]) or 0 in smallest:
-        return None
-    flying = run.crossing(snapshot, backward=False)
+    snapshot, cuts = drawn
 
-    def ends(counts: tuple[int, ...]) -> list[str]:
-        return [line[count - 1] for line, count in zip(lines, counts, strict=True)]
+    first, second = sorted(draw.sample(draw.order(EVENTS), 2))
+    smallest = tuple(map(max, run.vectors[first], run.vectors[second]))
+    if second not in _concurrent(run, first) or 0 in smallest:
+        return None
 
     return Draft(
-        [
+        body=[
             *run.body(),
             "A cut includes a prefix of each process's events. The table gives the last included event of "
             "each process.",
             Rule("A cut is consistent if it includes the send of every message whose receive it includes."),
-            table(["cut", *run.processes], ([name, *ends(cut)] for name, cut in cuts.items())),
+            table(["cut", *run.processes], ([name, *run.frontier(cut)] for name, cut in cuts.items())),
         ],
-        [
+        parts=[
             subset(
                 "Which of the cuts are consistent?",
-                cuts,
-                [name for name, cut in cuts.items() if cut in good],
-                [_judge_cut(run, name, cut) for name, cut in cuts.items()],
+                options=cuts,
+                answer=[name for name, cut in cuts.items() if not run.crossing(cut, backward=True)],
+                steps=[_explain_cut(run, name, cut) for name, cut in cuts.items()],
             ),
-            subset(
-                f"A snapshot records the consistent cut whose last events are {listing(ends(snapshot))}. "
-                "Which messages does it record as in flight?",
-                ["m1", "m2", "m3", "m4"],
-                [f"m{i + 1}" for i in flying],
-                [
-                    f"m{i + 1} is sent inside the cut, at {send}, and received outside it, at {receive}."
-                    for i in flying
-                    for send, receive in [run.messages[i]]
-                ]
-                + ["Every other message has both of its ends on the same side of the cut."],
-                1,
-            ),
-            vector(
-                "How many events of P1, P2 and P3 are in the smallest consistent cut that includes both "
-                f"{one} and {other}?",
-                smallest,
-                [
-                    f"With {e}, a consistent cut must include its causal past: {listing(run.past(e))}."
-                    for e in (one, other)
-                ]
-                + [f"The union of the two sets has {listing(smallest)} events of P1, P2 and P3."],
-            ),
+            _in_flight_part(run, snapshot),
+            _smallest_cut_part(run, [first, second], smallest),
         ],
-        run.data()
-        | {"cuts": {name: list(cut) for name, cut in cuts.items()}}
-        | {"snapshot": list(snapshot), "including": [one, other]},
+        data={
+            **run.data(),
+            "cuts": {name: list(cut) for name, cut in cuts.items()},
+            "snapshot": list(snapshot),
+            "including": [first, second],
+        },
     )
+
+
+def _in_flight_part(run: Execution, snapshot: Cut) -> Part:
+    in_flight = []
+    notes = []
+    for index in run.crossing(snapshot, backward=False):
+        name = _MESSAGES[index]
+        send, receive = run.messages[index]
+        in_flight.append(name)
+        notes.append(f"{name} is sent inside the cut, at {send}, and received outside it, at {receive}.")
+    notes.append("Every other message has both of its ends on the same side of the cut.")
+    return subset(
+        f"A snapshot records the consistent cut whose last events are {listing(run.frontier(snapshot))}. "
+        "Which messages does it record as in flight?",
+        options=_MESSAGES,
+        answer=in_flight,
+        steps=notes,
+        points=1,
+    )
+
+
+def _smallest_cut_part(run: Execution, events: list[str], smallest: Cut) -> Part:
+    notes = [
+        f"With {event}, a consistent cut must include its causal past: {listing(run.past(event))}."
+        for event in events
+    ]
+    notes.append(f"The union of the two sets has {listing(smallest)} events of P1, P2 and P3.")
+    return vector(
+        "How many events of P1, P2 and P3 are in the smallest consistent cut that includes both "
+        f"{listing(events)}?",
+        answer=smallest,
+        steps=notes,
+    )
+
+
+# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
 
 
 def _run_of(question: Question) -> Execution:
@@ -239,47 +335,42 @@ def _run_of(question: Question) -> Execution:
 
 def _direct_past(run: Execution, event: str) -> tuple[int, ...]:
     """Return the event's vector timestamp if a message carried only its sender's own entry."""
-    own = next(line[: line.index(event) + 1] for line in run.processes.values() if event in line)
-    known = own + [send for send, receive in run.messages if receive in own]
-    return tuple(
-        max((count for count, e in enumerate(line, 1) if e in known), default=0)
-        for line in run.processes.values()
-    )
+    local = run.local_past(event)
+    sends = [send for send, receive in run.messages if receive in local]
+    return run.shortest_prefixes(local + sends)
 
 
 def _timestamps_without_transitivity(question: Question) -> dict[str, Any]:
-    run, event = _run_of(question), question.data["concurrent_with"]
-    past = {e: run.cut(_direct_past(run, e)) for e in EVENTS}
-    concurrent = [e for e in EVENTS if e not in past[event] and event not in past[e]]
+    run = _run_of(question)
+    asked = question.data["concurrent_with"]
+    past = {event: run.cut(_direct_past(run, event)) for event in EVENTS}
+    concurrent = [event for event in EVENTS if event not in past[asked] and asked not in past[event]]
     return {"b": _direct_past(run, question.data["vector_of"]), "c": concurrent}
 
 
 def _lamport_order_is_causal(question: Question) -> dict[str, Any]:
     lamport = _run_of(question).lamport
-    return {"c": [e for e in EVENTS if lamport[e] == lamport[question.data["concurrent_with"]]]}
+    asked = question.data["concurrent_with"]
+    return {"c": [event for event in EVENTS if lamport[event] == lamport[asked]]}
 
 
 def _no_message_may_cross(question: Question) -> dict[str, Any]:
-    run, cuts = _run_of(question), question.data["cuts"]
-    return {
-        "a": [
-            name
-            for name in question.parts[0].answer_text.split(", ")
-            if not run.crossing(cuts[name], backward=False)
-        ]
-    }
+    run = _run_of(question)
+    cuts = question.data["cuts"]
+    consistent = question.parts[0].answer_text.split(", ")
+    return {"a": [name for name in consistent if not run.crossing(cuts[name], backward=False)]}
 
 
 def _cut_without_senders(question: Question) -> dict[str, Any]:
-    lines, events = question.data["processes"].values(), question.data["including"]
-    return {"c": [max((line.index(e) + 1 for e in events if e in line), default=0) for line in lines]}
+    return {"c": list(_run_of(question).shortest_prefixes(question.data["including"]))}
 
 
+# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
 KINDS = (
     Kind(
-        "02",
-        vector_clocks,
-        "Lamport and vector timestamps",
+        lab="02",
+        sample=vector_clocks,
+        title="Lamport and vector timestamps",
         minutes=6,
         points=5,
         misconceptions={
@@ -287,17 +378,19 @@ KINDS = (
             "a lower Lamport timestamp means happens-before": _lamport_order_is_causal,
         },
         cases=(
-            Case("an order follows only from a chain of messages", (2, 2), hard=True),
+            Case("an order follows only from a chain of messages", losses=(2, 2), hard=True),
             Case(
-                "a chain of messages decides both the timestamp and the concurrent events", (3, 2), hard=True
+                "a chain of messages decides both the timestamp and the concurrent events",
+                losses=(3, 2),
+                hard=True,
             ),
-            Case("direct messages explain every order", (0, 2)),
+            Case("direct messages explain every order", losses=(0, 2)),
         ),
     ),
     Kind(
-        "02",
-        consistent_cuts,
-        "Consistent cuts",
+        lab="02",
+        sample=consistent_cuts,
+        title="Consistent cuts",
         minutes=6,
         points=4,
         weight=1,
@@ -306,8 +399,8 @@ KINDS = (
             "a cut can include a receive without its send": _cut_without_senders,
         },
         cases=(
-            Case("several consistent cuts have a message in flight", (2, 0.5), hard=True),
-            Case("one consistent cut has a message in flight", (1, 0.5)),
+            Case("several consistent cuts have a message in flight", losses=(2, 0.5), hard=True),
+            Case("one consistent cut has a message in flight", losses=(1, 0.5)),
         ),
     ),
 )

@@ -1,8 +1,14 @@
-"""Questions for lab 06: merging PN-counters and observed-remove sets (Shapiro et al., 2011)."""
+"""Questions for lab 06: merging PN-counters and observed-remove sets (Shapiro et al., 2011).
+
+A generator draws a random scenario and returns its question, or None to reject the scenario and be called
+again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
+`draw.order` varies only the names and values between the versions of an exam.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass, field
 from typing import Any
 
 from grading.questions.drafting import Draft, Draw, Rule, integer, listing, numbered, subset, vector
@@ -11,6 +17,8 @@ from labkit.notebook.study.question_format import Part, Question
 
 REPLICAS = ["A", "B", "C"]
 ELEMENTS = ["eggs", "milk", "rice", "tea"]
+_INITIAL_TAGS = (101, 102, 103)
+"""The tags of an OR-set's initial elements. Any other add is tagged with the number of its step."""
 
 
 def _describe(replica: str, action: str, argument: object) -> list[str]:
@@ -20,40 +28,70 @@ def _describe(replica: str, action: str, argument: object) -> list[str]:
     return [f"{replica} {verbs[action]} {argument}."]
 
 
+@dataclass
+class _CounterState:
+    """One replica's copy of a PN-counter: the vectors P and N, with an entry for each replica."""
+
+    increments: list[int] = field(default_factory=lambda: [0, 0, 0])
+    decrements: list[int] = field(default_factory=lambda: [0, 0, 0])
+
+    @property
+    def value(self) -> int:
+        return sum(self.increments) - sum(self.decrements)
+
+    def update(self, replica: str, action: str, amount: int) -> None:
+        entries = self.increments if action == "increment" else self.decrements
+        entries[REPLICAS.index(replica)] += amount
+
+    def merged(self, other: _CounterState) -> _CounterState:
+        return _CounterState(
+            list(map(max, self.increments, other.increments)),
+            list(map(max, self.decrements, other.decrements)),
+        )
+
+
+def _value_part(prompt: str, state: _CounterState, intro: str) -> Part:
+    notes = [
+        f"{intro} P = {tuple(state.increments)} and N = {tuple(state.decrements)}.",
+        f"The value is {sum(state.increments)} − {sum(state.decrements)} = {state.value}.",
+    ]
+    return integer(prompt, state.value, notes)
+
+
 def counter_merge(draw: Draw) -> Draft | None:
-    states = {replica: [0] * 6 for replica in REPLICAS}  # three increment entries, then three for decrements
-    steps: list[list] = []
+    """Ask for the state of a PN-counter after nine updates and merges."""
+    states = {replica: _CounterState() for replica in REPLICAS}
+    steps: list[list[Any]] = []  # [replica, action, amount or other replica]
     notes = []
     actions = ["increment"] * 3 + ["decrement"] * 2 + ["merge"] * 3
     for row, action in enumerate(["increment", *draw.shuffled(actions)], 1):
         replica, other = draw.sample(draw.order(REPLICAS), 2)
         if action == "merge":
-            merged = list(map(max, states[replica], states[other]))
+            merged = states[replica].merged(states[other])
             if merged == states[replica]:
                 return None
             states[replica] = merged
             steps.append([replica, action, other])
         else:
-            steps.append([replica, action, draw.pick(draw.order(range(1, 7)))])
-            states[replica][REPLICAS.index(replica) + 3 * (action == "decrement")] += steps[-1][2]
+            amount = draw.pick(draw.order(range(1, 7)))
+            states[replica].update(replica, action, amount)
+            steps.append([replica, action, amount])
+        state = states[replica]
         notes.append(
-            f"Step {row}: {replica} has P = {tuple(states[replica][:3])}, N = {tuple(states[replica][3:])}."
+            f"Step {row}: {replica} has P = {tuple(state.increments)}, N = {tuple(state.decrements)}."
         )
+
     asked, second, third = draw.shuffled(draw.order(REPLICAS))
-    own, both = states[asked], list(map(max, states[second], states[third]))
-    everything = list(map(max, own, both))
-    if own[:3].count(0) > 1 or own == everything or both in (states[second], states[third]):
+    asked_state = states[asked]
+    final_merge = states[second].merged(states[third])
+    knows_too_little = asked_state.increments.count(0) > 1
+    knows_everything = asked_state == asked_state.merged(final_merge)
+    merge_is_trivial = final_merge in (states[second], states[third])
+    if knows_too_little or knows_everything or merge_is_trivial:
         return None
 
-    def value(prompt: str, state: list[int], reason: str) -> Part:
-        up, down = sum(state[:3]), sum(state[3:])
-        vectors = f"P = {tuple(state[:3])} and N = {tuple(state[3:])}"
-        return integer(
-            prompt, up - down, [f"{reason} {vectors}.", f"The value is {up} − {down} = {up - down}."]
-        )
-
     return Draft(
-        [
+        body=[
             "Replicas A, B and C share a PN-counter. Each keeps two vectors in the order (A, B, C), "
             "initially all 0: P for increments and N for decrements. A merge changes only the replica that "
             "merges.",
@@ -63,30 +101,73 @@ def counter_merge(draw: Draw) -> Draft | None:
             ),
             numbered(["step", "event"], (_describe(*step) for step in steps)),
         ],
-        [
-            vector(f"What is the vector P at {asked} after step 9?", own[:3], notes),
-            value(f"What is the counter's value at {asked} after step 9?", own, f"{asked} ends with"),
-            value(
+        parts=[
+            vector(f"What is the vector P at {asked} after step 9?", asked_state.increments, notes),
+            _value_part(
+                f"What is the counter's value at {asked} after step 9?", asked_state, f"{asked} ends with"
+            ),
+            _value_part(
                 f"After step 9, {second} merges the state of {third}. What is the value at {second} then?",
-                both,
+                final_merge,
                 f"The entry-by-entry maximum of the final states of {second} and {third} is",
             ),
         ],
-        {"steps": steps, "asked": asked, "final_merge": [second, third]},
+        data={"steps": steps, "asked": asked, "final_merge": [second, third]},
     )
 
 
-def _members(
-    prompt: str, added: dict[int, str], removed: dict[int, int], known: set[int], intro: str
-) -> Part:
-    """Build the subquestion that asks which elements are in the OR-set.
+class _OrSetRun:
+    """The operations on an OR-set so far, and which of them each replica has observed.
 
-    `added` maps each tag to its element, and `removed` maps a tag to the step that deleted it. `known` holds
-    the steps and initial tags that the replica has observed.
+    An add or a remove is identified by the number of its step, which is also the tag of an add.
     """
-    notes, present = [intro], []
+
+    def __init__(self, initial: list[str]) -> None:
+        self.element_of_tag = dict(zip(_INITIAL_TAGS, initial, strict=True))
+        self.tags_removed_by: dict[int, list[int]] = {}
+        self.observed = {replica: set(_INITIAL_TAGS) for replica in REPLICAS}
+        self.steps: list[list[str]] = []  # [replica, action, element or other replica]
+
+    def add(self, replica: str, element: str) -> None:
+        step = self._record_update(replica, "add", element)
+        self.element_of_tag[step] = element
+
+    def remove(self, replica: str, element: str) -> None:
+        tags = [tag for tag in self.live_tags(replica) if self.element_of_tag[tag] == element]
+        step = self._record_update(replica, "remove", element)
+        self.tags_removed_by[step] = tags
+
+    def merge(self, replica: str, other: str) -> None:
+        self.steps.append([replica, "merge", other])
+        self.observed[replica] |= self.observed[other]
+
+    def live_tags(self, replica: str) -> list[int]:
+        observed = self.observed[replica]
+        removed = self.removals(observed)
+        return [tag for tag in self.element_of_tag if tag in observed and tag not in removed]
+
+    def removals(self, observed: set[int]) -> dict[int, int]:
+        """Map each tag that an observed step has removed to the last such step."""
+        removed: dict[int, int] = {}
+        for step, tags in self.tags_removed_by.items():
+            if step in observed:
+                removed |= dict.fromkeys(tags, step)
+        return removed
+
+    def _record_update(self, replica: str, action: str, element: str) -> int:
+        self.steps.append([replica, action, element])
+        step = len(self.steps)
+        self.observed[replica].add(step)
+        return step
+
+
+def _members_part(prompt: str, run: _OrSetRun, observed: set[int], intro: str) -> Part:
+    """Ask which elements are in the OR-set at a replica that has observed these steps and initial tags."""
+    removed = run.removals(observed)
+    notes = [intro]
+    present = []
     for element in ELEMENTS:
-        tags = [tag for tag in added if added[tag] == element and tag in known]
+        tags = [tag for tag, added in run.element_of_tag.items() if added == element and tag in observed]
         alive = [tag for tag in tags if tag not in removed]
         if alive:
             present.append(element)
@@ -99,55 +180,59 @@ def _members(
     return subset(prompt, ELEMENTS, present, notes)
 
 
-def or_set_merge(draw: Draw) -> Draft | None:
-    elements = draw.order(ELEMENTS)
-    initial = sorted(draw.sample(elements, 3), key=elements.index)
-    added = dict(zip((101, 102, 103), initial, strict=True))
-    known = {replica: set(added) for replica in REPLICAS}
-    removes: dict[int, list[int]] = {}
-    steps = []
-
-    def removed(observed: set[int]) -> dict[int, int]:
-        return {tag: step for step, tags in removes.items() if step in observed for tag in tags}
-
-    for row, action in enumerate(draw.shuffled(["add"] * 3 + ["remove"] * 3 + ["merge"] * 2), 1):
-        replica, argument = draw.sample(draw.order(REPLICAS), 2)
-        alive = [tag for tag in added if tag in known[replica] and tag not in removed(known[replica])]
+def _draw_or_set_run(draw: Draw, elements: list[str], initial: list[str]) -> _OrSetRun | None:
+    """Draw eight steps. Return None if one of them would have no effect."""
+    run = _OrSetRun(initial)
+    for action in draw.shuffled(["add"] * 3 + ["remove"] * 3 + ["merge"] * 2):
+        replica, other = draw.sample(draw.order(REPLICAS), 2)
+        live_tags = run.live_tags(replica)
         if action == "add":
-            argument = added[row] = draw.pick(elements)
-        elif action == "remove" and alive:
-            argument = added[draw.pick(alive)]
-            removes[row] = [tag for tag in alive if added[tag] == argument]
-        elif action == "merge" and not known[argument] <= known[replica]:
-            known[replica] |= known[argument]
+            run.add(replica, draw.pick(elements))
+        elif action == "remove" and live_tags:
+            run.remove(replica, run.element_of_tag[draw.pick(live_tags)])
+        elif action == "merge" and not run.observed[other] <= run.observed[replica]:
+            run.merge(replica, other)
         else:
             return None
-        known[replica] |= set() if action == "merge" else {row}
-        steps.append([replica, action, argument])
-    asked = [replica for replica, action, _ in steps if action == "merge"][-1]
-    everything = known["A"] | known["B"] | known["C"]
-    seen = listing(sorted(step for step in known[asked] if step <= 8))
-    local = _members(
+    return run
+
+
+def _has_surviving_add(run: _OrSetRun, final: Part) -> bool:
+    """Whether an element is in the converged set, although its last update was a remove."""
+    last_action = {element: action for _, action, element in run.steps if action != "merge"}
+    return any(last_action.get(element) == "remove" for element in final.answer_text.split(", "))
+
+
+def or_set_merge(draw: Draw) -> Draft | None:
+    """Ask for the elements of an OR-set at the replica that merged last, and after convergence."""
+    elements = draw.order(ELEMENTS)
+    initial = sorted(draw.sample(elements, 3), key=elements.index)
+    run = _draw_or_set_run(draw, elements, initial)
+    if run is None:
+        return None
+
+    asked = [replica for replica, action, _ in run.steps if action == "merge"][-1]
+    seen = listing(sorted(run.observed[asked].difference(_INITIAL_TAGS)))
+    local = _members_part(
         f"Which elements are in the set at {asked} after step 8?",
-        added,
-        removed(known[asked]),
-        known[asked],
+        run,
+        run.observed[asked],
         f"Tag each add with its step number. {asked} has observed the updates of these steps: {seen}.",
     )
-    final = _members(
+    final = _members_part(
         "After step 8, the replicas merge until they have all converged. Which elements are in the set?",
-        added,
-        removed(everything),
-        everything,
+        run,
+        run.observed["A"] | run.observed["B"] | run.observed["C"],
         "Every replica has now observed every update, but a remove covers only the tags that it had "
         "observed.",
     )
-    last = {element: action for _, action, element in steps if action != "merge"}
-    add_wins = any(last.get(element) == "remove" for element in final.answer_text.split(", "))
-    if local.answer == final.answer or add_wins != (draw.case % 4 > 0):
+    wants_surviving_add = draw.case % 4 > 0
+    if local.answer == final.answer or _has_surviving_add(run, final) != wants_surviving_add:
         return None
+
+    tagged_elements = [f"{run.element_of_tag[tag]} (tag {tag})" for tag in _INITIAL_TAGS]
     return Draft(
-        [
+        body=[
             "Replicas A, B and C share an observed-remove set (OR-set). An add takes effect even if the "
             "element is already present. A merge changes only the replica that merges.",
             Rule(
@@ -156,13 +241,15 @@ def or_set_merge(draw: Draw) -> Draft | None:
                 "it has a tag that is not deleted. A merge gives the merging replica all adds and removes "
                 "that the other has observed."
             ),
-            "Initially, every replica holds "
-            f"{listing(f'{name} (tag {tag})' for tag, name in added.items() if tag > 8)}.",
-            numbered(["step", "event"], (_describe(*step) for step in steps)),
+            f"Initially, every replica holds {listing(tagged_elements)}.",
+            numbered(["step", "event"], (_describe(*step) for step in run.steps)),
         ],
-        [local, final],
-        {"initial": initial, "steps": steps, "asked": asked},
+        parts=[local, final],
+        data={"initial": initial, "steps": run.steps, "asked": asked},
     )
+
+
+# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
 
 
 def _merging(question: Question, merge: Callable[[int, int, bool], int]) -> dict[str, Any]:
@@ -170,30 +257,39 @@ def _merging(question: Question, merge: Callable[[int, int, bool], int]) -> dict
 
     `merge` gets the two values of an entry, and whether it is the other replica's own entry.
     """
-    states, (second, third) = {replica: [0] * 6 for replica in REPLICAS}, question.data["final_merge"]
+    states = {replica: _CounterState() for replica in REPLICAS}
+    second, third = question.data["final_merge"]
     for replica, action, argument in [*question.data["steps"], [second, "merge", third]]:
         if action == "merge":
-            entries = zip(states[replica], states[argument], REPLICAS * 2, strict=True)
-            states[replica] = [merge(mine, theirs, owner == argument) for mine, theirs, owner in entries]
+            receiver = states[replica]
+            sender = states[argument]
+            is_senders_entry = [owner == argument for owner in REPLICAS]
+            receiver.increments = list(map(merge, receiver.increments, sender.increments, is_senders_entry))
+            receiver.decrements = list(map(merge, receiver.decrements, sender.decrements, is_senders_entry))
         else:
-            states[replica][REPLICAS.index(replica) + 3 * (action == "decrement")] += argument
-    values = {replica: sum(state[:3]) - sum(state[3:]) for replica, state in states.items()}
-    asked = question.data["asked"]
-    return {"a": states[asked][:3], "b": values[asked], "c": values[second]}
+            states[replica].update(replica, action, argument)
+    asked_state = states[question.data["asked"]]
+    return {"a": asked_state.increments, "b": asked_state.value, "c": states[second].value}
 
 
 def _converging(question: Question, is_present: Callable[[list[str]], bool]) -> dict[str, Any]:
     """Decide whether each element is in the converged set from its adds and removes, in step order."""
-    steps = [[None, "add", element] for element in question.data["initial"]] + question.data["steps"]
-    actions = {element: [f for _, f, argument in steps if argument == element] for element in ELEMENTS}
-    return {"b": [element for element in ELEMENTS if actions[element] and is_present(actions[element])]}
+    present = []
+    for element in ELEMENTS:
+        actions = [action for _, action, argument in question.data["steps"] if argument == element]
+        if element in question.data["initial"]:
+            actions.insert(0, "add")
+        if actions and is_present(actions):
+            present.append(element)
+    return {"b": present}
 
 
+# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
 KINDS = (
     Kind(
-        "06",
-        counter_merge,
-        "Merging PN-counters",
+        lab="06",
+        sample=counter_merge,
+        title="Merging PN-counters",
         minutes=5,
         points=3,
         weight=1,
@@ -204,17 +300,19 @@ KINDS = (
             ),
         },
         cases=(
-            Case("an update travels through a third replica", (2.5, 1.5), hard=True),
+            Case("an update travels through a third replica", losses=(2.5, 1.5), hard=True),
             Case(
-                "every answer depends on an update that travels through a third replica", (1, 2.5), hard=True
+                "every answer depends on an update that travels through a third replica",
+                losses=(1, 2.5),
+                hard=True,
             ),
-            Case("the same update is merged twice", (2.5, 0)),
+            Case("the same update is merged twice", losses=(2.5, 0)),
         ),
     ),
     Kind(
-        "06",
-        or_set_merge,
-        "Merging OR-sets",
+        lab="06",
+        sample=or_set_merge,
+        title="Merging OR-sets",
         minutes=6,
         points=4,
         misconceptions={
@@ -222,9 +320,9 @@ KINDS = (
             "a remove is final": lambda q: _converging(q, lambda actions: "remove" not in actions),
         },
         cases=(
-            Case("an add survives a later, concurrent remove", (1, 2), hard=True),
-            Case("several adds survive later, concurrent removes", (2, 2), hard=True),
-            Case("an element is added again after a remove", (0, 1)),
+            Case("an add survives a later, concurrent remove", losses=(1, 2), hard=True),
+            Case("several adds survive later, concurrent removes", losses=(2, 2), hard=True),
+            Case("an element is added again after a remove", losses=(0, 1)),
         ),
     ),
 )

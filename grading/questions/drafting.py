@@ -1,4 +1,8 @@
-"""Helpers for question generators: seeded random choices, and constructors for subquestions and tables."""
+"""Helpers for question generators: seeded random choices, and constructors for subquestions and tables.
+
+A generator takes a `Draw` and returns a `Draft`. A subquestion is a `Part`, whose constructor is named for
+the type of its answer. The `steps` of a part are the lines of its worked answer.
+"""
 
 from __future__ import annotations
 
@@ -25,8 +29,10 @@ class Draw:
     """
 
     def __init__(self, seed: str, case_name: str = "") -> None:
-        self.case_name, self.variant = case_name, ""
+        self.case_name = case_name
+        self.variant = ""
         self.source = random.Random(int.from_bytes(hashlib.sha256(seed.encode()).digest()))
+        # 3600 has many divisors, so remainders such as `case % 5` are uniformly distributed.
         self.case = self.between(0, 3599)
 
     def between(self, low: int, high: int) -> int:
@@ -51,7 +57,9 @@ class Draw:
     def order(self, items: Iterable[T]) -> list[T]:
         """Return the items in this variant's order. A draw from the result is therefore renamed."""
         pool = list(items)
-        return Draw(f"{self.variant} {pool}").shuffled(pool) if self.variant else pool
+        if not self.variant:
+            return pool
+        return Draw(f"{self.variant} {pool}").shuffled(pool)
 
     def shift(self, limit: int) -> int:
         """Return this variant's offset from 0 to `limit`."""
@@ -59,8 +67,11 @@ class Draw:
 
     def respaced(self, values: list[int], pool: Iterable[int]) -> list[int]:
         """Replace distinct values with others from `pool` that have the same relative order."""
-        others = sorted(self.order(pool)[: len(values)] if self.variant else values)
-        return [others[sorted(values).index(value)] for value in values]
+        if not self.variant:
+            return list(values)
+        replacements = sorted(self.order(pool)[: len(values)])
+        ascending = sorted(values)
+        return [replacements[ascending.index(value)] for value in values]
 
 
 class Draft(NamedTuple):
@@ -69,6 +80,7 @@ class Draft(NamedTuple):
     body: list[Block]
     parts: list[Part]
     data: dict[str, Any]
+    """The scenario as plain data, used to detect duplicates and to compute the answers of misconceptions."""
 
 
 class Rule(str):
@@ -106,6 +118,7 @@ def choice(prompt: str, options: Iterable[str], answer: str, steps: Iterable[str
 def subset(
     prompt: str, options: Iterable[str], answer: Container[str], steps: Iterable[str], points: int = 2
 ) -> Part:
+    """Return a multiple selection. Items of `answer` that are not among the options are ignored."""
     offered = tuple(options)
     chosen = tuple(option for option in offered if option in answer)
     return Part(prompt, "subset", chosen, "\n".join(steps), offered, points)
@@ -132,4 +145,19 @@ def listing(items: Iterable[object], empty: str = "none") -> str:
     ('a, b and c', 'a', 'none')
     """
     words = list(map(str, items))
-    return " and ".join(filter(None, [", ".join(words[:-1]), *words[-1:]])) or empty
+    leading = ", ".join(words[:-1])
+    last = words[-1] if words else ""
+    if leading and last:
+        return f"{leading} and {last}"
+    return leading or last or empty
+
+
+def addition(terms: Iterable[int]) -> str:
+    """Write out a sum.
+
+    >>> addition([1, 2, 4])
+    '1 + 2 + 4 = 7'
+    """
+    summands = list(terms)
+    expression = " + ".join(map(str, summands))
+    return f"{expression} = {sum(summands)}"

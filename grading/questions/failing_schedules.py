@@ -1,4 +1,9 @@
-"""Exam questions that show a protocol with one change, and ask for a failing schedule or a proof."""
+"""Exam questions that show a protocol with one change, and ask for a failing schedule or a proof.
+
+Each protocol in the bank (``grading/schedules``) becomes a kind of question, with a case for each of its
+changes. A *schedule* is a sequence of events and message deliveries. A change is *harmless* if no schedule
+violates a safety property.
+"""
 
 from __future__ import annotations
 
@@ -22,16 +27,25 @@ JUSTIFICATION = (
 
 
 def failing_schedule(protocol: str, draw: Draw) -> Draft:
+    """Generate a question on a protocol such as "exam/paxos", with random node ids and values."""
     name = draw.case_name or draw.pick(bank.load(protocol).changes)
     renaming = _renaming(protocol, draw)
     change = bank.load(protocol, renaming).changes[name]
+
+    # Replay the model checker's counterexamples with the new names.
     schedules = {}
     for violated, moves in solutions(protocol, name).items():
         schedules[violated] = Schedule(change.model)
         for method, *arguments in moves:
             schedules[violated].take(method, *(renaming.get(item, item) for item in arguments))
-    verdict = choice(VERDICT, ["safe", "unsafe"], "safe" if change.is_harmless else "unsafe", [change.idea])
-    justification = _argument(change) if change.is_harmless else _counterexample(change, schedules)
+
+    if change.is_harmless:
+        answer = "safe"
+        justification = _argument(change)
+    else:
+        answer = "unsafe"
+        justification = _counterexample(change, schedules)
+    verdict = choice(VERDICT, ["safe", "unsafe"], answer, [change.idea])
     data = {"change": name, "nodes": change.model.nodes, "code": change.model.code}
     return Draft(change.model.statement(), [verdict, justification], data)
 
@@ -40,16 +54,24 @@ def _renaming(protocol: str, draw: Draw) -> dict[str, str]:
     """Draw other node ids, values and numbers, in the same order as those that they replace."""
     words = sorted(set(bank.RENAMED.findall(bank.source(protocol))))
     renaming = dict(zip(("jam", "tea"), sorted(draw.sample(VALUES, 2)), strict=True))
-    hundreds = dict(zip("12", sorted(draw.sample(range(1, 10), 2)), strict=True))
-    renaming |= {word: str(hundreds[word[0]] + int(word[1:])) for word in words if word.isdigit()}
-    for letter in dict.fromkeys(word[0] for word in words if word[0].isupper()):
-        ids = [word for word in words if word[0] == letter]
-        digits = sorted(draw.sample(range(1, 10), len(ids)))
-        renaming |= {id: f"{letter}{digit}" for id, digit in zip(ids, digits, strict=True)}
+
+    # The numbers 1xx and 2xx stand for a small random base plus xx.
+    bases = dict(zip("12", sorted(draw.sample(range(1, 10), 2)), strict=True))
+    for number in filter(str.isdigit, words):
+        renaming[number] = str(bases[number[0]] + int(number[1:]))
+
+    # A node id such as A1 keeps its letter, and gets another digit.
+    letters = sorted({word[0] for word in words if word[0].isupper()})
+    for letter in letters:
+        node_ids = [word for word in words if word.startswith(letter)]
+        digits = sorted(draw.sample(range(1, 10), len(node_ids)))
+        for node_id, digit in zip(node_ids, digits, strict=True):
+            renaming[node_id] = f"{letter}{digit}"
     return renaming
 
 
 def _argument(change: bank.Change) -> Part:
+    """Return the written part for a harmless change. Each criterion is (points, requirement)."""
     criteria = [
         (4, f"Makes this observation, or another that also settles the question: {change.idea}"),
         (3, "Concludes from it that no schedule violates a property. Trying some schedules is not enough."),
@@ -62,6 +84,7 @@ def _argument(change: bank.Change) -> Part:
 
 
 def _counterexample(change: bank.Change, schedules: dict[str, Schedule]) -> Part:
+    """Return the written part for an unsafe change. `schedules` has one for each violated property."""
     first, *others = (
         "\n".join([f"“{violated}” is violated by this shortest schedule:", *schedule.lines()])
         for violated, schedule in schedules.items()
@@ -82,7 +105,8 @@ def _counterexample(change: bank.Change, schedules: dict[str, Schedule]) -> Part
 
 
 def _kind(name: str) -> Kind:
-    protocol, topic = bank.load(name), name.removeprefix("exam/")
+    protocol = bank.load(name)
+    topic = name.removeprefix("exam/")
     return Kind(
         lab=protocol.labs[0],
         sample=partial(failing_schedule, name),

@@ -8,6 +8,15 @@ from typing import Any
 
 from labkit.notebook.study.question_format import Figure
 
+# All lengths are in pixels.
+_FULL_WIDTH = 620
+_HEADER_Y = 14
+_BASELINE_OFFSET = 5
+_BOX_HEIGHT = 24
+_EVENT_RADIUS = 11
+_ARROWHEAD_LENGTH = 11
+_ARROWHEAD_HALF_WIDTH = 4
+
 
 def _figure(width: int, height: int, shapes: list[str], description: str) -> Figure:
     return Figure(
@@ -24,7 +33,7 @@ def _round(value: float) -> int:
 
 
 def _text(x: float, y: float, text: object) -> str:
-    return f'<text x="{_round(x)}" y="{_round(y) + 5}">{escape(str(text))}</text>'
+    return f'<text x="{_round(x)}" y="{_round(y) + _BASELINE_OFFSET}">{escape(str(text))}</text>'
 
 
 def _line(x1: float, y1: float, x2: float, y2: float, colour: str = "black") -> str:
@@ -36,76 +45,126 @@ def _box(x: float, y: float, width: int, height: int) -> str:
     return f'<rect {corner} width="{width}" height="{height}" fill="white" stroke="black"/>'
 
 
+def _labelled_box(left: int, middle_y: int, width: int, label: object) -> str:
+    box = _box(left, middle_y - _BOX_HEIGHT / 2, width, _BOX_HEIGHT)
+    return box + _text(left + width / 2, middle_y, label)
+
+
 def _circle(x: float, y: float, radius: int, fill: str = "white") -> str:
     return f'<circle cx="{_round(x)}" cy="{_round(y)}" r="{radius}" fill="{fill}" stroke="black"/>'
 
 
 def _arrow(x1: float, y1: float, x2: float, y2: float, gap: int = 0) -> str:
+    """Draw an arrow whose tip stops `gap` pixels before (x2, y2)."""
     length = math.hypot(x2 - x1, y2 - y1)
-    dx, dy = (x2 - x1) / length, (y2 - y1) / length
-    x, y = x2 - gap * dx, y2 - gap * dy
+    dx = (x2 - x1) / length
+    dy = (y2 - y1) / length
+    tip_x = x2 - gap * dx
+    tip_y = y2 - gap * dy
+    base_x = tip_x - _ARROWHEAD_LENGTH * dx
+    base_y = tip_y - _ARROWHEAD_LENGTH * dy
     head = [
-        (x, y),
-        (x - 11 * dx - 4 * dy, y - 11 * dy + 4 * dx),
-        (x - 11 * dx + 4 * dy, y - 11 * dy - 4 * dx),
+        (tip_x, tip_y),
+        (base_x - _ARROWHEAD_HALF_WIDTH * dy, base_y + _ARROWHEAD_HALF_WIDTH * dx),
+        (base_x + _ARROWHEAD_HALF_WIDTH * dy, base_y - _ARROWHEAD_HALF_WIDTH * dx),
     ]
-    points = " ".join(f"{_round(a)},{_round(b)}" for a, b in head)
-    return _line(x1, y1, x, y) + f'<polygon points="{points}"/>'
+    points = " ".join(f"{_round(x)},{_round(y)}" for x, y in head)
+    return _line(x1, y1, tip_x, tip_y) + f'<polygon points="{points}"/>'
 
 
 def space_time(processes: dict[str, list[str]], order: list[str], messages: list[list[str]]) -> Figure:
     """Draw a space-time diagram: one line per process, with the events from left to right in `order`."""
-    at: dict[str, tuple[int, int]] = {}
+    row_height = 66
+    event_spacing = 50
+
+    centres: dict[str, tuple[int, int]] = {}
     shapes = []
     for row, (process, events) in enumerate(processes.items()):
-        y = 22 + 66 * row
-        at |= {event: (72 + 50 * order.index(event), y) for event in events}
+        y = 22 + row_height * row
+        for event in events:
+            centres[event] = (72 + event_spacing * order.index(event), y)
         shapes += [_text(20, y, process), _line(40, y, 610, y, "gray")]
-    shapes += [_arrow(*at[send], *at[receive], gap=11) for send, receive in messages]
-    shapes += [_circle(x, y, 11) + _text(x, y, event) for event, (x, y) in at.items()]
+    for send, receive in messages:
+        shapes.append(_arrow(*centres[send], *centres[receive], gap=_EVENT_RADIUS))
+    for event, (x, y) in centres.items():
+        shapes += [_circle(x, y, _EVENT_RADIUS), _text(x, y, event)]
+
     lines = (f"{process} has the events {', '.join(events)}." for process, events in processes.items())
-    return _figure(620, 176, shapes, "A space-time diagram. " + " ".join(lines))
+    return _figure(_FULL_WIDTH, 176, shapes, "A space-time diagram. " + " ".join(lines))
 
 
 def history(name: str, operations: list[dict[str, Any]]) -> Figure:
     """Draw each operation as a bar from its start time to its end time, with one row per client."""
-    shapes = [_text(24, 14, name)]
+    label_x = 24
+    origin_x = 52
+    tick_width = 26
+    client_y = [45, 79, 113]
+
+    shapes = [_text(label_x, _HEADER_Y, name)]
     for time in range(max(op["end"] for op in operations) + 1):
-        shapes += [_line(52 + 26 * time, 26, 52 + 26 * time, 132, "silver"), _text(52 + 26 * time, 14, time)]
-    shapes += [_text(24, 45 + 34 * row, f"c{row + 1}") for row in range(3)]
-    spoken = []
+        x = origin_x + tick_width * time
+        shapes += [_line(x, 26, x, 132, "silver"), _text(x, _HEADER_Y, time)]
+    for number, y in enumerate(client_y, 1):
+        shapes.append(_text(label_x, y, f"c{number}"))
+
+    alt_text = []
     for op in operations:
-        x, y, width = 52 + 26 * op["start"], 45 + 34 * op["client"], 26 * (op["end"] - op["start"])
+        x = origin_x + tick_width * op["start"]
+        width = tick_width * (op["end"] - op["start"])
         label = f"{op['f']} {op['key']}={op['value']}"
-        shapes += [_box(x, y - 12, width, 24), _text(x + width / 2, y, label)]
-        spoken.append(f"c{op['client'] + 1}: {label} from time {op['start']} to {op['end']}.")
-    return _figure(620, 138, shapes, f"History {name}. " + " ".join(spoken))
+        shapes.append(_labelled_box(x, client_y[op["client"]], width, label))
+        alt_text.append(f"c{op['client'] + 1}: {label} from time {op['start']} to {op['end']}.")
+    return _figure(_FULL_WIDTH, 138, shapes, f"History {name}. " + " ".join(alt_text))
 
 
 def raft_logs(logs: dict[str, list[int]]) -> Figure:
     """Draw each server's Raft log as a row of boxes. Each box shows the term of an entry."""
     longest = max(map(len, logs.values()))
-    shapes = [_text(30, 14, "index"), *(_text(78 + 36 * i, 14, i + 1) for i in range(longest))]
+    label_x = 30
+    origin_x = 60
+    entry_width = 36
+    row_height = 31
+
+    shapes = [_text(label_x, _HEADER_Y, "index")]
+    for column in range(longest):
+        shapes.append(_text(origin_x + entry_width * (column + 0.5), _HEADER_Y, column + 1))
     for row, (server, log) in enumerate(logs.items()):
-        y = 42 + 31 * row
-        shapes.append(_text(30, y, server))
-        shapes += [_box(60 + 36 * i, y - 12, 36, 24) + _text(78 + 36 * i, y, t) for i, t in enumerate(log)]
-    spoken = " ".join(f"{server}: {', '.join(map(str, log))}." for server, log in logs.items())
-    return _figure(72 + 36 * longest, 188, shapes, f"The terms of the log entries, from index 1. {spoken}")
+        y = 42 + row_height * row
+        shapes.append(_text(label_x, y, server))
+        for column, term in enumerate(log):
+            shapes.append(_labelled_box(origin_x + entry_width * column, y, entry_width, term))
+
+    alt_text = " ".join(f"{server}: {', '.join(map(str, log))}." for server, log in logs.items())
+    return _figure(
+        72 + entry_width * longest, 188, shapes, f"The terms of the log entries, from index 1. {alt_text}"
+    )
 
 
 def ring(tokens: dict[int, str], keys: dict[str, int]) -> Figure:
     """Draw a consistent-hashing ring of 100 positions, with servers labelled outside and keys inside."""
 
-    def at(position: int, radius: int) -> tuple[float, float]:
-        angle = position * math.tau / 100
-        return 170 + radius * math.sin(angle), 150 - radius * math.cos(angle)
+    centre_x = 170
+    centre_y = 150
+    radius = 116
 
-    shapes = [_circle(170, 150, 116), _line(*at(0, 108), *at(0, 124)), _text(*at(0, 136), 0)]
-    shapes += [_text(170, 141, "positions increase"), _text(170, 159, "clockwise")]
+    def point(position: int, outward: int = 0) -> tuple[float, float]:
+        """Return the coordinates of a position, moved `outward` pixels away from the centre."""
+        angle = position * math.tau / 100
+        distance = radius + outward
+        return centre_x + distance * math.sin(angle), centre_y - distance * math.cos(angle)
+
+    shapes = [
+        _circle(centre_x, centre_y, radius),
+        _line(*point(0, outward=-8), *point(0, outward=8)),
+        _text(*point(0, outward=20), "0"),
+        _text(centre_x, centre_y - 9, "positions increase"),
+        _text(centre_x, centre_y + 9, "clockwise"),
+    ]
     for position, server in tokens.items():
-        x, y = at(position, 116)
-        shapes += [_box(x - 5, y - 5, 10, 10), _text(*at(position, 135), server)]
+        x, y = point(position)
+        shapes.append(_box(x - 5, y - 5, width=10, height=10))
+        shapes.append(_text(*point(position, outward=19), server))
     for key, position in keys.items():
-        shapes += [_circle(*at(position, 116), 4, "black"), _text(*at(position, 98), key)]
+        shapes.append(_circle(*point(position), radius=4, fill="black"))
+        shapes.append(_text(*point(position, outward=-18), key))
     return _figure(340, 300, shapes, "The ring, with the tokens as squares and the keys as dots.")

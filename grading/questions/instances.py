@@ -2,7 +2,8 @@
 
 Each question's raw data is reduced to a canonical form. The form ignores the names of servers, clients, keys
 and values, and keeps only the relative order of terms and ballots. It also omits details that appear only in
-the question's parts (its subquestions).
+the question's parts (its subquestions). Where names have no natural order, the form is the minimum over all
+ways to assign them. Exams store hashes of these forms, so the forms must not change.
 """
 
 from __future__ import annotations
@@ -16,66 +17,124 @@ from typing import Any
 Data = dict[str, Any]
 
 
-def _renamed(rows: Iterable[Iterable[Any]], *columns: int) -> list[list[Any]]:
+def _renamed(rows: Iterable[Iterable[object]], columns: list[int]) -> list[list[object]]:
     """Return the rows with the names in `columns` replaced by "#0", "#1", ... in order of appearance."""
     names: dict[str, str] = {}
-    return [
-        [
-            names.setdefault(cell, f"#{len(names)}") if i in columns and isinstance(cell, str) else cell
-            for i, cell in enumerate(row)
-        ]
-        for row in rows
-    ]
+    renamed_rows = [list(row) for row in rows]
+    for row in renamed_rows:
+        for column, cell in enumerate(row):
+            if column in columns and isinstance(cell, str):
+                row[column] = names.setdefault(cell, f"#{len(names)}")
+    return renamed_rows
 
 
 def _ranks(numbers: Iterable[int]) -> dict[int, int]:
+    """Map the lowest number to 0, the next one to 1, and so on."""
     return {number: rank for rank, number in enumerate(sorted(set(numbers)))}
 
 
 def _execution(data: Data) -> object:
-    def form(lines: tuple[list[str], ...]) -> tuple[list[int], list[Any]]:
-        place = {event: (i, j) for i, line in enumerate(lines) for j, event in enumerate(line)}
-        return list(map(len, lines)), sorted((place[send], place[to]) for send, to in data["messages"])
+    """Keep the number of events of each process, and the positions of each message's send and receive."""
+    forms = []
+    for processes in permutations(data["processes"].values()):
+        position = {}
+        for process, events in enumerate(processes):
+            for index, event in enumerate(events):
+                position[event] = (process, index)
+        lengths = [len(events) for events in processes]
+        messages = sorted((position[send], position[receive]) for send, receive in data["messages"])
+        forms.append((lengths, messages))
+    return min(forms)
 
-    return min(map(form, permutations(data["processes"].values())))
+
+def _swim_updates(data: Data) -> object:
+    """Count each member's incarnations from its initial one."""
+    initial = data["incarnations"]
+    return [
+        (member, status, incarnation - initial[member]) for member, status, incarnation in data["updates"]
+    ]
+
+
+def _view_events(data: Data) -> object:
+    """Put the initial primary and backup before the (action, server) events, so that they are named first."""
+    rows = [(0, data["primary"]), (0, data["backup"]), *data["events"]]
+    return _renamed(rows, columns=[1])
 
 
 def _quorums(data: Data) -> object:
-    replicas = {name for names in data["stored"] for name in names}
-    return data["r"], data["w"], sorted([name in names for names in data["stored"]] for name in replicas)
+    """Keep the quorum sizes, and which writes each replica has received."""
+
+    def writes_received(replica: str) -> list[bool]:
+        return [replica in receivers for receivers in data["stored"]]
+
+    replicas = {replica for receivers in data["stored"] for replica in receivers}
+    return data["r"], data["w"], sorted(map(writes_received, replicas))
+
+
+def _steps(data: Data) -> object:
+    """Rename the actors and arguments of steps that start with (actor, action, argument)."""
+    return _renamed(data["steps"], columns=[0, 2])
 
 
 def _history(ops: list[Data]) -> list[Any]:
-    writer = {op["value"]: op for op in ops if op["f"] == "write"}
+    """Keep each operation's client, times and key, and identify its value by the write that produced it."""
+    write_of = {op["value"]: op for op in ops if op["f"] == "write"}
 
-    def form(clients: tuple[int, ...], first_key: str) -> list[Any]:
-        def place(op: Data | None) -> tuple[int, ...]:
-            return (clients[op["client"]], op["start"], op["end"]) if op else ()
+    def position(op: Data | None, clients: tuple[int, ...]) -> tuple[int, ...]:
+        return (clients[op["client"]], op["start"], op["end"]) if op else ()
 
-        return sorted((place(op), op["key"] == first_key, place(writer.get(op["value"]))) for op in ops)
-
-    return min(form(*labels) for labels in product(permutations(range(3)), "xy"))
+    forms = []
+    for clients, first_key in product(permutations(range(3)), "xy"):
+        rows = []
+        for op in ops:
+            write = write_of.get(op["value"])
+            rows.append((position(op, clients), op["key"] == first_key, position(write, clients)))
+        forms.append(sorted(rows))
+    return min(forms)
 
 
 def _acceptors(data: Data) -> object:
     states = data["acceptors"].values()
-    rank = _ranks([0, *(state[field] for state in states for field in ("promised", "ballot"))])
-    return _renamed(sorted((rank[s["ballot"]], rank[s["promised"]], s["value"] or 0) for s in states), 2)
+    promised = [state["promised"] for state in states]
+    accepted = [state["ballot"] for state in states]
+    rank = _ranks([0, *promised, *accepted])
+    rows = [(rank[state["ballot"]], rank[state["promised"]], state["value"] or 0) for state in states]
+    return _renamed(sorted(rows), columns=[2])
 
 
-def _logs(data: Data) -> object:
-    rank = _ranks(term for log in data["logs"].values() for term in log)
-    return sorted([rank[term] for term in log] for log in data["logs"].values())
-
-
-def _records(data: Data) -> object:
+def _raft_logs(data: Data) -> object:
     logs = data["logs"].values()
-    return min(sorted([log[p] for p in order] for log in logs) for order in permutations(["P1", "P2", "P3"]))
+    rank = _ranks(term for log in logs for term in log)
+    ranked_logs = []
+    for log in logs:
+        ranked_logs.append([rank[term] for term in log])
+    return sorted(ranked_logs)
+
+
+def _session_log(data: Data) -> object:
+    rows = [(entry["client"], entry["number"], entry["amount"]) for entry in data["log"]]
+    return _renamed(rows, columns=[0])
+
+
+def _prepares(data: Data) -> object:
+    """Name the primary first, and make views and sequence numbers relative to those of its pre-prepare."""
+    rows = [[data["primary"]]]
+    for sender, view, number, request_digest in data["prepares"]:
+        rows.append([sender, view - data["view"], number - data["number"], request_digest])
+    return _renamed(rows, columns=[0])
+
+
+def _participant_records(data: Data) -> object:
+    forms = []
+    for first, second, third in permutations(["P1", "P2", "P3"]):
+        forms.append(sorted([log[first], log[second], log[third]] for log in data["logs"].values()))
+    return min(forms)
 
 
 def _fetches(data: Data) -> object:
-    fetched = sorted((offset, name) for name, offset in data["offsets"].items())
-    return data["log_end"], _renamed([*fetched, *data["events"]], 1)
+    """Name the followers in the order of their initial offsets."""
+    fetched = sorted((offset, follower) for follower, offset in data["offsets"].items())
+    return data["log_end"], _renamed([*fetched, *data["events"]], columns=[1])
 
 
 def _fenced_requests(data: Data) -> object:
@@ -84,31 +143,30 @@ def _fenced_requests(data: Data) -> object:
 
 
 FORMS: dict[str, Callable[[Data], object]] = {
-    "rpc_retries": lambda d: d["steps"],
+    "rpc_retries": lambda data: data["steps"],
     "vector_clocks": _execution,
     "consistent_cuts": _execution,
-    "swim_updates": lambda d: [(m, status, n - d["incarnations"][m]) for m, status, n in d["updates"]],
-    "view_changes": lambda d: _renamed([(0, d["primary"]), (0, d["backup"]), *d["events"]], 1),
+    "swim_updates": _swim_updates,
+    "view_changes": _view_events,
     "quorum_reads": _quorums,
-    "counter_merge": lambda d: _renamed(d["steps"], 0, 2),
-    "or_set_merge": lambda d: _renamed(d["steps"], 0, 2),
-    "consistency_models": lambda d: sorted(map(_history, d.values())),
+    "counter_merge": _steps,
+    "or_set_merge": _steps,
+    "consistency_models": lambda data: sorted(map(_history, data.values())),
     "paxos_proposer": _acceptors,
-    "raft_election": _logs,
-    "raft_commit": _logs,
-    "client_sessions": lambda d: _renamed(((e["client"], e["number"], e["amount"]) for e in d["log"]), 0),
-    "pbft_quorums": lambda d: _renamed(
-        [(d["primary"],), *((by, v - d["view"], n - d["number"], x) for by, v, n, x in d["prepares"])], 0
-    ),
-    "hash_ring": lambda d: (_renamed(d["tokens"], 1), d["keys"]),
-    "two_phase_commit": _records,
-    "isolation_anomalies": lambda d: _renamed(d["steps"], 0, 2),
+    "raft_election": _raft_logs,
+    "raft_commit": _raft_logs,
+    "client_sessions": _session_log,
+    "pbft_quorums": _prepares,
+    "hash_ring": lambda data: (_renamed(data["tokens"], columns=[1]), data["keys"]),
+    "two_phase_commit": _participant_records,
+    "isolation_anomalies": _steps,
     "high_watermark": _fetches,
-    "event_time_windows": lambda d: (d["bound"], d["lateness"], d["events"]),
+    "event_time_windows": lambda data: (data["bound"], data["lateness"], data["events"]),
     "fencing_tokens": _fenced_requests,
-    "cache_leases": lambda d: (d["term"], _renamed(d["reads"], 1)),
-    "record_append": lambda d: _renamed(d["attempts"], 1),
+    "cache_leases": lambda data: (data["term"], _renamed(data["reads"], columns=[1])),
+    "record_append": lambda data: _renamed(data["attempts"], columns=[1]),
 }
+"""The canonical form for each kind of question. The generator of the same name produces the data."""
 
 
 def digest(kind: str, data: Data) -> str:

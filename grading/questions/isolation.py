@@ -1,14 +1,19 @@
-"""Questions for lab 12: dependency graphs and isolation anomalies (Adya, 1999)."""
+"""Questions for lab 12: dependency graphs and isolation anomalies (Adya, 1999).
+
+A generator draws a random scenario and returns its question, or None to reject the scenario and be called
+again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
+`draw.order` varies only the names and values between the versions of an exam.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from itertools import combinations, permutations, product
-from typing import Any
+from itertools import combinations, pairwise, permutations, product
+from typing import Any, NamedTuple
 
 from grading.questions.drafting import Draft, Draw, Rule, choice, listing, numbered, subset
 from grading.questions.kind import Case, Kind
-from labkit.notebook.study.question_format import Question
+from labkit.notebook.study.question_format import Part, Question
 
 TRANSACTIONS = ["T1", "T2", "T3"]
 ANOMALIES = {
@@ -22,62 +27,118 @@ Graph = dict[tuple[str, str], dict[str, str]]
 """A dependency graph: {(from transaction, to transaction): {"ww", "wr" or "rw": reason for the edge}}."""
 
 
-def _schedule(draw: Draw) -> list[list]:
-    """Generate a random eight-step schedule without concurrency control.
+class _KeyAccess(NamedTuple):
+    """One step of a schedule: a transaction reads or writes a version of a key."""
 
-    Each step is [transaction, "read" or "write", key, version].
-    """
+    transaction: str
+    action: str
+    key: str
+    version: int
+
+    def describe(self) -> str:
+        return f"{self.transaction} {self.action}s {self.key}{self.version}"
+
+    def table_row(self) -> list[str]:
+        """Return a cell for each transaction, of which only this one's is filled."""
+        text = f"{self.action} {self.key}{self.version}"
+        return [text if column == self.transaction else "" for column in TRANSACTIONS]
+
+
+def _schedule(draw: Draw) -> list[_KeyAccess]:
+    """Generate a random eight-step schedule without concurrency control."""
     versions = dict.fromkeys("xyz", 0)
     allowed = {name: list(product(["read", "write"], draw.order("xyz"))) for name in TRANSACTIONS}
-    steps: list[list] = []
+    steps = []
     for name in draw.sample(draw.order(TRANSACTIONS) * 3, 8):
-        f, key = draw.pick(allowed[name])
-        allowed[name] = [op for op in allowed[name] if op not in ((f, key), ("read", key))]
-        versions[key] += f == "write"
-        steps.append([name, f, key, versions[key]])
+        action, key = draw.pick(allowed[name])
+        # A transaction repeats no operation, and does not read a key after writing it.
+        allowed[name] = [op for op in allowed[name] if op not in ((action, key), ("read", key))]
+        if action == "write":
+            versions[key] += 1
+        steps.append(_KeyAccess(name, action, key, versions[key]))
     return steps
 
 
-def _graph(steps: list[list]) -> Graph:
+def _edge_type(first: _KeyAccess, second: _KeyAccess) -> str | None:
+    """Return "ww", "wr" or "rw" if the second step depends directly on the first."""
+    if first.transaction == second.transaction or first.key != second.key:
+        return None
+    if second.action == "write" and second.version == first.version + 1:
+        return "ww" if first.action == "write" else "rw"
+    if first.action == "write" and second.action == "read" and second.version == first.version:
+        return "wr"
+    return None
+
+
+def _graph(steps: list[_KeyAccess]) -> Graph:
     graph: Graph = {}
-    types = {("write", "write", 1): "ww", ("write", "read", 0): "wr", ("read", "write", 1): "rw"}
-    for (a, f, key, old), (b, g, other, new) in permutations(steps, 2):
-        if a != b and key == other and (edge := types.get((f, g, new - old))):
-            graph.setdefault((a, b), {}).setdefault(edge, f"{a} {f}s {key}{old} and {b} {g}s {key}{new}")
+    for first, second in permutations(steps, 2):
+        if edge_type := _edge_type(first, second):
+            reasons = graph.setdefault((first.transaction, second.transaction), {})
+            reasons.setdefault(edge_type, f"{first.describe()} and {second.describe()}")
     return dict(sorted(graph.items()))
+
+
+def _anomaly(edge_types: tuple[str, ...]) -> str:
+    """Classify a cycle. It has at most three edges, so any two of them are consecutive."""
+    if edge_types.count("rw") > 1:
+        return "G2"
+    if "rw" in edge_types:
+        return "G-single"
+    return "G1c" if "wr" in edge_types else "G0"
 
 
 def _cycles(graph: Graph) -> dict[str, str]:
     """Return {anomaly: description of one cycle that shows it} for the anomalies in the graph."""
-    found: dict[str, str] = {}
-    for nodes in [*permutations(TRANSACTIONS, 2), *permutations(TRANSACTIONS)]:
-        pairs = list(zip(nodes, nodes[1:] + nodes[:1], strict=True))
-        for edges in product(*(graph.get(pair, {}) for pair in pairs)):
-            anomaly = ["G1c" if "wr" in edges else "G0", "G-single", "G2", "G2"][edges.count("rw")]
-            found.setdefault(
-                anomaly, listing(f"{a} → {b} ({e})" for (a, b), e in zip(pairs, edges, strict=True))
-            )
-    return found
+    cycles: dict[str, str] = {}
+    for nodes in [*permutations(TRANSACTIONS, 2), *permutations(TRANSACTIONS, 3)]:
+        pairs = list(pairwise([*nodes, nodes[0]]))
+        # A pair may have edges of several types. If it has none, the product is empty.
+        for edge_types in product(*(graph.get(pair, {}) for pair in pairs)):
+            edges = zip(pairs, edge_types, strict=True)
+            description = listing(f"{source} → {target} ({label})" for (source, target), label in edges)
+            cycles.setdefault(_anomaly(edge_types), description)
+    return cycles
+
+
+def _serial_order(acyclic: Graph) -> tuple[str, ...]:
+    def respects_edges(order: tuple[str, ...]) -> bool:
+        return all(order.index(source) < order.index(target) for source, target in acyclic)
+
+    return next(filter(respects_edges, permutations(TRANSACTIONS)))
+
+
+def _edges_part(graph: Graph) -> Part:
+    notes = []
+    for (source, target), reasons in graph.items():
+        for edge_type, reason in reasons.items():
+            notes.append(f"{source} to {target} ({edge_type}): {reason}.")
+    options = [f"{source} to {target}" for source, target in permutations(TRANSACTIONS, 2)]
+    answer = [f"{source} to {target}" for source, target in graph]
+    return subset("Which edges, of any type, does the dependency graph have?", options, answer, notes)
 
 
 def isolation_anomalies(draw: Draw) -> Draft | None:
+    """Ask for a schedule's dependency graph, and for its anomaly, of which it has at most one."""
     steps = _schedule(draw)
     graph = _graph(steps)
     if not 3 <= len(graph) <= 4:
         return None
-    cycles, anomaly = _cycles(graph), list(ANOMALIES)[draw.case % 5]
-    if (list(cycles) or ["no anomaly"]) != [anomaly]:
+
+    anomaly = list(ANOMALIES)[draw.case % len(ANOMALIES)]
+    cycles = _cycles(graph)
+    anomalies_present = list(cycles) or ["no anomaly"]
+    if anomalies_present != [anomaly]:
         return None
+
     if cycles:
         verdict = [f"These edges form a cycle: {cycles[anomaly]}.", ANOMALIES[anomaly]]
     else:
-        order = next(o for o in permutations(TRANSACTIONS) if all(o.index(a) < o.index(b) for a, b in graph))
-        verdict = [
-            f"The graph has no cycle. The schedule is equivalent to the serial order {', '.join(order)}."
-        ]
-    rows = [[f"{f} {key}{version}" * (name == t) for t in TRANSACTIONS] for name, f, key, version in steps]
+        order = ", ".join(_serial_order(graph))
+        verdict = [f"The graph has no cycle. The schedule is equivalent to the serial order {order}."]
+    rows = [step.table_row() for step in steps]
     return Draft(
-        [
+        body=[
             "Three transactions run on a store without concurrency control, and all commit after step 8. "
             "The keys x, y and z have numbered versions: x0 is the initial version of x, x1 is the next "
             "one, and so on. Use Adya's graph of direct dependencies, and name the most specific anomaly.",
@@ -92,50 +153,48 @@ def isolation_anomalies(draw: Draw) -> Draft | None:
                 "it has exactly one rw edge, and G2 (write skew) if it has two consecutive rw edges."
             ),
         ],
-        [
-            subset(
-                "Which edges, of any type, does the dependency graph have?",
-                [f"{a} to {b}" for a, b in permutations(TRANSACTIONS, 2)],
-                [f"{a} to {b}" for a, b in graph],
-                [
-                    f"{a} to {b} ({edge}): {why}."
-                    for (a, b), edges in graph.items()
-                    for edge, why in edges.items()
-                ],
-            ),
-            choice("Which of these anomalies occurred, if any?", ANOMALIES, anomaly, verdict, 2),
+        parts=[
+            _edges_part(graph),
+            choice("Which of these anomalies occurred, if any?", ANOMALIES, anomaly, verdict, points=2),
         ],
-        {"steps": steps},
+        data={"steps": [list(step) for step in steps]},
     )
 
 
+# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
+
+
+def _steps_of(question: Question) -> list[_KeyAccess]:
+    return [_KeyAccess(*step) for step in question.data["steps"]]
+
+
 def _without_rw_edges(question: Question) -> dict[str, Any]:
-    graph = {
-        pair: {edge: why for edge, why in edges.items() if edge != "rw"}
-        for pair, edges in _graph(question.data["steps"]).items()
-    }
-    edges = [f"{a} to {b}" for a, b in graph if graph[a, b]]
+    graph = _graph(_steps_of(question))
+    for reasons in graph.values():
+        reasons.pop("rw", None)
+    edges = [f"{source} to {target}" for (source, target), reasons in graph.items() if reasons]
     return {"a": edges, "b": next(iter(_cycles(graph)), "no anomaly")}
 
 
 def _every_conflict_is_an_edge(question: Question) -> dict[str, Any]:
-    pairs = combinations(question.data["steps"], 2)
-    return {
-        "a": [
-            f"{a} to {b}" for (a, f, key, _), (b, g, other, _) in pairs if key == other and "write" in (f, g)
-        ]
-    }
+    edges = []
+    for first, second in combinations(_steps_of(question), 2):
+        if first.key == second.key and "write" in (first.action, second.action):
+            edges.append(f"{first.transaction} to {second.transaction}")
+    return {"a": edges}
 
 
 def _shows(*anomalies: str) -> Callable[[Question], bool]:
+    """Return a test of whether the answer to part (b) is one of these anomalies."""
     return lambda question: question.parts[1].answer in anomalies
 
 
+# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
 KINDS = (
     Kind(
-        "12",
-        isolation_anomalies,
-        "Isolation anomalies",
+        lab="12",
+        sample=isolation_anomalies,
+        title="Isolation anomalies",
         minutes=7,
         points=4,
         misconceptions={
@@ -143,10 +202,10 @@ KINDS = (
             "every conflict is a direct dependency": _every_conflict_is_an_edge,
         },
         cases=(
-            Case("write skew", (4, 0), _shows("G2"), hard=True),
-            Case("a cycle with one rw edge", (3, 1), _shows("G-single"), hard=True),
-            Case("rw edges but no cycle", (1, 0), _shows("no anomaly"), hard=True),
-            Case("a cycle without an rw edge", (0, 1), _shows("G0", "G1c")),
+            Case("write skew", losses=(4, 0), fits=_shows("G2"), hard=True),
+            Case("a cycle with one rw edge", losses=(3, 1), fits=_shows("G-single"), hard=True),
+            Case("rw edges but no cycle", losses=(1, 0), fits=_shows("no anomaly"), hard=True),
+            Case("a cycle without an rw edge", losses=(0, 1), fits=_shows("G0", "G1c")),
         ),
     ),
 )

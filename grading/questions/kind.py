@@ -74,8 +74,11 @@ class Kind:
 
 def points_lost(question: Question, answers: Mapping[str, Any]) -> float:
     """Mark the answers of a wrong solver by the rules of the answer key."""
-    parts = ((question.parts[ord(letter) - ord("a")], answer) for letter, answer in answers.items())
-    return sum(part.points * (1 - _credit(part, answer)) for part, answer in parts)
+    losses = []
+    for letter, answer in answers.items():
+        part = question.parts[ord(letter) - ord("a")]
+        losses.append(part.points * (1 - _credit(part, answer)))
+    return sum(losses)
 
 
 def has_half_credit(part: Part) -> bool:
@@ -86,10 +89,18 @@ def has_half_credit(part: Part) -> bool:
 
 
 def _credit(part: Part, answer: Any) -> float:
+    """Return the share of a part's points that an answer earns."""
     if not isinstance(part.answer, tuple):
         return float(answer == part.answer)
+
     if part.type == "subset":
-        mistakes = len(set(part.options).intersection(map(str, answer)).symmetric_difference(part.answer))
+        selected = set(part.options).intersection(map(str, answer))
+        mistakes = len(selected.symmetric_difference(part.answer))
     else:
-        mistakes = sum(given != right for given, right in zip(answer, part.answer, strict=True))
-    return {0: 1, 1: 0.5 * has_half_credit(part)}.get(mistakes, 0)
+        mistakes = sum(actual != expected for actual, expected in zip(answer, part.answer, strict=True))
+
+    if mistakes == 0:
+        return 1
+    if mistakes == 1:
+        return 0.5 if has_half_credit(part) else 0.0
+    return 0

@@ -1,56 +1,105 @@
 """Questions for labs 03 and 04: SWIM's membership updates, and the views of a primary-backup store.
 
 SWIM is the membership protocol of Das, Gupta and Motivala (2002).
+
+A generator draws a random scenario and returns its question, or None to reject the scenario and be called
+again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
+`draw.order` and `draw.shift` vary only the names and values between the versions of an exam.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 
 from grading.questions.drafting import Draft, Draw, Rule, choice, integer, listing, numbered, numbers, subset
 from grading.questions.kind import Case, Kind
-from labkit.notebook.study.question_format import Question
+from labkit.notebook.study.question_format import Part, Question
 
 STATUSES = ["alive", "suspect", "dead"]
+"""A member's possible statuses, from best to worst."""
 SERVERS = ["n1", "n2", "n3", "n4"]
+_VIEW_EVENTS = 7
+
+
+class _SwimEntry(NamedTuple):
+    """A claim about a member. It overrides any entry that compares as smaller."""
+
+    incarnation: int
+    severity: int = 0
+    """An index into `STATUSES`."""
+
+    @property
+    def status(self) -> str:
+        return STATUSES[self.severity]
+
+
+class _SwimTable:
+    """The membership table of n1. It records how it handles each numbered update, for the worked answers."""
+
+    def __init__(self, incarnations: dict[str, int]) -> None:
+        self.entries = {member: _SwimEntry(incarnation) for member, incarnation in incarnations.items()}
+        self.overriding_rows: list[str] = []
+        self.notes_on_others: list[str] = []
+        self.notes_on_self: list[str] = []
+
+    @property
+    def incarnation(self) -> int:
+        return self.entries["n1"].incarnation
+
+    def hear_about_self(self, row: int, update: _SwimEntry) -> None:
+        if update.status == "alive":
+            outcome = "is ignored, because it says alive"
+        elif update.incarnation < self.incarnation:
+            outcome = "is ignored, because it is about an old incarnation"
+        else:
+            self.entries["n1"] = _SwimEntry(self.incarnation + 1)
+            outcome = f"is refuted with incarnation {self.incarnation}"
+        self.notes_on_self.append(f"Update {row} {outcome}.")
+
+    def hear_about_other(self, row: int, member: str, update: _SwimEntry) -> None:
+        entry = self.entries[member]
+        if update > entry:
+            self.entries[member] = update
+            self.overriding_rows.append(str(row))
+            outcome = "overrides"
+        else:
+            outcome = "does not override"
+        self.notes_on_others.append(
+            f"Update {row} ({update.status}, {update.incarnation}) {outcome} "
+            f"the entry for {member} ({entry.status}, {entry.incarnation})."
+        )
 
 
 def swim_updates(draw: Draw) -> Draft | None:
+    """Ask how member n1 handles nine updates about itself and two other members."""
     start = {member: draw.pick(draw.order(range(1, 5))) + draw.shift(4) for member in ("n1", "n2", "n3")}
-    entries = {member: (number, 0) for member, number in start.items()}
-    updates, accepted, notes, own_notes = [], [], [], []
+    table = _SwimTable(start)
+    updates = []
     for row, member in enumerate(draw.shuffled(["n1"] * 3 + ["n2"] * 4 + ["n3"] * 2), 1):
-        (current, rank), status = entries[member], draw.between(0, 2)
-        # Only n1 increments its own incarnation number, so no update about n1 can carry a higher number.
-        number = current - draw.pick([0, 0, 1]) if member == "n1" else start[member] + draw.between(0, 2)
-        updates.append([member, STATUSES[status], number])
+        severity = draw.between(0, 2)
         if member == "n1":
-            refutes = status > 0 and number == current
-            entries[member] = current + refutes, 0
-            ignored = "is ignored, because it " + ("is about an old incarnation" if status else "says alive")
-            own_notes.append(
-                f"Update {row} {f'is refuted with incarnation {number + 1}' if refutes else ignored}."
-            )
-            continue
-        overrides = (number, status) > (current, rank)
-        notes.append(
-            f"Update {row} ({STATUSES[status]}, {number}) "
-            f"{'overrides' if overrides else 'does not override'} the entry for {member} ({STATUSES[rank]}, "
-            f"{current})."
-        )
-        if overrides:
-            accepted.append(str(row))
-            entries[member] = number, status
-    number, status = entries["n2"]
-    if not 2 <= len(accepted) <= 4 or status != draw.case % 3 or len(set(map(tuple, updates))) < 9:
+            # Only n1 increments its incarnation number, so no update about n1 can carry a higher number.
+            update = _SwimEntry(table.incarnation - draw.pick([0, 0, 1]), severity)
+            table.hear_about_self(row, update)
+        else:
+            update = _SwimEntry(start[member] + draw.between(0, 2), severity)
+            table.hear_about_other(row, member, update)
+        updates.append([member, update.status, update.incarnation])
+
+    has_duplicates = len(set(map(tuple, updates))) < len(updates)
+    if has_duplicates or not 2 <= len(table.overriding_rows) <= 4:
         return None
-    if entries["n1"][0] - start["n1"] != draw.case // 3 % 3:
+    n2_entry = table.entries["n2"]
+    wanted_severity = draw.case % 3
+    wanted_refutations = draw.case // 3 % 3
+    if n2_entry.severity != wanted_severity or table.incarnation != start["n1"] + wanted_refutations:
         return None
-    about_others = [str(row) for row, update in enumerate(updates, 1) if update[0] != "n1"]
+
+    about_others = [str(row) for row, (member, _, _) in enumerate(updates, 1) if member != "n1"]
     return Draft(
-        [
+        body=[
             f"Member n1 of a SWIM group is in incarnation {start['n1']}. Its table says that n2 is alive in "
             f"incarnation {start['n2']}, and that n3 is alive in incarnation {start['n3']}. It receives "
             "these updates in order, and none of its timers fires.",
@@ -65,24 +114,29 @@ def swim_updates(draw: Draw) -> Draft | None:
                 "refutes it by incrementing its incarnation. It ignores all other updates about itself."
             ),
         ],
-        [
-            subset("Which updates override an entry for n2 or n3?", about_others, accepted, notes),
+        parts=[
+            subset(
+                "Which updates override an entry for n2 or n3?",
+                about_others,
+                table.overriding_rows,
+                table.notes_on_others,
+            ),
             choice(
                 "What is the final status of n2 in the table?",
-                STATUSES,
-                STATUSES[status],
-                [
-                    f"The highest incarnation of n2 is {number}, and its worst status there is "
-                    f"{STATUSES[status]}."
+                options=STATUSES,
+                answer=n2_entry.status,
+                steps=[
+                    f"The highest incarnation of n2 is {n2_entry.incarnation}, and its worst status there is "
+                    f"{n2_entry.status}."
                 ],
             ),
             integer(
                 "What is the final incarnation of n1?",
-                entries["n1"][0],
-                [*own_notes, f"So n1 ends in incarnation {entries['n1'][0]}."],
+                answer=table.incarnation,
+                steps=[*table.notes_on_self, f"So n1 ends in incarnation {table.incarnation}."],
             ),
         ],
-        {"incarnations": start, "updates": updates},
+        data={"incarnations": start, "updates": updates},
     )
 
 
@@ -97,13 +151,15 @@ class ViewService:
     lost: list[str] = field(default_factory=list)
 
     def happen(self, action: str, server: str) -> None:
+        """Learn of a server's action: "acknowledge", "restart" or "crash"."""
         if action == "acknowledge":
             self.acknowledged = True
         elif action == "restart":
             self.running.append(server)
         else:
             self.running.remove(server)
-            self.lost += [server] * (server in (self.primary, self.backup))
+            if server in (self.primary, self.backup):
+                self.lost.append(server)
 
     def review(self) -> tuple[bool, str]:
         """Install a new view if the rules call for a view change. Return (changed, reason)."""
@@ -113,51 +169,99 @@ class ViewService:
                 return False, "the primary is dead, and no live backup has the data"
             if not self.acknowledged:
                 return False, "the primary is dead, but it never acknowledged this view"
-            self.primary, reason = self.backup, "the primary of an acknowledged view is dead"
+            self.primary = self.backup
+            reason = "the primary of an acknowledged view is dead"
         elif has_backup:
             return False, "the primary and the backup are alive"
         elif self.backup is None and self.running == [self.primary]:
             return False, "no idle server can become the backup"
         else:
             reason = "the backup is dead" if self.backup else "an idle server can become the backup"
-        self.backup = min((server for server in self.running if server != self.primary), default=None)
-        self.acknowledged, self.lost = False, []
+        self._start_view()
         return True, reason
+
+    def _start_view(self) -> None:
+        self.backup = min((server for server in self.running if server != self.primary), default=None)
+        self.acknowledged = False
+        self.lost = []
+
+
+@dataclass
+class _ViewHistory:
+    """A run of the view service."""
+
+    primaries: list[str]
+    """The primary of each successive view."""
+    events: list[tuple[str, str]] = field(default_factory=list)
+    """Each event as (action, server)."""
+    changes: list[str] = field(default_factory=list)
+    """The numbers of the events that led to a new view."""
+    notes: list[str] = field(default_factory=list)
+
+
+def _possible_events(service: ViewService, servers: list[str]) -> list[tuple[str, str]]:
+    """List the (action, server) events that can come next. Repeating an event makes it more likely."""
+    events = [("crash" if server in service.running else "restart", server) for server in servers]
+    if service.primary not in service.lost:
+        events.append(("crash", service.primary))
+        if not service.acknowledged:
+            events += [("acknowledge", service.primary)] * 4
+    return events
+
+
+def _draw_view_history(draw: Draw, service: ViewService, servers: list[str]) -> _ViewHistory | None:
+    """Apply random events to `service`. `servers` has the names in the order of this exam version."""
+    history = _ViewHistory(primaries=[service.primary])
+    for row in range(1, _VIEW_EVENTS + 1):
+        if service.primary in service.lost and row < _VIEW_EVENTS:
+            return None  # the service is stuck forever, so the remaining events would be trivial
+        event = draw.pick(_possible_events(service, servers))
+        history.events.append(event)
+        service.happen(*event)
+
+        changed, reason = service.review()
+        if changed:
+            idle = (server for server in servers if server in service.running and server != service.primary)
+            if service.backup != next(idle, None):
+                return None  # with these names, another server has the lowest number: a different scenario
+            history.changes.append(str(row))
+            history.primaries.append(service.primary)
+
+        verb = "becomes" if changed else "stays"
+        backup = service.backup or "no backup"
+        history.notes.append(f"After event {row}, the view {verb} ({service.primary}, {backup}): {reason}.")
+    return history
+
+
+def _last_backup_part(backup: str | None, history: _ViewHistory) -> Part:
+    notes = [f"The last view is installed after event {history.changes[-1]}."]
+    if backup:
+        notes.append(f"At that point, the idle server with the lowest number is {backup}.")
+    else:
+        notes.append("At that point, no server is idle.")
+    prompt = "Which server is the backup in the last view, whether or not it is still alive?"
+    return choice(prompt, [*SERVERS, "nobody"], backup or "nobody", notes)
 
 
 def view_changes(draw: Draw) -> Draft | None:
+    """Ask which crashes, restarts and acknowledgements lead to a new view, and for the last view."""
     servers = draw.order(SERVERS)
     primary, backup = draw.sample(servers, 2)
     service = ViewService(primary, backup, list(SERVERS))
-    events, changes, notes, primaries = [], [], [], [primary]
-    for row in range(1, 8):
-        if service.primary in service.lost and row < 7:
-            return None  # the service is stuck forever, so the remaining events would be trivial
-        possible = [("crash" if server in service.running else "restart", server) for server in servers]
-        if service.primary not in service.lost:
-            possible += [("crash", service.primary)] + [("acknowledge", service.primary)] * (
-                0 if service.acknowledged else 4
-            )
-        events.append(draw.pick(possible))
-        service.happen(*events[-1])
-        changed, reason = service.review()
-        idle = [server for server in servers if server in service.running and server != service.primary]
-        if changed and idle and service.backup != idle[0]:
-            return None  # with these names, another server has the lowest number, which changes the scenario
-        view = f"({service.primary}, {service.backup or 'no backup'})"
-        notes.append(f"After event {row}, the view {'becomes' if changed else 'stays'} {view}: {reason}.")
-        if changed:
-            changes.append(str(row))
-            primaries.append(service.primary)
-    if not 3 <= len(changes) <= 5 or service.primary == primary:
+    history = _draw_view_history(draw, service, servers)
+    if history is None or not 3 <= len(history.changes) <= 5 or service.primary == primary:
         return None
+
     is_stuck = service.primary in service.lost
-    if is_stuck != (draw.case % 3 == 0) or (service.backup is None) != (draw.case % 5 == 0):
+    wants_stuck = draw.case % 3 == 0
+    has_backup = service.backup is not None
+    wants_backup = draw.case % 5 != 0
+    if is_stuck != wants_stuck or has_backup != wants_backup:
         return None
+
     words = {"crash": "crashes", "restart": "restarts", "acknowledge": "acknowledges the current view"}
-    last = f"The last view is installed after event {changes[-1]}."
     return Draft(
-        [
+        body=[
             "A view service manages the servers n1 to n4, which are all running. The current view has "
             f"primary {primary} and backup {backup}, and has been acknowledged. A running server without a "
             "role is idle. A server that restarts is a new, empty incarnation: it is idle, and its old "
@@ -171,38 +275,43 @@ def view_changes(draw: Draw) -> Draft | None:
             Rule(
                 "A promotion is safe only if the backup is alive and the current view has been acknowledged."
             ),
-            numbered(["event", "description"], ([f"{server} {words[action]}."] for action, server in events)),
+            numbered(
+                ["event", "description"],
+                ([f"{server} {words[action]}."] for action, server in history.events),
+            ),
         ],
-        [
-            subset("After which events does the service install a new view?", numbers(7), changes, notes),
+        parts=[
+            subset(
+                "After which events does the service install a new view?",
+                numbers(_VIEW_EVENTS),
+                history.changes,
+                history.notes,
+            ),
             choice(
                 "Which server is the primary in the last view, whether or not it is still alive?",
-                SERVERS,
-                service.primary,
-                [f"The primaries of the successive views are {listing(primaries)}."],
+                options=SERVERS,
+                answer=service.primary,
+                steps=[f"The primaries of the successive views are {listing(history.primaries)}."],
             ),
-            choice(
-                "Which server is the backup in the last view, whether or not it is still alive?",
-                [*SERVERS, "nobody"],
-                service.backup or "nobody",
-                [last, f"At that point, the idle server with the lowest number is {service.backup}."]
-                if service.backup
-                else [last, "At that point, no server is idle."],
-            ),
+            _last_backup_part(service.backup, history),
         ],
-        {"primary": primary, "backup": backup, "events": [list(event) for event in events]},
+        data={"primary": primary, "backup": backup, "events": [list(event) for event in history.events]},
     )
 
 
-def _overriding(question: Question, overrides: Callable[[tuple, tuple], bool]) -> dict[str, Any]:
-    """Apply SWIM updates with another rule, which compares a new and an old (incarnation, status rank)."""
-    entries = {member: (number, 0) for member, number in question.data["incarnations"].items()}
+# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
+
+
+def _overriding(question: Question, overrides: Callable[[_SwimEntry, _SwimEntry], bool]) -> dict[str, Any]:
+    """Apply SWIM updates with another rule, which compares a new and an old entry."""
+    entries = {member: _SwimEntry(number) for member, number in question.data["incarnations"].items()}
     accepted = []
     for row, (member, status, number) in enumerate(question.data["updates"], 1):
-        if overrides(update := (number, STATUSES.index(status)), entries[member]):
+        update = _SwimEntry(number, STATUSES.index(status))
+        if overrides(update, entries[member]):
             entries[member] = update
             accepted.append(row)
-    return {"a": accepted, "b": STATUSES[entries["n2"][1]]}
+    return {"a": accepted, "b": entries["n2"].status}
 
 
 def _refuting_everything(question: Question) -> dict[str, Any]:
@@ -212,41 +321,48 @@ def _refuting_everything(question: Question) -> dict[str, Any]:
 
 def _views(question: Question, *, always_wait: bool) -> dict[str, Any]:
     """Answer as if every view change needed an acknowledgement, or else as if none did."""
-    service, changes = ViewService(question.data["primary"], question.data["backup"], list(SERVERS)), []
+    service = ViewService(question.data["primary"], question.data["backup"], list(SERVERS))
+    changes = []
     for row, event in enumerate(question.data["events"], 1):
         service.happen(*event)
-        service.acknowledged |= not always_wait
-        if service.acknowledged and service.review()[0]:
+        if always_wait and not service.acknowledged:
+            continue
+        service.acknowledged = True
+        changed, _ = service.review()
+        if changed:
             changes.append(row)
     return {"a": changes, "b": service.primary, "c": service.backup or "nobody"}
 
 
+# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
 KINDS = (
     Kind(
-        "03",
-        swim_updates,
-        "SWIM membership updates",
+        lab="03",
+        sample=swim_updates,
+        title="SWIM membership updates",
         minutes=5,
         points=4,
         weight=1,
         misconceptions={
             "the latest update wins": lambda q: _overriding(q, lambda new, old: new != old),
-            "only a higher incarnation overrides": lambda q: _overriding(q, lambda new, old: new[0] > old[0]),
-            "dead is final": lambda q: _overriding(
-                q, lambda new, old: new > old and STATUSES[old[1]] != "dead"
+            "only a higher incarnation overrides": lambda q: _overriding(
+                q, lambda new, old: new.incarnation > old.incarnation
             ),
+            "dead is final": lambda q: _overriding(q, lambda new, old: new > old and old.status != "dead"),
             "a member refutes even an outdated suspicion": _refuting_everything,
         },
         cases=(
-            Case("a dead member returns, and a suspicion is outdated", (2, 1, 2, 1), hard=True),
-            Case("a dead member returns, and an outdated update arrives last", (3, 1, 2, 1), hard=True),
-            Case("an outdated update arrives last", (3, 1, 0, 1)),
+            Case("a dead member returns, and a suspicion is outdated", losses=(2, 1, 2, 1), hard=True),
+            Case(
+                "a dead member returns, and an outdated update arrives last", losses=(3, 1, 2, 1), hard=True
+            ),
+            Case("an outdated update arrives last", losses=(3, 1, 0, 1)),
         ),
     ),
     Kind(
-        "04",
-        view_changes,
-        "Views and failover",
+        lab="04",
+        sample=view_changes,
+        title="Views and failover",
         minutes=6,
         points=4,
         also_for=("24",),
@@ -255,9 +371,13 @@ KINDS = (
             "every view change waits for an acknowledgement": lambda q: _views(q, always_wait=True),
         },
         cases=(
-            Case("the primary crashes before it acknowledges a view", (3, 2), hard=True),
-            Case("the service is stuck in an unacknowledged view, despite a later event", (4, 2), hard=True),
-            Case("a backup is replaced in an unacknowledged view", (0, 2)),
+            Case("the primary crashes before it acknowledges a view", losses=(3, 2), hard=True),
+            Case(
+                "the service is stuck in an unacknowledged view, despite a later event",
+                losses=(4, 2),
+                hard=True,
+            ),
+            Case("a backup is replaced in an unacknowledged view", losses=(0, 2)),
         ),
     ),
 )

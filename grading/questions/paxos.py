@@ -1,116 +1,187 @@
-"""Questions for lab 08: the value that a Paxos proposer must choose (Lamport, "Paxos Made Simple")."""
+"""Questions for lab 08: the value that a Paxos proposer must choose (Lamport, "Paxos Made Simple").
+
+A generator draws a random scenario and returns its question, or None to reject the scenario and be called
+again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
+`draw.order` and `draw.respaced` vary only the names and values between the versions of an exam.
+"""
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, TypedDict
 
 from grading.questions.drafting import Draft, Draw, choice, listing, subset, table
 from grading.questions.kind import Case, Kind
-from labkit.notebook.study.question_format import Question
+from labkit.notebook.study.question_format import Part, Question
 
 ACCEPTORS = ["A1", "A2", "A3", "A4", "A5"]
 VALUES = ["blue", "green", "red", "white"]
+_MAJORITY = 3
 
 
-def _run(draw: Draw, values: list[str]) -> tuple[dict[str, dict[str, Any]], list[dict[str, Any]]]:
+class _AcceptorState(TypedDict):
+    """The highest ballot promised, and the last ballot and value accepted. Ballot 0 stands for none."""
+
+    promised: int
+    ballot: int
+    value: str | None
+
+
+class _BallotRecord(TypedDict):
+    """The acceptors that promised and accepted a ballot. Without a majority of promises, it has no value."""
+
+    ballot: int
+    promised: list[str]
+    value: str | None
+    accepted: list[str]
+
+
+_States = dict[str, _AcceptorState]
+
+
+def _newest(states: _States, acceptors: list[str]) -> str:
+    """Return the one of `acceptors` with the highest accepted ballot."""
+    return max(acceptors, key=lambda name: states[name]["ballot"])
+
+
+def _proposal(states: _States, quorum: list[str], own_value: str) -> str:
+    """Return the value that a proposer must propose after promises from `quorum`."""
+    return states[_newest(states, quorum)]["value"] or own_value
+
+
+def _run(draw: Draw, values: list[str]) -> tuple[_States, list[_BallotRecord]]:
     """Simulate five ballots with message loss. Return the acceptor states and a record of each ballot."""
-    states: dict[str, dict[str, Any]] = {a: {"promised": 0, "ballot": 0, "value": None} for a in ACCEPTORS}
+    states = {name: _AcceptorState(promised=0, ballot=0, value=None) for name in ACCEPTORS}
     ballots = []
     for ballot in sorted(draw.respaced(draw.sample(range(1, 10), 5), range(1, 10))):
         promised = sorted(draw.sample(draw.order(ACCEPTORS), draw.pick([1, 2, 3, 3, 3, 3, 3])))
         for name in promised:
             states[name]["promised"] = ballot
-        value, accepted = None, []
-        if len(promised) >= 3:
-            value = max((states[name] for name in promised), key=lambda s: s["ballot"])["value"]
-            value = value or draw.pick(values)
+
+        value = None
+        accepted = []
+        if len(promised) >= _MAJORITY:
+            value = states[_newest(states, promised)]["value"] or draw.pick(values)
             accepted = sorted(draw.sample(draw.order(ACCEPTORS), draw.pick([0, 1, 1, 1, 2])))
-        states |= {name: {"promised": ballot, "ballot": ballot, "value": value} for name in accepted}
-        ballots.append({"ballot": ballot, "promised": promised, "value": value, "accepted": accepted})
+        for name in accepted:
+            states[name] = _AcceptorState(promised=ballot, ballot=ballot, value=value)
+        ballots.append(_BallotRecord(ballot=ballot, promised=promised, value=value, accepted=accepted))
     return states, ballots
 
 
 def paxos_proposer(draw: Draw) -> Draft | None:
-    own, *earlier = draw.shuffled(draw.order(VALUES))
-    states, ballots = _run(draw, earlier)
-    if len({state["value"] for state in states.values()} - {None}) < 2:
+    """Ask which values a new proposer must or might propose, and who accepts a delayed Accept."""
+    own_value, *earlier_values = draw.shuffled(draw.order(VALUES))
+    states, ballots = _run(draw, earlier_values)
+    accepted_values = {state["value"] for state in states.values()} - {None}
+    if len(accepted_values) < 2:
         return None
 
-    def newest(names: list[str]) -> str:
-        return max(names, key=lambda name: states[name]["ballot"])
-
-    def proposal(names: list[str]) -> str:
-        return states[newest(names)]["value"] or own
-
-    quorum = sorted(draw.sample(draw.order(ACCEPTORS), 3))
+    quorum = sorted(draw.sample(draw.order(ACCEPTORS), _MAJORITY))
     late = draw.pick(ballot for ballot in ballots if ballot["value"])
     accepting = [name for name in ACCEPTORS if states[name]["promised"] <= late["ballot"]]
-    if (proposal(quorum) == proposal(ACCEPTORS)) != (draw.case % 3 == 0) or not 0 < len(accepting) < 5:
+    sees_newest_value = _proposal(states, quorum, own_value) == _proposal(states, ACCEPTORS, own_value)
+    wants_newest_value = draw.case % 3 == 0
+    if sees_newest_value != wants_newest_value or not 0 < len(accepting) < len(ACCEPTORS):
         return None
-    ranked = sorted(ACCEPTORS, key=lambda name: states[name]["ballot"])
-    witnesses = {proposal([*ranked[:2], name]): sorted([*ranked[:2], name]) for name in ranked[2:]}
-    notes = [f"Promises from {listing(names)} make it propose {value}." for value, names in witnesses.items()]
-    notes.append(
-        f"Every majority reports an accepted ballot of at least {states[ranked[2]]['ballot']}, "
-        "so no other value is possible."
-        if states[ranked[2]]["ballot"]
-        else "No acceptor reports any other value."
-    )
-    top = states[newest(quorum)]
-    reason = (
-        f"The highest accepted ballot among these promises is {top['ballot']}, at {newest(quorum)}, so the "
-        f"proposer must propose its value, {top['value']}. The promised ballots play no part."
-        if top["value"]
-        else f"None of {listing(quorum)} has accepted a value, so the proposer uses its own, {own}."
-    )
-    rows = [
-        (a, s["promised"] or "none", s["ballot"] or "none", s["value"] or "none") for a, s in states.items()
-    ]
-    promises = listing(f"{name} has promised {states[name]['promised'] or 'nothing'}" for name in ACCEPTORS)
+
+    rows = [_table_row(name, state) for name, state in states.items()]
     return Draft(
-        [
+        body=[
             "Five acceptors run single-decree Paxos with majority quorums. Ballots are written as "
             "integers. An acceptor may accept a ballot whose Prepare it never received. Each part starts "
             "from the state in the table, and no messages arrive other than those that it mentions.",
             table(["acceptor", "promised ballot", "accepted ballot", "accepted value"], rows),
-            f"A new proposer starts ballot 10. It proposes its own value, {own}, whenever Paxos allows that.",
+            f"A new proposer starts ballot 10. It proposes its own value, {own_value}, whenever Paxos "
+            "allows that.",
         ],
-        [
-            choice(
-                f"The proposer receives promises from {listing(quorum)}. Which value does it propose?",
-                VALUES,
-                proposal(quorum),
-                [reason],
-            ),
-            subset(
-                "Suppose instead that its promises may come from any three acceptors. Which values might "
-                "it propose?",
-                VALUES,
-                witnesses,
-                notes,
-            ),
-            subset(
-                f"Before ballot 10 starts, a delayed Accept for ballot {late['ballot']} with the value "
-                f"{late['value']} reaches all five acceptors. Which of them accept it? Include any that "
-                "accept it for a second time.",
-                ACCEPTORS,
-                accepting,
-                [
-                    f"An acceptor accepts unless it has promised a ballot higher than {late['ballot']}.",
-                    f"{promises}, which leaves {listing(accepting)}.",
-                ],
-                1,
-            ),
+        parts=[
+            _proposal_part(states, quorum, own_value),
+            _possible_values_part(states, own_value),
+            _late_accept_part(states, late, accepting),
         ],
-        {"acceptors": states, "run": ballots, "own_value": own, "quorum": quorum, "late": late["ballot"]},
+        data={
+            "acceptors": states,
+            "run": ballots,
+            "own_value": own_value,
+            "quorum": quorum,
+            "late": late["ballot"],
+        },
     )
+
+
+def _table_row(name: str, state: _AcceptorState) -> list[object]:
+    return [name, state["promised"] or "none", state["ballot"] or "none", state["value"] or "none"]
+
+
+def _proposal_part(states: _States, quorum: list[str], own_value: str) -> Part:
+    newest = _newest(states, quorum)
+    state = states[newest]
+    if state["value"]:
+        reason = (
+            f"The highest accepted ballot among these promises is {state['ballot']}, at {newest}, so the "
+            f"proposer must propose its value, {state['value']}. The promised ballots play no part."
+        )
+    else:
+        reason = f"None of {listing(quorum)} has accepted a value, so the proposer uses its own, {own_value}."
+    prompt = f"The proposer receives promises from {listing(quorum)}. Which value does it propose?"
+    return choice(prompt, VALUES, _proposal(states, quorum, own_value), [reason])
+
+
+def _possible_values_part(states: _States, own_value: str) -> Part:
+    # Every possible value results from the two acceptors with the oldest ballots and some third one.
+    oldest, second_oldest, *others = sorted(ACCEPTORS, key=lambda name: states[name]["ballot"])
+    witnesses = {}
+    for third in others:
+        quorum = [oldest, second_oldest, third]
+        witnesses[_proposal(states, quorum, own_value)] = sorted(quorum)
+
+    notes = [f"Promises from {listing(names)} make it propose {value}." for value, names in witnesses.items()]
+    median_ballot = states[others[0]]["ballot"]
+    if median_ballot:
+        notes.append(
+            f"Every majority reports an accepted ballot of at least {median_ballot}, "
+            "so no other value is possible."
+        )
+    else:
+        notes.append("No acceptor reports any other value.")
+    return subset(
+        "Suppose instead that its promises may come from any three acceptors. Which values might it propose?",
+        VALUES,
+        witnesses,
+        notes,
+    )
+
+
+def _late_accept_part(states: _States, late: _BallotRecord, accepting: list[str]) -> Part:
+    promises = []
+    for name, state in states.items():
+        promised = state["promised"] or "nothing"
+        promises.append(f"{name} has promised {promised}")
+    return subset(
+        f"Before ballot 10 starts, a delayed Accept for ballot {late['ballot']} with the value "
+        f"{late['value']} reaches all five acceptors. Which of them accept it? Include any that "
+        "accept it for a second time.",
+        options=ACCEPTORS,
+        answer=accepting,
+        steps=[
+            f"An acceptor accepts unless it has promised a ballot higher than {late['ballot']}.",
+            f"{listing(promises)}, which leaves {listing(accepting)}.",
+        ],
+        points=1,
+    )
+
+
+# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
 
 
 def _adopting(question: Question, names: list[str], field: str) -> dict[str, Any]:
     """Propose the value of the acceptor with the highest `field`, among those of `names` that have one."""
     states = [state for name, state in question.data["acceptors"].items() if name in names and state["value"]]
+    if not states:
+        return {"a": question.data["own_value"]}
     states.sort(key=lambda state: state["ballot"])  # a tie goes to the older value, which is the wrong one
-    return {"a": max(states, key=lambda s: s[field])["value"] if states else question.data["own_value"]}
+    highest = max(states, key=lambda state: state[field])
+    return {"a": highest["value"]}
 
 
 def _refusing_equal_ballots(question: Question) -> dict[str, Any]:
@@ -123,11 +194,12 @@ def _ignoring_promises(question: Question) -> dict[str, Any]:
     return {"c": [name for name in ACCEPTORS if states[name]["ballot"] <= question.data["late"]]}
 
 
+# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
 KINDS = (
     Kind(
-        "08",
-        paxos_proposer,
-        "Paxos proposers and acceptors",
+        lab="08",
+        sample=paxos_proposer,
+        title="Paxos proposers and acceptors",
         minutes=5,
         points=4,
         weight=3,
@@ -142,9 +214,9 @@ KINDS = (
             "only an accepted ballot blocks an Accept": _ignoring_promises,
         },
         cases=(
-            Case("the promises miss the highest accepted ballot", (1, 1, 0, 1, 1, 1), hard=True),
-            Case("the highest promise belongs to an older value", (1, 1, 1, 0, 1, 1), hard=True),
-            Case("none of the promises reports a value", (1, 0, 0, 1, 1, 1)),
+            Case("the promises miss the highest accepted ballot", losses=(1, 1, 0, 1, 1, 1), hard=True),
+            Case("the highest promise belongs to an older value", losses=(1, 1, 1, 0, 1, 1), hard=True),
+            Case("none of the promises reports a value", losses=(1, 0, 0, 1, 1, 1)),
         ),
     ),
 )

@@ -17,14 +17,15 @@ QUESTIONS_PER_KIND = 20
 
 @cache
 def _practice_set(kind: str) -> tuple[Question, ...]:
+    """Generate questions of one kind (a question template), each with a different scenario."""
     if KINDS[kind].reasoning:  # students practise these on other models: see practice_puzzles
         return ()
-    found: dict[str, Question] = {}
+    by_fingerprint: dict[str, Question] = {}
     seeds = count()
-    while len(found) < QUESTIONS_PER_KIND:
+    while len(by_fingerprint) < QUESTIONS_PER_KIND:
         question = generate(kind, f"practice {next(seeds)}")
-        found.setdefault(question.fingerprint, question)
-    return tuple(found.values())
+        by_fingerprint.setdefault(question.fingerprint, question)
+    return tuple(by_fingerprint.values())
 
 
 def practice_fingerprints(kind: str) -> frozenset[str]:
@@ -34,7 +35,8 @@ def practice_fingerprints(kind: str) -> frozenset[str]:
 
 def practice_questions(lab: str) -> list[Question]:
     """Return a lab's practice questions, cycling through the lab's question kinds."""
-    rounds = zip(*(_practice_set(kind.name) for kind in kinds_of(lab) if not kind.reasoning), strict=True)
+    sets = [_practice_set(kind.name) for kind in kinds_of(lab) if not kind.reasoning]
+    rounds = zip(*sets, strict=True)
     return [question for questions in rounds for question in questions]
 
 
@@ -43,20 +45,24 @@ def practice_puzzles(lab: str) -> list[Puzzle]:
     protocols = {name: bank.load(name) for name in bank.protocol_names("practice")}
     puzzles = []
     for name, protocol in protocols.items():
-        for title, change in protocol.changes.items() if lab in protocol.labs else ():
+        if lab not in protocol.labs:
+            continue
+        for title, change in protocol.changes.items():
             shortest = min(solutions(name, title).values(), key=len, default=[])
             explanation = f"{change.idea} {change.proof}".strip()
-            puzzles.append(Puzzle(protocol.title, change.model, explanation, list(map(list, shortest))))
+            moves = [list(move) for move in shortest]
+            puzzles.append(Puzzle(protocol.title, change.model, explanation, moves))
     return sorted(puzzles, key=lambda puzzle: puzzle.fingerprint)
 
 
 def write_practice_files(labs: Path) -> None:
     """Write a practice file for each lab that has questions. `labs` is the parent of the lab folders."""
     for folder in sorted(labs.glob("[0-9][0-9]_*/")):
-        if questions := practice_questions(folder.name[:2]):
-            text = practice_text(folder.name[:2], questions)
+        lab = folder.name[:2]
+        if questions := practice_questions(lab):
+            text = practice_text(lab, questions)
             (folder / PRACTICE_FILE).write_text(text, encoding="utf-8", newline="\n")
-        if puzzles := practice_puzzles(folder.name[:2]):
+        if puzzles := practice_puzzles(lab):
             (folder / PUZZLE_FILE).write_text(puzzle_text(puzzles), encoding="utf-8", newline="\n")
 
 

@@ -1,11 +1,16 @@
-"""Questions for labs 01 and 10: retries, duplicate detection and client sessions."""
+"""Questions for labs 01 and 10: retries, duplicate detection and client sessions.
+
+A generator draws a random scenario and returns its question, or None to reject the scenario and be called
+again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
+`draw.order` varies only the names and values between the versions of an exam.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
+from typing import Any, NamedTuple, TypedDict
 
-from grading.questions.drafting import Draft, Draw, Rule, integer, numbered, numbers, subset
+from grading.questions.drafting import Draft, Draw, Rule, addition, integer, numbered, numbers, subset
 from grading.questions.kind import Case, Kind
 from labkit.notebook.study.question_format import Question
 
@@ -15,14 +20,23 @@ FATES = {
     "answered": "The request arrives, and so does the reply.",
     "restart": "The server crashes and restarts.",
 }
+_MAX_ATTEMPTS = 3
+
+_RpcStep = dict[str, Any]
+"""An attempt: its request's sequence "number", its "amount", and its "fate", which is a key of `FATES`.
+
+A restart is also a step, whose number and amount are None.
+"""
 
 
-def _counter(steps: list[dict[str, Any]], memory: str) -> tuple[int, list[str]]:
+def _counter(steps: list[_RpcStep], memory: str) -> tuple[int, list[str]]:
     """Return the server's final counter and the worked answer.
 
     `memory` describes the server's reply table: "absent", "volatile" or "durable".
     """
-    latest, amounts, notes = 0, [], []
+    latest = 0
+    amounts = []
+    notes = []
     for row, step in enumerate(steps, 1):
         if step["fate"] == "restart" and memory == "volatile":
             latest = 0
@@ -34,36 +48,44 @@ def _counter(steps: list[dict[str, Any]], memory: str) -> tuple[int, list[str]]:
                 notes.append(f"Step {row} executes request {latest}.")
             else:
                 notes.append(f"Step {row} is recognized as a duplicate.")
-    return sum(amounts), [
-        " ".join(notes),
-        f"The counter is {' + '.join(map(str, amounts))} = {sum(amounts)}.",
-    ]
+    return sum(amounts), [" ".join(notes), f"The counter is {addition(amounts)}."]
 
 
-def rpc_retries(draw: Draw) -> Draft | None:
-    steps: list[dict[str, Any]] = []
+def _draw_attempts(draw: Draw) -> list[_RpcStep]:
+    """Send three requests, and retry each until it is answered or the client gives up."""
+    steps: list[_RpcStep] = []
     for number, amount in enumerate(draw.sample(draw.order(range(2, 10)), 3), 1):
-        for _ in range(3):
+        for _ in range(_MAX_ATTEMPTS):
             fate = draw.pick(["request lost", "reply lost", "reply lost", "answered"])
             steps.append({"number": number, "amount": amount, "fate": fate})
             if fate == "answered":
                 break
+    return steps
+
+
+def rpc_retries(draw: Draw) -> Draft | None:
+    """Ask for a counter's value after retries and a restart, with and without duplicate detection."""
+    steps = _draw_attempts(draw)
     arrived = {step["number"] for step in steps if step["fate"] != "request lost"}
-    if len(steps) != 7 or len(arrived) != 2 + draw.case // 3 % 2:
+    wanted_arrivals = 2 + draw.case // 3 % 2
+    if len(steps) != 7 or len(arrived) != wanted_arrivals:
         return None
     steps.insert(draw.between(1, 6), {"number": None, "amount": None, "fate": "restart"})
-    absent, volatile, durable = (_counter(steps, memory) for memory in ("absent", "volatile", "durable"))
-    if absent[0] == volatile[0] or (volatile[0] == durable[0]) != (draw.case % 3 == 0):
+
+    absent, absent_notes = _counter(steps, "absent")
+    volatile, volatile_notes = _counter(steps, "volatile")
+    durable, durable_notes = _counter(steps, "durable")
+    restart_matters = volatile != durable
+    restart_should_matter = draw.case % 3 != 0
+    if absent == volatile or restart_matters != restart_should_matter:
         return None
-    rows = [
-        (
-            f"request {step['number']}: add {step['amount']}" if step["number"] else "nothing",
-            FATES[step["fate"]],
-        )
-        for step in steps
-    ]
+
+    rows = []
+    for step in steps:
+        request = f"request {step['number']}: add {step['amount']}" if step["number"] else "nothing"
+        rows.append((request, FATES[step["fate"]]))
     return Draft(
-        [
+        body=[
             "A server keeps a counter, initially 0, on stable storage. One client sends it three requests, "
             "one at a time. After a timeout the client resends the request with the same sequence number, "
             "and it gives up after three attempts. Each step finishes before the next one starts.",
@@ -75,52 +97,95 @@ def rpc_retries(draw: Draw) -> Draft | None:
                 "The server executes a request only if the table is empty or the request has a higher number."
             ),
         ],
-        [
-            integer("The server has no duplicate detection.", *absent),
-            integer("The server keeps its reply table only in memory.", *volatile),
-            integer("The server saves its reply table atomically with the counter.", *durable),
+        parts=[
+            integer("The server has no duplicate detection.", absent, absent_notes),
+            integer("The server keeps its reply table only in memory.", volatile, volatile_notes),
+            integer("The server saves its reply table atomically with the counter.", durable, durable_notes),
         ],
-        {"steps": steps},
+        data={"steps": steps},
     )
 
 
-def _session_log(draw: Draw) -> list[dict[str, Any]]:
-    log: list[dict[str, Any]] = []
+class _LoggedCommand(TypedDict):
+    """A log entry. `number` is its sequence number, and `f` is "add" or "get". A get has the amount 0."""
+
+    client: str
+    number: int
+    f: str
+    amount: int
+
+
+class _ClientSession(NamedTuple):
+    """A client's latest executed command."""
+
+    number: int = 0
+    result: int = 0
+    log_index: int = 0
+
+
+class _StaleDuplicate(NamedTuple):
+    """A duplicate entry that returns its session's saved result, although the counter has changed."""
+
+    log_index: int
+    session: _ClientSession
+    counter: int
+
+
+def _session_log(draw: Draw) -> list[_LoggedCommand]:
+    """Draw eight entries, three of which duplicate earlier ones."""
+    log: list[_LoggedCommand] = []
     for duplicate in [False, False, *draw.shuffled([True] * 3 + [False] * 3)]:
         if duplicate:
             log.append(draw.pick(log))
             continue
-        client, f = draw.pick(draw.order(["c1", "c2"])), draw.pick(["add", "add", "add", "get"])
+        client = draw.pick(draw.order(["c1", "c2"]))
+        function = draw.pick(["add", "add", "add", "get"])
         number = 1 + max((entry["number"] for entry in log if entry["client"] == client), default=0)
-        amount = draw.pick(draw.order(range(2, 10))) * (f == "add")
-        log.append({"client": client, "number": number, "f": f, "amount": amount})
+        amount = draw.pick(draw.order(range(2, 10)))
+        if function == "get":
+            amount = 0
+        log.append(_LoggedCommand(client=client, number=number, f=function, amount=amount))
     return log
 
 
+def _log_row(entry: _LoggedCommand) -> list[object]:
+    command = f"add {entry['amount']}" if entry["f"] == "add" else "get"
+    return [entry["client"], entry["number"], command]
+
+
 def client_sessions(draw: Draw) -> Draft | None:
+    """Ask how a state machine with client sessions applies a log that has duplicates."""
     log = _session_log(draw)
-    start = value = draw.pick(draw.order(range(10)))
-    sessions: dict[str, tuple[int, int, int]] = {}
-    executed, notes, repeats = [], [], []
+    start = draw.pick(draw.order(range(10)))
+
+    value = start
+    sessions: dict[str, _ClientSession] = {}
+    executed = []
+    added = []
+    duplicates = []
+    notes = []
     for index, entry in enumerate(log, 1):
-        client, number = entry["client"], entry["number"]
-        latest, result, origin = sessions.get(client, (0, 0, 0))
-        if number > latest:
-            value += entry["amount"]
-            sessions[client] = number, value, index
+        client = entry["client"]
+        session = sessions.get(client, _ClientSession())
+        latest = session.number
+        if entry["number"] > latest:
+            if entry["f"] == "add":
+                value += entry["amount"]
+                added.append(entry["amount"])
+            sessions[client] = _ClientSession(entry["number"], value, index)
             executed.append(str(index))
             notes.append(f"Entry {index} is new for {client}, so it is executed and returns {value}.")
         else:
             notes.append(f"Entry {index} is skipped: {client}'s session is already at number {latest}.")
-            if number == latest and result != value:
-                repeats.append((index, origin, result, value))
-    if not repeats or len(sessions) < 2:
+            if entry["number"] == latest and session.result != value:
+                duplicates.append(_StaleDuplicate(index, session, value))
+    if not duplicates or len(sessions) < 2:
         return None
-    index, origin, result, current = draw.pick(repeats)
-    rows = [(e["client"], e["number"], f"add {e['amount']}" if e["amount"] else "get") for e in log]
-    added = [str(log[int(row) - 1]["amount"]) for row in executed if log[int(row) - 1]["amount"]]
+
+    asked = draw.pick(duplicates)
+    rows = [_log_row(entry) for entry in log]
     return Draft(
-        [
+        body=[
             f"A store replicates one counter, initially {start}, with Raft. An add returns the new value, "
             "and a get returns the current value. Retries and delayed messages have put some commands into "
             "the log more than once. All of these entries are committed, and are applied in order.",
@@ -132,45 +197,54 @@ def client_sessions(draw: Draw) -> Draft | None:
                 "the saved result, and an older command returns nothing."
             ),
         ],
-        [
-            subset("Which entries are executed?", numbers(8), executed, notes, 1),
+        parts=[
+            subset("Which entries are executed?", numbers(8), executed, notes, points=1),
             integer(
-                f"Which result does applying entry {index} return?",
-                result,
-                [
-                    f"Entry {index} duplicates entry {origin}, its client's latest command at that point.",
-                    f"It returns the saved result, {result}, although the counter is {current} by then.",
+                f"Which result does applying entry {asked.log_index} return?",
+                answer=asked.session.result,
+                steps=[
+                    f"Entry {asked.log_index} duplicates entry {asked.session.log_index}, "
+                    "its client's latest command at that point.",
+                    f"It returns the saved result, {asked.session.result}, "
+                    f"although the counter is {asked.counter} by then.",
                 ],
             ),
             integer(
                 "What is the counter after entry 8?",
-                value,
-                [f"Only the executed adds count: {' + '.join([str(start), *added])} = {value}."],
+                answer=value,
+                steps=[f"Only the executed adds count: {addition([start, *added])}."],
             ),
         ],
-        {"start": start, "log": log, "asked_index": index},
+        data={"start": start, "log": log, "asked_index": asked.log_index},
     )
+
+
+# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
 
 
 def _sum_of_requests(question: Question, *fates: str) -> int:
     """Return the counter if each request with one of these outcomes is executed once."""
+    # Each request has a different amount, so the set drops exactly the retries.
     return sum({step["amount"] for step in question.data["steps"] if step["fate"] in fates})
 
 
-def _filtering(question: Question, is_new: Callable[[dict, list[dict]], bool]) -> dict[str, Any]:
+def _filtering(
+    question: Question, is_new: Callable[[_LoggedCommand, list[_LoggedCommand]], bool]
+) -> dict[str, Any]:
     """Apply the log with another duplicate filter, which gets an entry and its client's executed entries."""
-    executed: dict[int, dict[str, Any]] = {}
+    executed: dict[int, _LoggedCommand] = {}
     for index, entry in enumerate(question.data["log"], 1):
         if is_new(entry, [old for old in executed.values() if old["client"] == entry["client"]]):
             executed[index] = entry
-    return {"a": executed, "c": question.data["start"] + sum(e["amount"] for e in executed.values())}
+    return {"a": executed, "c": question.data["start"] + sum(entry["amount"] for entry in executed.values())}
 
 
+# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
 KINDS = (
     Kind(
-        "01",
-        rpc_retries,
-        "Retries and duplicate detection",
+        lab="01",
+        sample=rpc_retries,
+        title="Retries and duplicate detection",
         minutes=5,
         points=3,
         also_for=("24",),
@@ -182,19 +256,19 @@ KINDS = (
             },
         },
         cases=(
-            Case("a retry follows the restart, and one request never arrives", (1, 1, 1), hard=True),
+            Case("a retry follows the restart, and one request never arrives", losses=(1, 1, 1), hard=True),
             Case(
                 "a retry follows the restart, and the only unanswered request never arrives",
-                (1, 0, 1),
+                losses=(1, 0, 1),
                 hard=True,
             ),
-            Case("a retry follows the restart, and every request arrives", (1, 1, 0)),
+            Case("a retry follows the restart, and every request arrives", losses=(1, 1, 0)),
         ),
     ),
     Kind(
-        "10",
-        client_sessions,
-        "Client sessions",
+        lab="10",
+        sample=client_sessions,
+        title="Client sessions",
         minutes=4,
         points=3,
         also_for=("25", "26"),
@@ -207,9 +281,9 @@ KINDS = (
             ),
         },
         cases=(
-            Case("an old add and a get are both duplicated", (2, 0.5), hard=True),
-            Case("one duplicate is an old add, and two are gets", (2, 1), hard=True),
-            Case("an old add is duplicated after a newer command", (1.5, 0)),
+            Case("an old add and a get are both duplicated", losses=(2, 0.5), hard=True),
+            Case("one duplicate is an old add, and two are gets", losses=(2, 1), hard=True),
+            Case("an old add is duplicated after a newer command", losses=(1.5, 0)),
         ),
     ),
 )

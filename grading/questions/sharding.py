@@ -1,7 +1,12 @@
-"""Questions for lab 12: consistent hashing (Karger et al., 1997), and recovery in two-phase commit."""
+"""Questions for lab 12: consistent hashing (Karger et al., 1997), and recovery in two-phase commit.
+
+A generator draws a random scenario and returns its question, or None to reject the scenario and be called
+again. `draw.order` varies only the names and values between the versions of an exam.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 from grading.questions import figures
@@ -9,38 +14,67 @@ from grading.questions.drafting import Draft, Draw, Rule, listing, subset, table
 from grading.questions.kind import Case, Kind
 from labkit.notebook.study.question_format import Question
 
+_RING_SIZE = 100
+_PARTICIPANTS = ["P1", "P2", "P3"]
 
-def _next_token(tokens: dict[int, str], position: int) -> int:
-    return min(tokens, key=lambda token: (token - position) % 100)
+_Tokens = dict[int, str]
+"""A ring: the server that has a token at each position."""
+_Logs = dict[str, dict[str, str]]
+"""The state of two-phase commit: {transaction: {participant: its latest log record}}."""
+
+
+def _next_token(tokens: _Tokens, position: int) -> int:
+    """Return the first token clockwise from a position."""
+    return min(tokens, key=lambda token: (token - position) % _RING_SIZE)
+
+
+def _keys_of(
+    server: str,
+    tokens: _Tokens,
+    keys: dict[str, int],
+    find_token: Callable[[_Tokens, int], int] = _next_token,
+) -> list[str]:
+    """Return the keys that a server owns. `keys` gives the position of each key."""
+    return [key for key, position in keys.items() if tokens[find_token(tokens, position)] == server]
+
+
+def _without(tokens: _Tokens, leaving: str) -> _Tokens:
+    return {position: server for position, server in tokens.items() if server != leaving}
 
 
 def hash_ring(draw: Draw) -> Draft | None:
-    spots = [4 * slot + draw.between(0, 1) for slot in draw.sample(range(1, 25), 14)]
+    """Ask which keys a server owns, and how that changes when a server joins or leaves."""
+    # Six tokens, two joining tokens and six keys, far enough apart for their labels.
+    positions = [4 * slot + draw.between(0, 1) for slot in draw.sample(range(1, 25), 14)]
     servers = draw.order("ABC")
-    tokens = dict(sorted((spot, servers[i // 2]) for i, spot in enumerate(spots[:6])))
-    joining = sorted(spots[6:8])
-    keys = {f"k{i}": position for i, position in enumerate(draw.order(sorted(spots[8:])), 1)}
+    tokens = dict(sorted((position, servers[i // 2]) for i, position in enumerate(positions[:6])))
+    joining = sorted(positions[6:8])
+    keys = {f"k{i}": position for i, position in enumerate(draw.order(sorted(positions[8:])), 1)}
+
     asked, leaving = draw.sample(servers, 2)
+    (heir,) = set(servers) - {asked, leaving}
     grown = tokens | dict.fromkeys(joining, "D")
-    shrunk = {position: server for position, server in tokens.items() if server != leaving}
+    shrunk = _without(tokens, leaving)
 
-    def owned(ring: dict[int, str], server: str) -> list[str]:
-        return [key for key, position in keys.items() if ring[_next_token(ring, position)] == server]
-
-    def route(ring: dict[int, str], key: str) -> str:
-        token = _next_token(ring, keys[key])
-        wraps = ", after wrapping around" if token < keys[key] else ""
-        return f"The first token after {key} ({keys[key]}) is {ring[token]}'s at {token}{wraps}."
-
-    if not all(
-        1 <= len(found) <= 3 for found in (owned(tokens, asked), owned(grown, "D"), owned(tokens, leaving))
-    ):
+    asked_keys = _keys_of(asked, tokens, keys)
+    moved_keys = _keys_of("D", grown, keys)
+    orphaned_keys = _keys_of(leaving, tokens, keys)
+    heir_keys_before = _keys_of(heir, tokens, keys)
+    heir_keys_after = _keys_of(heir, shrunk, keys)
+    is_balanced = all(1 <= len(owned) <= 3 for owned in (asked_keys, moved_keys, orphaned_keys))
+    if not is_balanced or not heir_keys_after:
         return None
-    (heir,) = set("ABC") - {asked, leaving}
-    if not owned(shrunk, heir):
-        return None
+
+    def explain_lookups(ring: _Tokens, names: list[str]) -> list[str]:
+        notes = []
+        for key in names:
+            token = _next_token(ring, keys[key])
+            wraps = ", after wrapping around" if token < keys[key] else ""
+            notes.append(f"The first token after {key} ({keys[key]}) is {ring[token]}'s at {token}{wraps}.")
+        return notes
+
     return Draft(
-        [
+        body=[
             "A consistent-hashing ring has the positions 0 to 99. Servers A, B and C have two tokens each. "
             "Each part starts from this ring.",
             Rule(
@@ -51,36 +85,44 @@ def hash_ring(draw: Draw) -> Draft | None:
             table(["token of", *tokens.values()], [["position", *tokens]]),
             table(["key", *keys], [["position", *keys.values()]]),
         ],
-        [
+        parts=[
             subset(
                 f"Which keys does {asked} own?",
-                keys,
-                owned(tokens, asked),
-                [route(tokens, k) for k in keys],
-                1,
+                options=keys,
+                answer=asked_keys,
+                steps=explain_lookups(tokens, list(keys)),
+                points=1,
             ),
             subset(
                 f"Server D joins with tokens at {listing(joining)}. Which keys move?",
-                keys,
-                owned(grown, "D"),
-                ["A key moves only if its first token is now one of D's."]
-                + [route(grown, key) for key in owned(grown, "D")]
-                + ["Every other key still reaches its old token first."],
+                options=keys,
+                answer=moved_keys,
+                steps=[
+                    "A key moves only if its first token is now one of D's.",
+                    *explain_lookups(grown, moved_keys),
+                    "Every other key still reaches its old token first.",
+                ],
             ),
             subset(
                 f"Suppose instead that {leaving} leaves. Which keys does {heir} own then?",
-                keys,
-                owned(shrunk, heir),
-                [
-                    f"{heir} keeps its own keys: {listing(owned(tokens, heir))}. Only the keys of {leaving} "
-                    "move."
-                ]
-                + [route(shrunk, key) for key in owned(tokens, leaving)],
-                1,
+                options=keys,
+                answer=heir_keys_after,
+                steps=[
+                    f"{heir} keeps its own keys: {listing(heir_keys_before)}. Only the keys of {leaving} "
+                    "move.",
+                    *explain_lookups(shrunk, orphaned_keys),
+                ],
+                points=1,
             ),
         ],
-        {"tokens": [list(token) for token in tokens.items()], "keys": keys, "joining": joining}
-        | {"asked": asked, "leaving": leaving, "heir": heir},
+        data={
+            "tokens": [list(token) for token in tokens.items()],
+            "keys": keys,
+            "joining": joining,
+            "asked": asked,
+            "leaving": leaving,
+            "heir": heir,
+        },
     )
 
 
@@ -100,121 +142,161 @@ MEANING = {
 }
 
 
-def _recovery(name: str, records: dict[str, str]) -> str:
-    for participant, record in records.items():
+def _recovery(name: str, records: dict[str, str], reachable: list[str]) -> str:
+    """Explain whether transaction `name` blocks, given the records of the participants within reach."""
+    for participant in reachable:
+        record = records[participant]
         if record != "prepared":
             return f"{name} does not block: {participant} {MEANING[record]}."
-    return f"{name} blocks: it is prepared at {listing(records)}, so either decision is still possible."
+    return f"{name} blocks: it is prepared at {listing(reachable)}, so either decision is still possible."
+
+
+def _blocked(logs: _Logs, reachable: list[str]) -> list[str]:
+    """Return the transactions that are prepared, but not decided, at all reachable participants."""
+    blocked = []
+    for transaction, records in logs.items():
+        if all(records[participant] == "prepared" for participant in reachable):
+            blocked.append(transaction)
+    return blocked
+
+
+def _objector(records: dict[str, str]) -> str | None:
+    """Return the first participant whose record rules out a commit, if there is one."""
+    for participant, record in records.items():
+        if record in ("no record", "aborted"):
+            return participant
+    return None
+
+
+def _explain_decision(transaction: str, records: dict[str, str]) -> str:
+    if objector := _objector(records):
+        return f"{transaction} was not committed: {objector} shows '{records[objector]}'."
+    if "committed" in records.values():
+        return f"{transaction} was committed: a participant has logged that decision."
+    return f"{transaction} may have been committed: all three are prepared, and none knows the decision."
+
+
+def _draw_logs(draw: Draw, decisions: dict[str, str]) -> _Logs:
+    """Draw records that agree with the coordinator's decision on each transaction."""
+    participants = draw.order(_PARTICIPANTS)
+    logs = {}
+    for transaction, decision in decisions.items():
+        records = {participant: draw.pick(RECORDS[decision]) for participant in participants}
+        logs[transaction] = dict(sorted(records.items()))
+    return dict(sorted(logs.items()))
 
 
 def two_phase_commit(draw: Draw) -> Draft | None:
-    participants = ["P1", "P2", "P3"]
-    renamed = draw.order(participants)
+    """Ask which transactions block at a restarted participant, and which may have been committed."""
     decisions = {f"T{i}": draw.pick(RECORDS) for i in draw.order(range(1, 7))}
-    drawn = {t: {p: draw.pick(RECORDS[state]) for p in renamed} for t, state in decisions.items()}
-    logs = {t: dict(sorted(drawn[t].items())) for t in sorted(drawn)}
-    crashed, peer = draw.sample(renamed, 2)
-    alone = [t for t in logs if logs[t][crashed] == "prepared"]
-    together = [t for t in alone if logs[t][peer] == "prepared"]
-    against = {t: [p for p in participants if logs[t][p] in ("no record", "aborted")] for t in logs}
-    possible = [t for t in logs if not against[t]]
-    if len({tuple(log.values()) for log in logs.values()}) < 6 or not 2 <= len(possible) <= 4:
+    logs = _draw_logs(draw, decisions)
+    crashed, peer = draw.sample(draw.order(_PARTICIPANTS), 2)
+
+    blocked_alone = _blocked(logs, [crashed])
+    blocked_with_peer = _blocked(logs, [crashed, peer])
+    maybe_committed = [name for name, records in logs.items() if not _objector(records)]
+    distinct_rows = {tuple(records.values()) for records in logs.values()}
+    if len(distinct_rows) < len(logs) or not 2 <= len(maybe_committed) <= 4:
         return None
-    if not 0 < len(together) < len(alone) < 6:
+    if not 0 < len(blocked_with_peer) < len(blocked_alone) < len(logs):
         return None
+
+    rows = [[name, *records.values()] for name, records in logs.items()]
     return Draft(
-        [
+        body=[
             "Six independent transactions run two-phase commit, each with the participants P1, P2 and P3. "
             "A participant logs 'prepared' before it votes yes, and logs 'committed' or 'aborted' when it "
             "learns the decision. No record is ever deleted. The coordinator is down, and its log cannot "
             "be read. The table shows each participant's latest record.",
-            table(["transaction", *participants], ([t, *log.values()] for t, log in logs.items())),
+            table(["transaction", *_PARTICIPANTS], rows),
             f"{crashed} has just restarted after a crash. A transaction blocks at {crashed} if, with the "
             f"information available, {crashed} can safely neither commit it nor abort it. A participant "
             "that has not voted yes may still abort, and does so if another participant asks about the "
             "transaction.",
         ],
-        [
+        parts=[
             subset(
                 f"{crashed} can reach nobody. Which transactions block at {crashed}?",
-                logs,
-                alone,
-                [_recovery(t, {crashed: log[crashed]}) for t, log in logs.items()],
-                1,
+                options=logs,
+                answer=blocked_alone,
+                steps=[_recovery(name, logs[name], [crashed]) for name in logs],
+                points=1,
             ),
             subset(
                 f"Now {crashed} can ask {peer} about each transaction, but can reach nobody else. "
-                "Which "
-                "transactions still block?",
-                logs,
-                together,
-                [_recovery(t, {p: logs[t][p] for p in (crashed, peer)}) for t in alone],
+                "Which transactions still block?",
+                options=logs,
+                answer=blocked_with_peer,
+                steps=[_recovery(name, logs[name], [crashed, peer]) for name in blocked_alone],
             ),
             subset(
                 "Judging by the whole table, for which transactions is it possible or certain that the "
                 "coordinator decided to commit?",
-                logs,
-                possible,
-                [
-                    f"{t} was not committed: {against[t][0]} shows '{logs[t][against[t][0]]}'."
-                    if against[t]
-                    else f"{t} was committed: a participant has logged that decision."
-                    if "committed" in logs[t].values()
-                    else f"{t} may have been committed: all three are prepared, and none knows the decision."
-                    for t in logs
-                ],
-                1,
+                options=logs,
+                answer=maybe_committed,
+                steps=[_explain_decision(name, records) for name, records in logs.items()],
+                points=1,
             ),
         ],
-        {"logs": logs, "coordinator": decisions, "crashed": crashed, "peer": peer},
+        data={"logs": logs, "coordinator": decisions, "crashed": crashed, "peer": peer},
     )
 
 
-def _keys_of(question: Question, server: str, tokens: dict[int, str], *, nearest: bool) -> list[str]:
-    def distance(token: int, key: int) -> int:
-        return min((token - key) % 100, (key - token) % 100) if nearest else (token - key) % 100
+# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
 
-    keys = question.data["keys"]
-    return [k for k in keys if tokens[min(tokens, key=lambda token: distance(token, keys[k]))] == server]
+
+def _nearest_token(tokens: _Tokens, position: int) -> int:
+    def distance(token: int) -> int:
+        clockwise = (token - position) % _RING_SIZE
+        return min(clockwise, _RING_SIZE - clockwise)
+
+    return min(tokens, key=distance)
 
 
 def _nearest_token_owns(question: Question) -> dict[str, Any]:
-    data, tokens = question.data, dict(question.data["tokens"])
-    rings = {
-        "a": (data["asked"], tokens),
-        "b": ("D", tokens | dict.fromkeys(data["joining"], "D")),
-        "c": (data["heir"], {at: server for at, server in tokens.items() if server != data["leaving"]}),
+    data = question.data
+    tokens = dict(data["tokens"])
+    grown = tokens | dict.fromkeys(data["joining"], "D")
+    shrunk = _without(tokens, data["leaving"])
+    return {
+        "a": _keys_of(data["asked"], tokens, data["keys"], _nearest_token),
+        "b": _keys_of("D", grown, data["keys"], _nearest_token),
+        "c": _keys_of(data["heir"], shrunk, data["keys"], _nearest_token),
     }
-    return {letter: _keys_of(question, *ring, nearest=True) for letter, ring in rings.items()}
 
 
 def _one_server_inherits(question: Question) -> dict[str, Any]:
     """Give all keys of the leaving server to the server that follows its first token."""
-    data, tokens = question.data, dict(question.data["tokens"])
-    gone = [at for at in tokens if tokens[at] == data["leaving"]]
-    successor = tokens[_next_token({at: tokens[at] for at in tokens if at not in gone}, gone[0])]
-    return {"c": _keys_of(question, data["heir"], tokens | dict.fromkeys(gone, successor), nearest=False)}
+    data = question.data
+    tokens = dict(data["tokens"])
+    vacated = [position for position, server in tokens.items() if server == data["leaving"]]
+    remaining = _without(tokens, data["leaving"])
+    successor = remaining[_next_token(remaining, vacated[0])]
+    tokens |= dict.fromkeys(vacated, successor)
+    return {"c": _keys_of(data["heir"], tokens, data["keys"])}
 
 
 def _only_a_decision_unblocks(question: Question) -> dict[str, Any]:
-    logs, crashed, peer = (question.data[name] for name in ("logs", "crashed", "peer"))
-    undecided = [t for t in logs if logs[t][peer] in ("prepared", "no record")]
-    return {"b": [t for t in undecided if logs[t][crashed] == "prepared"]}
+    logs = question.data["logs"]
+    peer = question.data["peer"]
+    blocked_alone = _blocked(logs, [question.data["crashed"]])
+    return {"b": [name for name in blocked_alone if logs[name][peer] in ("prepared", "no record")]}
 
 
 def _commit_needs_a_record(question: Question) -> dict[str, Any]:
-    return {"c": [t for t, log in question.data["logs"].items() if "committed" in log.values()]}
+    return {"c": [name for name, log in question.data["logs"].items() if "committed" in log.values()]}
 
 
 def _commit_needs_no_abort(question: Question) -> dict[str, Any]:
-    return {"c": [t for t, log in question.data["logs"].items() if "aborted" not in log.values()]}
+    return {"c": [name for name, log in question.data["logs"].items() if "aborted" not in log.values()]}
 
 
+# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
 KINDS = (
     Kind(
-        "12",
-        hash_ring,
-        "Consistent hashing",
+        lab="12",
+        sample=hash_ring,
+        title="Consistent hashing",
         minutes=4,
         points=4,
         weight=1,
@@ -223,19 +305,19 @@ KINDS = (
             "one server inherits all keys of a server that leaves": _one_server_inherits,
         },
         cases=(
-            Case("the keys of a leaving server depend on both of its tokens", (3, 0.5), hard=True),
+            Case("the keys of a leaving server depend on both of its tokens", losses=(3, 0.5), hard=True),
             Case(
                 "the nearest token misleads in every part, and both tokens of a leaving server matter",
-                (4, 0.5),
+                losses=(4, 0.5),
                 hard=True,
             ),
-            Case("all keys of a leaving server go to the same server", (3, 0)),
+            Case("all keys of a leaving server go to the same server", losses=(3, 0)),
         ),
     ),
     Kind(
-        "12",
-        two_phase_commit,
-        "Recovery in two-phase commit",
+        lab="12",
+        sample=two_phase_commit,
+        title="Recovery in two-phase commit",
         minutes=5,
         points=4,
         also_for=("26",),
@@ -246,9 +328,13 @@ KINDS = (
             "a commit is possible unless a participant has aborted": _commit_needs_no_abort,
         },
         cases=(
-            Case("a peer that never voted ends the wait", (3, 1, 0.5, 1), hard=True),
-            Case("a peer that never voted ends the wait of several transactions", (3, 2, 0.5, 1), hard=True),
-            Case("only a peer's decision ends the wait", (3, 0, 0.5, 0.5)),
+            Case("a peer that never voted ends the wait", losses=(3, 1, 0.5, 1), hard=True),
+            Case(
+                "a peer that never voted ends the wait of several transactions",
+                losses=(3, 2, 0.5, 1),
+                hard=True,
+            ),
+            Case("only a peer's decision ends the wait", losses=(3, 0, 0.5, 0.5)),
         ),
     ),
 )

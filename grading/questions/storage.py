@@ -1,12 +1,16 @@
 """Questions for lab 27: fencing tokens, cache leases, and record append in GFS.
 
 See Gray and Cheriton (1989) for leases, and Ghemawat, Gobioff and Leung (2003) for GFS.
+
+A generator draws a random scenario and returns its question, or None to reject the scenario and be called
+again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
+`draw.order`, `draw.shift` and `draw.respaced` vary only the names and values between the versions of an exam.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
+from typing import Any, NamedTuple
 
 from grading.questions.drafting import (
     Draft,
@@ -24,24 +28,37 @@ from grading.questions.kind import Case, Kind
 from labkit.notebook.study.question_format import Question
 
 CHUNK_SIZE = 16
+_READ = 0
+"""Stands in for the written value in a request that only reads."""
 
 
 def fencing_tokens(draw: Draw) -> Draft | None:
-    clients, sequence = draw.order("ABCD"), draw.respaced(draw.sample(range(11, 40), 4), range(11, 40))
+    """Ask which delayed requests of successive lock holders a storage server rejects."""
+    clients = draw.order("ABCD")
+    sequence = draw.respaced(draw.sample(range(11, 40), 4), range(11, 40))
     tokens = dict(sorted(zip(clients, sequence, strict=True)))
-    values = draw.sample(draw.order(range(1, 10)), 7)
-    requests = [(draw.pick(clients), n if draw.chance(0.7) else 0) for n in values]
-    highest, value, rejected, notes = 0, 0, [], []
+    requests = _draw_requests(draw, clients)
+
+    highest = 0
+    value = 0
+    rejected = []
+    notes = []
     for row, (client, written) in enumerate(requests, 1):
         if tokens[client] < highest:
             rejected.append(str(row))
             notes.append(f"Request {row} carries token {tokens[client]}, but the server has seen {highest}.")
         else:
-            highest, value = tokens[client], written or value
-    if not 2 <= len(rejected) <= 4 or not value or len({client for client, _ in requests}) < 4:
+            highest = tokens[client]
+            if written != _READ:
+                value = written
+
+    active_clients = {client for client, _ in requests}
+    if not 2 <= len(rejected) <= 4 or value == 0 or active_clients != set(clients):
         return None
+
+    rows = [(client, "read" if written == _READ else f"write {written}") for client, written in requests]
     return Draft(
-        [
+        body=[
             "Four clients queue for a ZooKeeper lock, each with one ephemeral sequential node. Each gets the "
             "lock when it is first in the queue, sends requests to a storage server, and loses the lock when "
             "its session expires. Its fencing token is its node's sequence number.",
@@ -52,34 +69,45 @@ def fencing_tokens(draw: Draw) -> Draft | None:
                 "The server rejects a request exactly if it has already served a read or a write from a "
                 "later holder of the lock."
             ),
-            numbered(
-                ["request", "client", "operation"],
-                ((client, f"write {written}" if written else "read") for client, written in requests),
-            ),
+            numbered(["request", "client", "operation"], rows),
         ],
-        [
+        parts=[
             subset(
                 "Which requests does the server reject?",
-                numbers(len(requests)),
-                rejected,
-                ["The lock passes from lower to higher sequence numbers.", *notes],
+                options=numbers(len(requests)),
+                answer=rejected,
+                steps=["The lock passes from lower to higher sequence numbers.", *notes],
             ),
             integer(
                 "Which value does the server store at the end?",
-                value,
-                [f"Requests {listing(rejected)} have no effect. The last write served is {value}."],
+                answer=value,
+                steps=[f"Requests {listing(rejected)} have no effect. The last write served is {value}."],
             ),
         ],
-        {"requests": [[tokens[client], written] for client, written in requests]},
+        data={"requests": [[tokens[client], written] for client, written in requests]},
     )
 
 
+def _draw_requests(draw: Draw, clients: list[str]) -> list[tuple[str, int]]:
+    """Draw seven (client, written value) pairs. Most are writes, each with a different value."""
+    requests = []
+    for value in draw.sample(draw.order(range(1, 10)), 7):
+        client = draw.pick(clients)
+        is_write = draw.chance(0.7)
+        requests.append((client, value if is_write else _READ))
+    return requests
+
+
 def cache_leases(draw: Draw) -> Draft | None:
-    term = draw.between(8, 14)
-    clients, shift = draw.order("ABC"), draw.shift(30)
+    """Ask which reads hit a leased cache, and how long a write must wait for unreachable clients."""
+    term = draw.between(8, 14)  # the duration of a lease, in seconds
+    clients = draw.order("ABC")
+    shift = draw.shift(30)
     reads = [(time + shift, draw.pick(clients)) for time in sorted(draw.sample(range(1, 30), 8))]
+
     expiry: dict[str, int] = {}
-    hits, notes = [], []
+    hits = []
+    notes = []
     for row, (time, client) in enumerate(reads, 1):
         if time == expiry.get(client):
             return None  # implementations differ on whether a lease is valid at the moment of its expiry
@@ -89,36 +117,41 @@ def cache_leases(draw: Draw) -> Draft | None:
         else:
             expiry[client] = time + term
             notes.append(f"Read {row} is a miss, and {client} gets a lease until {expiry[client]} s.")
-    if len(expiry) < 3 or not 2 <= len(hits) <= 4:
+    if len(expiry) < len(clients) or not 2 <= len(hits) <= 4:
         return None
-    arrival, unreachable = reads[-1][0] + 1, sorted(draw.sample(clients, draw.between(1, 2)))
+
+    arrival = max(time for time, _ in reads) + 1
+    unreachable = sorted(draw.sample(clients, draw.between(1, 2)))
     applied = max(arrival, *(expiry[client] for client in unreachable))
-    if (applied == arrival) != (draw.case % 5 == 0):
+    write_waits = applied > arrival
+    write_should_wait = draw.case % 5 != 0
+    if write_waits != write_should_wait:
         return None
+
     return Draft(
-        [
+        body=[
             "Clients A, B and C cache one key, and their caches start empty. A client contacts the server "
             f"only when it must, and then gets the value and a new lease of {term} s. Clocks are exact, and "
             "messages take no time. A lease is no longer valid at the moment at which it ends.",
             Rule("A client with an unexpired lease reads from its cache, without contacting the server."),
             numbered(["read", "time (s)", "client"], reads),
         ],
-        [
+        parts=[
             subset("Which reads are cache hits?", numbers(len(reads)), hits, notes),
             integer(
                 f"A write reaches the server at {arrival} s. From then on, the server grants no leases and "
                 f"cannot reach {' or '.join(unreachable)}. A client that it can reach gives up its lease at "
                 "once. What is the earliest time, in seconds, at which the server can complete the write "
                 "without risking a stale read?",
-                applied,
-                [
+                answer=applied,
+                steps=[
                     "The server must wait until the leases of the unreachable clients have expired.",
                     *(f"{client}'s last lease ends at {expiry[client]} s." for client in unreachable),
                     f"The write arrives at {arrival} s, so it can complete at {applied} s.",
                 ],
             ),
         ],
-        {
+        data={
             "term": term,
             "reads": [list(read) for read in reads],
             "arrival": arrival,
@@ -127,27 +160,68 @@ def cache_leases(draw: Draw) -> Draft | None:
     )
 
 
-def record_append(draw: Draw) -> Draft | None:
-    attempts, secondaries, scale = [], draw.order(["S1", "S2"]), 1 + draw.shift(4)
-    chunk = CHUNK_SIZE * scale
+class _AppendAttempt(NamedTuple):
+    """An attempt to append a record. It fails if it is `missed_by` a secondary."""
+
+    record: str
+    size: int
+    missed_by: str | None = None
+
+
+class _FileLayout(NamedTuple):
+    """The offsets of the successful attempts, the bytes of padding, and the worked answer."""
+
+    offsets: list[int]
+    padding: int
+    notes: list[str]
+
+
+def _draw_attempts(draw: Draw, secondaries: list[str], scale: int) -> list[_AppendAttempt]:
+    """Append four records, each after up to two failures. As in GFS, none exceeds a quarter of a chunk."""
+    attempts = []
     for record in "ABCD":
         size = draw.between(2, CHUNK_SIZE // 4) * scale
-        missed = [draw.pick(secondaries) for _ in range(draw.pick([0, 0, 1, 1, 2]))]
-        attempts += [(record, size, secondary) for secondary in [*missed, ""]]
-    end, padding, offsets, notes = 0, 0, [], []
-    for row, (_, size, failed) in enumerate(attempts, 1):
-        if size > (room := chunk - end % chunk):
-            end, padding = end + room, padding + room
+        failures = draw.pick([0, 0, 1, 1, 2])
+        for _ in range(failures):
+            attempts.append(_AppendAttempt(record, size, missed_by=draw.pick(secondaries)))
+        attempts.append(_AppendAttempt(record, size))
+    return attempts
+
+
+def _lay_out(attempts: list[_AppendAttempt], chunk_size: int) -> _FileLayout:
+    end = 0
+    padding = 0
+    offsets = []
+    notes = []
+    for row, attempt in enumerate(attempts, 1):
+        room = chunk_size - end % chunk_size
+        if attempt.size > room:
+            end += room
+            padding += room
             notes.append(f"Attempt {row} does not fit, so the chunk is padded up to offset {end}.")
-        notes.append(f"Attempt {row} starts at offset {end}, and {'fails' if failed else 'succeeds'}.")
-        offsets += [] if failed else [end]
-        end += size
-    if not (6 <= len(attempts) <= 8 and padding):
+        if attempt.missed_by:
+            notes.append(f"Attempt {row} starts at offset {end}, and fails.")
+        else:
+            notes.append(f"Attempt {row} starts at offset {end}, and succeeds.")
+            offsets.append(end)
+        end += attempt.size
+    return _FileLayout(offsets, padding, notes)
+
+
+def record_append(draw: Draw) -> Draft | None:
+    """Ask for the offsets of retried appends, and for the duplicates that they leave on one replica."""
+    secondaries = draw.order(["S1", "S2"])
+    scale = 1 + draw.shift(4)
+    chunk = CHUNK_SIZE * scale
+    attempts = _draw_attempts(draw, secondaries, scale)
+    layout = _lay_out(attempts, chunk)
+    if not 6 <= len(attempts) <= 8 or layout.padding == 0:
         return None
+
     replica = draw.pick(secondaries)
-    stored = [record for record, _, failed in attempts if failed != replica]
+    stored = [attempt.record for attempt in attempts if attempt.missed_by != replica]
     return Draft(
-        [
+        body=[
             f"A client appends four records to an empty GFS file whose chunks hold {chunk} bytes. Every "
             "chunk has a primary and the secondaries S1 and S2. If a secondary misses a write, the attempt "
             "fails and the client retries. Moving on to a new chunk does not count as an attempt. File "
@@ -160,37 +234,61 @@ def record_append(draw: Draw) -> Draft | None:
             ),
             numbered(
                 ["attempt", "record", "bytes", "missed by"],
-                ((record, size, failed or "nobody") for record, size, failed in attempts),
+                ((record, size, missed_by or "nobody") for record, size, missed_by in attempts),
             ),
         ],
-        [
-            vector("Which file offsets does the client receive for A, B, C and D?", offsets, notes, 2),
+        parts=[
+            vector(
+                "Which file offsets does the client receive for A, B, C and D?",
+                layout.offsets,
+                layout.notes,
+                points=2,
+            ),
             subset(
                 f"A reader scans the whole file on {replica}. Which records does it find more than once?",
-                "ABCD",
-                [record for record in stored if stored.count(record) > 1],
-                [f"{replica} holds every attempt that reached it, even a failed one: {listing(stored)}."],
-                1,
+                options="ABCD",
+                answer=[record for record in stored if stored.count(record) > 1],
+                steps=[
+                    f"{replica} holds every attempt that reached it, even a failed one: {listing(stored)}."
+                ],
+                points=1,
             ),
         ],
-        {"attempts": [[size, failed or None] for _, size, failed in attempts], "chunk": chunk},
+        data={"attempts": [[attempt.size, attempt.missed_by] for attempt in attempts], "chunk": chunk},
     )
 
 
+# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
+
+
 def _fencing(question: Question, *, reads_fence: bool = True, reusable: bool = True) -> dict[str, Any]:
-    lowest_valid, value, rejected = 0, 0, []
+    """Replay the requests. The options say whether a read's token counts, and whether a token works twice."""
+    lowest_valid = 0
+    value = 0
+    rejected = []
     for row, (token, written) in enumerate(question.data["requests"], 1):
         if token < lowest_valid:
             rejected.append(row)
-        elif written or reads_fence:
-            lowest_valid, value = token if reusable else token + 1, written or value
+            continue
+        if written != _READ:
+            value = written
+        if written != _READ or reads_fence:
+            lowest_valid = token if reusable else token + 1
     return {"a": rejected, "b": value}
 
 
+def _last_write_wins(question: Question) -> dict[str, Any]:
+    writes = [written for _, written in question.data["requests"] if written != _READ]
+    return {"b": writes[-1]}
+
+
 def _leasing(question: Question, waits_for: Iterable[str], *, hits_renew: bool = False) -> dict[str, Any]:
-    expiry, hits = dict.fromkeys("ABC", 0), []
+    """Replay the reads, and let the write wait for the leases of the clients in `waits_for`."""
+    expiry = dict.fromkeys("ABC", 0)
+    hits = []
     for row, (time, client) in enumerate(question.data["reads"], 1):
-        if is_hit := time < expiry[client]:
+        is_hit = time < expiry[client]
+        if is_hit:
             hits.append(row)
         if hits_renew or not is_hit:
             expiry[client] = time + question.data["term"]
@@ -198,46 +296,62 @@ def _leasing(question: Question, waits_for: Iterable[str], *, hits_renew: bool =
 
 
 def _appending(question: Question, *, undoes: bool = False, pads: bool = True) -> dict[str, Any]:
-    end, offsets, chunk = 0, [], question.data["chunk"]
-    for size, failed in question.data["attempts"]:
-        if pads and size > (room := chunk - end % chunk):
+    """Replay the attempts. The options say whether GFS undoes a failed one, and whether it pads chunks."""
+    chunk_size = question.data["chunk"]
+    end = 0
+    offsets = []
+    for size, missed_by in question.data["attempts"]:
+        room = chunk_size - end % chunk_size
+        if pads and size > room:
             end += room
-        offsets += [] if failed else [end]
-        end += 0 if failed and undoes else size
-    return {"a": offsets, "b": []} if undoes else {"a": offsets}
+        if missed_by and undoes:
+            continue
+        if not missed_by:
+            offsets.append(end)
+        end += size
+    if undoes:
+        return {"a": offsets, "b": []}  # no duplicates remain
+    return {"a": offsets}
 
 
 def _every_retry_is_a_duplicate(question: Question) -> dict[str, Any]:
-    successes = [0, *(row for row, (_, failed) in enumerate(question.data["attempts"], 1) if not failed)]
-    return {"b": [record for i, record in enumerate("ABCD") if successes[i + 1] - successes[i] > 1]}
+    pending = list("ABCD")
+    retried = set()
+    for _, missed_by in question.data["attempts"]:
+        if missed_by:
+            retried.add(pending[0])
+        else:
+            pending.pop(0)
+    return {"b": sorted(retried)}
 
 
+# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
 KINDS = (
     Kind(
-        "27",
-        fencing_tokens,
-        "Locks and fencing tokens",
+        lab="27",
+        sample=fencing_tokens,
+        title="Locks and fencing tokens",
         minutes=4,
         points=3,
         misconceptions={
             "only a write fences off earlier holders": lambda q: _fencing(q, reads_fence=False),
             "a token can be used only once": lambda q: _fencing(q, reusable=False),
-            "the last write wins": lambda q: {"b": [value for _, value in q.data["requests"] if value][-1]},
+            "the last write wins": _last_write_wins,
         },
         cases=(
-            Case("a read fences off an earlier holder", (2, 2, 1), hard=True),
+            Case("a read fences off an earlier holder", losses=(2, 2, 1), hard=True),
             Case(
                 "a read fences off an earlier holder, and the last write served reuses a token",
-                (2, 3, 1),
+                losses=(2, 3, 1),
                 hard=True,
             ),
-            Case("writes fence off the earlier holders", (0, 2, 1)),
+            Case("writes fence off the earlier holders", losses=(0, 2, 1)),
         ),
     ),
     Kind(
-        "27",
-        cache_leases,
-        "Cache leases",
+        lab="27",
+        sample=cache_leases,
+        title="Cache leases",
         minutes=5,
         points=3,
         misconceptions={
@@ -247,18 +361,22 @@ KINDS = (
         },
         cases=(
             Case(
-                "the write waits for an unreachable client, but not for a later lease", (1, 1, 1), hard=True
+                "the write waits for an unreachable client, but not for a later lease",
+                losses=(1, 1, 1),
+                hard=True,
             ),
             Case(
-                "the write waits for the latest lease, and cache hits extend no lease", (1, 0, 2), hard=True
+                "the write waits for the latest lease, and cache hits extend no lease",
+                losses=(1, 0, 2),
+                hard=True,
             ),
-            Case("the leases of the unreachable clients have expired", (0, 1, 1)),
+            Case("the leases of the unreachable clients have expired", losses=(0, 1, 1)),
         ),
     ),
     Kind(
-        "27",
-        record_append,
-        "Record append in GFS",
+        lab="27",
+        sample=record_append,
+        title="Record append in GFS",
         minutes=5,
         points=3,
         weight=1,
@@ -268,13 +386,13 @@ KINDS = (
             "all replicas hold the same bytes": _every_retry_is_a_duplicate,
         },
         cases=(
-            Case("the replica that is read has missed a failed attempt", (2.5, 2, 0.5), hard=True),
+            Case("the replica that is read has missed a failed attempt", losses=(2.5, 2, 0.5), hard=True),
             Case(
                 "the replica that is read has missed the failed attempts of several records",
-                (2.5, 2, 1),
+                losses=(2.5, 2, 1),
                 hard=True,
             ),
-            Case("the replica that is read has a duplicate of every retried record", (3, 2, 0)),
+            Case("the replica that is read has a duplicate of every retried record", losses=(3, 2, 0)),
         ),
     ),
 )

@@ -1,14 +1,21 @@
-"""Questions for lab 13: Kafka's high watermark, and event-time windows (Akidau et al., 2015)."""
+"""Questions for lab 13: Kafka's high watermark, and event-time windows (Akidau et al., 2015).
+
+A generator draws a random scenario and returns its question, or None to reject the scenario and be called
+again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
+`draw.order` and `draw.shift` vary only the names and values between the versions of an exam.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
 
 from grading.questions.drafting import (
     Draft,
     Draw,
     Rule,
+    addition,
     integer,
     listing,
     numbered,
@@ -18,47 +25,65 @@ from grading.questions.drafting import (
     vector,
 )
 from grading.questions.kind import Case, Kind
-from labkit.notebook.study.question_format import Question
+from labkit.notebook.study.question_format import Part, Question
 
 FOLLOWERS = ["B2", "B3", "B4"]
+_WINDOW_MINUTES = 10
+
+
+class _BrokerEvent(NamedTuple):
+    """A follower's "fetch" from an offset, or a "remove" of it from the in-sync replica set (ISR)."""
+
+    action: str
+    follower: str
+    offset: int | None = None
+
+    def describe(self) -> str:
+        if self.action == "fetch":
+            return f"{self.follower} fetches from offset {self.offset}."
+        return f"The controller removes {self.follower} from the ISR."
 
 
 def high_watermark(draw: Draw) -> Draft | None:
-    followers, shift = draw.order(FOLLOWERS), draw.shift(20)
+    """Ask for the high watermark after each of five events, and for the records that a failover loses."""
+    followers = draw.order(FOLLOWERS)
+    shift = draw.shift(20)
     end = draw.between(12, 16) + shift
-    start = dict(sorted(zip(followers, draw.sample(range(2 + shift, 9 + shift), 3), strict=True)))
-    offsets, isr, mark = dict(start), list(followers), min(start.values())
-    minimum = draw.between(2, 3)
-    events: list[list] = []
-    marks, notes = [], []
+    initial_offsets = draw.sample(range(2 + shift, 9 + shift), len(followers))
+    start = dict(sorted(zip(followers, initial_offsets, strict=True)))
+    min_isr = draw.between(2, 3)
+
+    offsets = dict(start)
+    isr = list(followers)
+    events = []
+    watermarks = []
+    notes = []
     for row, action in enumerate(["fetch", *draw.shuffled(["fetch"] * 3 + ["remove"])], 1):
         if action == "remove":
-            events.append([action, draw.pick(isr), None])
-            isr.remove(events[-1][1])
+            follower = draw.pick(isr)
+            isr.remove(follower)
+            events.append(_BrokerEvent(action, follower))
         else:
             follower = draw.pick(followers)
             offsets[follower] += draw.between(1, 5)
-            events.append([action, follower, offsets[follower]])
-        mark = min(offsets[name] for name in isr)
-        marks.append(mark)
+            events.append(_BrokerEvent(action, follower, offsets[follower]))
+        watermark = min(offsets[name] for name in isr)
+        watermarks.append(watermark)
         held = listing(f"{name} has {offsets[name]}" for name in isr)
-        notes.append(f"After event {row}, among the followers in the ISR, {held}. The minimum is {mark}.")
-    if len(set(marks)) < 3 or max(offsets.values()) > end:
+        notes.append(
+            f"After event {row}, among the followers in the ISR, {held}. The minimum is {watermark}."
+        )
+    if len(set(watermarks)) < 3 or max(offsets.values()) > end:
         return None
+
     successor = draw.pick(isr)
-    rows = [
-        [
-            f"{name} fetches from offset {offset}."
-            if offset
-            else f"The controller removes {name} from the ISR."
-        ]
-        for _, name, offset in events
-    ]
-    kept = offsets[successor]
+    fetched = offsets[successor]
+    missing = end - fetched
+    rows = [[event.describe()] for event in events]
     return Draft(
-        [
+        body=[
             f"Broker B1 leads a Kafka partition, and its log has {end} records, at offsets 0 to {end - 1}. "
-            f"All four brokers are in the in-sync replica set (ISR), whose minimum size is {minimum}. A "
+            f"All four brokers are in the in-sync replica set (ISR), whose minimum size is {min_isr}. A "
             "fetch from offset k tells the leader that the follower has the first k records. The table "
             "shows each follower's latest fetch.",
             table(["follower", *start], [["fetched from offset", *start.values()]]),
@@ -67,62 +92,126 @@ def high_watermark(draw: Draw) -> Draft | None:
             Rule("A record is committed once the leader knows that every broker in the ISR has it."),
             numbered(["event", "description"], rows),
         ],
-        [
-            vector("What is the high watermark after each of the five events?", marks, notes, 2),
+        parts=[
+            vector("What is the high watermark after each of the five events?", watermarks, notes, points=2),
             integer(
                 f"B1 then crashes, and {successor} becomes the leader. It has received nothing since it "
                 f"sent its latest fetch. How many of B1's {end} records are missing from the new leader's "
                 "log?",
-                end - kept,
-                [
-                    f"{successor} last fetched from offset {kept}, so it lacks {end} − {kept} = "
-                    f"{end - kept} records.",
-                    f"None of them was committed, because the high watermark was {mark}.",
+                answer=missing,
+                steps=[
+                    f"{successor} last fetched from offset {fetched}, so it lacks {end} − {fetched} = "
+                    f"{missing} records.",
+                    f"None of them was committed, because the high watermark was {watermarks[-1]}.",
                 ],
             ),
         ],
-        {"log_end": end, "offsets": start, "min_isr": minimum, "events": events, "successor": successor},
+        data={
+            "log_end": end,
+            "offsets": start,
+            "min_isr": min_isr,
+            "events": [list(event) for event in events],
+            "successor": successor,
+        },
     )
 
 
-def event_time_windows(draw: Draw) -> Draft | None:
-    bound, lateness = draw.between(1, 4), draw.between(2, 5)
+class _StreamEvent(NamedTuple):
+    time: int
+    amount: int
+
+
+@dataclass
+class _WindowRun:
+    """The events that a stream processor drops, and the history of the one window that is asked about."""
+
+    dropped_rows: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    on_time_amounts: list[int] = field(default_factory=list)
+    late_amounts: list[int] = field(default_factory=list)
+    """The amounts that are added after the window was first published."""
+    closing_row: int = 0
+    """The event after which the window is first published, or 0 if it never is."""
+
+
+def _window_end(time: int) -> int:
+    return (time // _WINDOW_MINUTES + 1) * _WINDOW_MINUTES
+
+
+def _draw_stream(draw: Draw) -> list[_StreamEvent]:
+    """Draw nine events that arrive three minutes apart, each after a random delay."""
     amounts = draw.order(range(1, 10))
-    events = [
-        [max(0, 6 + 3 * i - draw.pick([0, 0, 1, 2, 5, 8, 11, 14, 17])), draw.pick(amounts)] for i in range(9)
-    ]
-    end = draw.pick([10, 20])
-    mark, dropped, notes = events[0][0] - bound, [], []
-    counted: list[int] = []
-    first: list[int] = []
-    closing = 0
-    for row, (time, amount) in enumerate(events, 1):
-        window_end = time // 10 * 10 + 10
-        if mark == window_end + lateness:
+    events = []
+    for arrival in range(6, 31, 3):
+        delay = draw.pick([0, 0, 1, 2, 5, 8, 11, 14, 17])
+        events.append(_StreamEvent(time=max(0, arrival - delay), amount=draw.pick(amounts)))
+    return events
+
+
+def _process(events: list[_StreamEvent], bound: int, lateness: int, asked_end: int) -> _WindowRun | None:
+    """Process the events, with a watermark that trails the highest event time by `bound`."""
+    run = _WindowRun()
+    watermark = events[0].time - bound
+    for row, event in enumerate(events, 1):
+        overdue = watermark - _window_end(event.time)
+        if overdue == lateness:
             return None  # stream processors differ on whether an event at exactly this limit is dropped
-        is_dropped = mark > window_end + lateness
-        if mark >= window_end:
-            notes.append(
-                f"Event {row} arrives at watermark {mark}, which is {mark - window_end} past the end of its "
-                f"window, so it is {'dropped' if is_dropped else 'still counted'}."
+        is_late = overdue >= 0
+        is_dropped = overdue > lateness
+        if is_late:
+            outcome = "dropped" if is_dropped else "still counted"
+            run.notes.append(
+                f"Event {row} arrives at watermark {watermark}, which is {overdue} past the end of its "
+                f"window, so it is {outcome}."
             )
+
         if is_dropped:
-            dropped.append(str(row))
-        elif window_end == end:
-            counted.append(amount)
-        mark = max(mark, time - bound)
-        if mark >= end and not closing:
-            closing, first = row, list(counted)
-    if not 1 <= len(dropped) <= 3 or len(first) < 2 or (first == counted) != (draw.case % 4 == 0):
+            run.dropped_rows.append(str(row))
+        elif _window_end(event.time) == asked_end:
+            amounts = run.late_amounts if is_late else run.on_time_amounts
+            amounts.append(event.amount)
+
+        watermark = max(watermark, event.time - bound)
+        if watermark >= asked_end and not run.closing_row:
+            run.closing_row = row
+    return run
+
+
+def _last_sum_part(window: str, run: _WindowRun) -> Part:
+    first_sum = sum(run.on_time_amounts)
+    amounts = [first_sum, *run.late_amounts]
+    if run.late_amounts:
+        note = f"Late events within the allowed lateness are added to the first sum: {addition(amounts)}."
+    else:
+        note = f"No later event is added to this window, so its sum stays {first_sum}."
+    return integer(f"What is the last sum published for the window {window}?", sum(amounts), [note])
+
+
+def event_time_windows(draw: Draw) -> Draft | None:
+    """Ask which late events are dropped, and for the first and the last sum published for one window."""
+    bound = draw.between(1, 4)
+    lateness = draw.between(2, 5)
+    events = _draw_stream(draw)
+    end = draw.pick([10, 20])
+
+    run = _process(events, bound, lateness, end)
+    if run is None or not run.closing_row:
         return None
-    window, updates = f"[{end - 10}, {end})", counted[len(first) :]
+    if not 1 <= len(run.dropped_rows) <= 3 or len(run.on_time_amounts) < 2:
+        return None
+    wants_late_update = draw.case % 4 != 0
+    if bool(run.late_amounts) != wants_late_update:
+        return None
+
+    window = f"[{end - _WINDOW_MINUTES}, {end})"
+    closing_watermark = events[run.closing_row - 1].time - bound
     return Draft(
-        [
+        body=[
             "A stream processor sums amounts in tumbling event-time windows of 10 minutes: [0, 10), [10, "
             "20), and so on. A window includes its start and excludes its end. These events arrive from "
             "one source, in the order shown.",
             table(
-                ["event", *numbers(9)],
+                ["event", *numbers(len(events))],
                 [
                     ["event time", *(time for time, _ in events)],
                     ["amount", *(amount for _, amount in events)],
@@ -137,69 +226,78 @@ def event_time_windows(draw: Draw) -> Draft | None:
                 "more than the allowed lateness. Any other event is added to its window."
             ),
         ],
-        [
+        parts=[
             subset(
                 "Which events are dropped?",
-                numbers(9),
-                dropped,
-                [*notes, "Every other event arrives before the watermark reaches the end of its window."],
+                options=numbers(len(events)),
+                answer=run.dropped_rows,
+                steps=[
+                    *run.notes,
+                    "Every other event arrives before the watermark reaches the end of its window.",
+                ],
             ),
             integer(
                 f"What is the first sum published for the window {window}?",
-                sum(first),
-                [
-                    f"Event {closing} moves the watermark to {events[closing - 1][0] - bound}, the first "
+                answer=sum(run.on_time_amounts),
+                steps=[
+                    f"Event {run.closing_row} moves the watermark to {closing_watermark}, the first "
                     f"value that is at least {end}.",
-                    f"By then, the window holds {' + '.join(map(str, first))} = {sum(first)}.",
+                    f"By then, the window holds {addition(run.on_time_amounts)}.",
                 ],
             ),
-            integer(
-                f"What is the last sum published for the window {window}?",
-                sum(counted),
-                [
-                    "Late events within the allowed lateness are added to the first sum: "
-                    f"{' + '.join(map(str, [sum(first), *updates]))} = {sum(counted)}."
-                    if updates
-                    else f"No later event is added to this window, so its sum stays {sum(first)}."
-                ],
-            ),
+            _last_sum_part(window, run),
         ],
-        {"bound": bound, "lateness": lateness, "events": events, "window_end": end},
+        data={
+            "bound": bound,
+            "lateness": lateness,
+            "events": [list(event) for event in events],
+            "window_end": end,
+        },
     )
+
+
+# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
 
 
 def _committing_at(question: Question, copies: int) -> dict[str, Any]:
     """Answer as if a record were committed once `copies` followers have it, whether in the ISR or not."""
-    offsets, marks = dict(question.data["offsets"]), []
-    for _, follower, offset in question.data["events"]:
-        offsets[follower] = offset or offsets[follower]
-        marks.append(sorted(offsets.values())[-copies])
-    return {"a": marks}
+    offsets = dict(question.data["offsets"])
+    watermarks = []
+    for action, follower, offset in question.data["events"]:
+        if action == "fetch":
+            offsets[follower] = offset
+        watermarks.append(sorted(offsets.values())[-copies])
+    return {"a": watermarks}
 
 
 def _new_leader_truncates(question: Question) -> dict[str, Any]:
-    marks: Any = question.parts[0].answer
-    return {"b": question.data["log_end"] - marks[-1]}
+    watermarks = question.parts[0].answer
+    assert isinstance(watermarks, tuple)
+    return {"b": question.data["log_end"] - watermarks[-1]}
 
 
 def _dropping(question: Question, deadline: Callable[[int], int]) -> dict[str, Any]:
     """Answer as if an event were dropped once the watermark has passed the `deadline` of its event time."""
-    data, dropped, total = question.data, [], 0
-    mark = data["events"][0][0] - data["bound"]
+    data = question.data
+    first_time, _ = data["events"][0]
+    watermark = first_time - data["bound"]
+    dropped = []
+    total = 0
     for row, (time, amount) in enumerate(data["events"], 1):
-        if mark > deadline(time):
+        if watermark > deadline(time):
             dropped.append(row)
-        elif data["window_end"] - 10 <= time < data["window_end"]:
+        elif _window_end(time) == data["window_end"]:
             total += amount
-        mark = max(mark, time - data["bound"])
+        watermark = max(watermark, time - data["bound"])
     return {"a": dropped, "c": total}
 
 
+# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
 KINDS = (
     Kind(
-        "13",
-        high_watermark,
-        "The high watermark",
+        lab="13",
+        sample=high_watermark,
+        title="The high watermark",
         minutes=4,
         points=3,
         misconceptions={
@@ -208,32 +306,32 @@ KINDS = (
             "a new leader keeps only committed records": _new_leader_truncates,
         },
         cases=(
-            Case("the slowest follower leaves the ISR", (2, 2, 1), hard=True),
-            Case("a removal from the ISR changes exactly one of the watermarks", (2, 1, 1), hard=True),
-            Case("a slow follower stays in the ISR", (2, 0, 0)),
+            Case("the slowest follower leaves the ISR", losses=(2, 2, 1), hard=True),
+            Case("a removal from the ISR changes exactly one of the watermarks", losses=(2, 1, 1), hard=True),
+            Case("a slow follower stays in the ISR", losses=(2, 0, 0)),
         ),
     ),
     Kind(
-        "13",
-        event_time_windows,
-        "Event-time windows",
+        lab="13",
+        sample=event_time_windows,
+        title="Event-time windows",
         minutes=6,
         points=4,
         misconceptions={
-            "a published window never changes": lambda q: _dropping(q, lambda time: time // 10 * 10 + 9),
+            "a published window never changes": lambda q: _dropping(q, lambda time: _window_end(time) - 1),
             "lateness is measured from the event's time": lambda q: _dropping(
                 q, lambda time: time + q.data["lateness"]
             ),
         },
         cases=(
-            Case("a late event changes the published sum", (3, 3), hard=True),
+            Case("a late event changes the published sum", losses=(3, 3), hard=True),
             Case(
                 "only one late event is counted, and it changes the published sum",
-                (2, 2),
-                lambda q: q.parts[1].answer != q.parts[2].answer,
+                losses=(2, 2),
+                fits=lambda q: q.parts[1].answer != q.parts[2].answer,
                 hard=True,
             ),
-            Case("the late events leave the published sum unchanged", (2, 0)),
+            Case("the late events leave the published sum unchanged", losses=(2, 0)),
         ),
     ),
 )

@@ -62,12 +62,16 @@ def source(name: str) -> str:
 
 def load(name: str, renaming: Mapping[str, str] | None = None) -> Protocol:
     """Read a protocol. If `renaming` is given, it has a replacement for each word that `RENAMED` matches."""
-    stored = tomllib.loads(RENAMED.sub(lambda word: renaming[word[0]] if renaming else word[0], source(name)))
+    text = source(name)
+    if renaming:
+        text = RENAMED.sub(lambda match: renaming[match.group()], text)
+    stored = tomllib.loads(text)
     changes = {title: _change(stored, **edit) for title, edit in stored["changes"].items()}
     return Protocol(stored["title"], stored["labs"], changes)
 
 
 def _change(stored: dict[str, Any], old: str, new: str, **explanation: Any) -> Change:
+    """Apply one change to a protocol's parsed file. `explanation` holds the other fields of `Change`."""
     code = stored["code"]
     if code.count(old) != 1:
         raise ValueError(f"{stored['title']}: {old!r} must occur exactly once in the code.")

@@ -2,6 +2,9 @@
 
 Every model has finitely many states, so a search without a violation covers all schedules of the printed
 setup, with any number of restarts and duplicates. A schedule may violate one property on its way to another.
+
+The classes here extend the kit's model checker. A `Search` explores a `Space`, which is a graph of `Global`
+states whose edges are steps. A global state has a `Local` state for each node, and the messages sent so far.
 """
 
 from __future__ import annotations
@@ -31,12 +34,15 @@ class _PropertySearch(Search):
     """Records the first schedule that violates each property."""
 
     def __init__(self, space: Space, model: Model, wanted: Collection[str]) -> None:
-        super().__init__(space, space.start()[0])
-        self._model, self._wanted = model, set(wanted)
+        initial_state = space.start()[0]
+        super().__init__(space, initial_state)
+        self._model = model
+        self._wanted = set(wanted)
         self._violated: dict[tuple[Local, ...], list[str]] = {}
         self.schedules: Schedules = {}
 
     def finish(self) -> Schedules:
+        """Run the search. Raise ValueError if the model's code fails, or if it has too many states."""
         with closing(self.space):
             self.run(STATES_MAX)
         if self.violation:
@@ -50,18 +56,22 @@ class _PropertySearch(Search):
         return is_large or self._wanted <= self.schedules.keys()
 
     def _reach(self, index: int, edge: Edge, state: Global, goal: Goal | None) -> bool:
+        """Visit a state, and record the properties that it violates. Return True to end the search."""
         if super()._reach(index, edge, state, goal):
             return True
-        locals_ = state[0]
-        if locals_ not in self._violated:
-            variables = (thaw(local.key.attributes) for local in locals_)
-            self._violated[locals_] = self._model.violated(
-                dict(zip(self._model.roles, variables, strict=True))
-            )
-        for name in self._violated[locals_]:
+        for name in self._violated_in(state):
             if name not in self.schedules:
                 self.schedules[name] = self.schedule()
         return self._has_enough()
+
+    def _violated_in(self, state: Global) -> list[str]:
+        """Return the violated properties. They depend only on the nodes' states, and are cached by those."""
+        node_states = state[0]
+        if node_states not in self._violated:
+            variables = (thaw(local.key.attributes) for local in node_states)
+            variables_by_node = dict(zip(self._model.roles, variables, strict=True))
+            self._violated[node_states] = self._model.violated(variables_by_node)
+        return self._violated[node_states]
 
 
 class _ExactSpace(Space):
@@ -79,6 +89,11 @@ class _ShortestSearch(_PropertySearch):
         return self._wanted <= self.schedules.keys()
 
     def _is_new(self, covers: dict[int, int], emitted: int) -> bool:
+        """Record a state, unless an earlier one has the same node states and at least the same messages.
+
+        `emitted` is the state's sent messages, as a bit set. `covers` maps the bit sets of the earlier
+        states that have the same node states to their indexes.
+        """
         if any(known | emitted == known for known in covers):
             return False
         covers[emitted] = len(self.states)
@@ -92,27 +107,35 @@ def shortest_violations(model: Model) -> Schedules:
     The model checker's reductions can lengthen a schedule, so a second search runs without them.
     """
     experiment = model.experiment()
-    found = _PropertySearch(Space(experiment), model, [name for name, *_ in model.properties]).finish()
-    return found and _ShortestSearch(_ExactSpace(experiment), model, found).finish()
+    properties = [name for name, *_ in model.properties]
+    violations = _PropertySearch(Space(experiment), model, properties).finish()
+    if not violations:
+        return {}
+    return _ShortestSearch(_ExactSpace(experiment), model, violations).finish()
 
 
 @cache
 def solutions(protocol: str, name: str) -> dict[str, list[Move]]:
     """Return the shortest violations of a change as moves. Raise ValueError if its verdict is wrong."""
     change = load(protocol).changes[name]
-    found = shortest_violations(change.model)
-    if change.is_harmless == bool(found):
+    violations = shortest_violations(change.model)
+    if change.is_harmless == bool(violations):
         raise ValueError(f"The model checker contradicts the verdict on {name!r} in {protocol}.toml.")
-    return {violated: _moves(change.model, steps) for violated, steps in found.items()}
+    return {violated: _moves(change.model, steps) for violated, steps in violations.items()}
 
 
 def _moves(model: Model, steps: tuple[Step, ...]) -> list[Move]:
+    """Translate the model checker's steps into a student's moves: fire a timer, or deliver a message."""
     schedule = Schedule(model)
     for step in steps:
         if step.kind == "timer":
             schedule.take("fire", step.node, step.data)
         else:
             wanted = step.source, step.node, step.data
-            sent = next(one for one in schedule.messages if (one.node, one.peer, one.data) == wanted)
+            sent = next(
+                message
+                for message in schedule.messages
+                if (message.node, message.peer, message.data) == wanted
+            )
             schedule.take("deliver", sent.id)
     return schedule.moves
