@@ -1,4 +1,10 @@
-"""The ``exam`` command: validate its options, generate the questions, and write exams and answer keys."""
+"""The ``exam`` command: validate its options, generate the questions, and write exams and answer keys.
+
+A *kind* is a question template, a *case* is a situation that it can present, and a *slot* is the kind and the
+case of one question. Each exam's folder records its *provenance*: how the exam was generated. A *reprint*
+runs the command again for the same name, and must give the same questions. A *resit* has another name but the
+same kinds as an existing exam, and should get other cases.
+"""
 
 from __future__ import annotations
 
@@ -11,9 +17,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import NamedTuple
 
-from grading.classroom.settings import read_settings
+from grading.classroom.settings import Settings, read_settings
 from grading.content.course import all_labs
 from grading.exams import folder as exam_folder
 from grading.exams.own_questions import read_questions
@@ -25,16 +31,53 @@ from grading.questions.kind import Kind
 from grading.teaching.handout import selected_labs
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
+from labkit.notebook.study.question_format import Question
 
 DEFAULT_TITLE = "Distributed Systems Exam"
-MAX_VERSIONS, MAX_MINUTES, MAX_TITLE_LENGTH, MAX_NAME_LENGTH = 26, 600, 120, 60
+MAX_VERSIONS = 26
+MAX_MINUTES = 600
+MAX_TITLE_LENGTH = 120
+MAX_NAME_LENGTH = 60
 SHORT_EXAM = 0.75
 """If the questions fill less than this share of the duration, the command says so."""
 BLANK_BYTES = b" \t\r\n\0" + codecs.BOM_UTF8 + codecs.BOM_UTF16
 """Whitespace, NUL and byte order marks. A secret that consists only of these bytes counts as empty."""
 
 
-def add_to(commands: Any) -> None:
+class _QuestionOptions(NamedTuple):
+    """The options that determine an exam's questions."""
+
+    minutes: int | None
+    only: list[str]
+    excluded: list[str]
+    weights: dict[str, int]
+    no_rules: bool
+    own_questions: tuple[Question, ...]
+
+    def as_json(self) -> str:
+        """Return a canonical form, by which a reprint recognizes that it has the same options."""
+        options = [
+            self.minutes,
+            sorted(self.only),
+            sorted(self.excluded),
+            sorted(self.weights.items()),
+            self.no_rules,
+        ]
+        return json.dumps([options, Version("", self.own_questions).digest])
+
+
+class _KindSelection(NamedTuple):
+    """The kinds of an exam's questions, and what the other exams have used."""
+
+    allowed: list[Kind]
+    chosen: list[Kind]
+    """The kind of each question, in order."""
+    used_kinds: list[str]
+    """The names of the kinds that gave way to unused ones."""
+    used_slots: list[Slot]
+
+
+def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
     """Add ``exam`` to a parser's subcommands."""
     parser = commands.add_parser("exam", help="write printable exams and their answer keys")
     add = parser.add_argument
@@ -57,65 +100,104 @@ def add_to(commands: Any) -> None:
     parser.set_defaults(run=_exam)
 
 
-def _exam(given: argparse.Namespace) -> int:
-    _require_range("--versions", given.versions, MAX_VERSIONS)
-    _require_range("--minutes", given.minutes, MAX_MINUTES)
-    labs = selected_labs(given.labs, all_labs(given.root))
-    title = DEFAULT_TITLE if given.title is None else _title(given.title)
-    name = _name(given.name, given.title, labs)
-    settings = read_settings(given.root, given.seed_file, given.settings)
-    if not settings.is_secret or not settings.secret.strip(BLANK_BYTES):
-        raise CourseError(
-            "An exam needs the course's secret, or students could generate the same questions. Run this "
-            "command in the class folder, pass --seed-file, or create a secret with: labkit-grader init"
-        )
-    folder = given.out / name
+def _exam(args: argparse.Namespace) -> int:
+    _require_range("--versions", args.versions, MAX_VERSIONS)
+    _require_range("--minutes", args.minutes, MAX_MINUTES)
+    labs = selected_labs(args.labs, all_labs(args.root))
+    title = DEFAULT_TITLE if args.title is None else _title(args.title)
+    name = _name(args.name, args.title, labs)
+    settings = _settings_with_secret(args)
+    seed = partial(settings.seed, "exam", name, ",".join(labs))
+
+    folder = args.out / name
     exam_folder.require_private(folder)
     earlier = exam_folder.provenance_of(folder)
     if earlier.generator != GENERATOR:
         raise earlier.refusal(folder)
 
-    only, excluded, weights = _items(given.kinds), _items(given.exclude), _weights(given.weights)
-    paths = {path.resolve(): path for path in given.append}.values()  # a repeated file counts once
-    own = tuple(question for path in paths for question in read_questions(path))
-    allowed = eligible(labs, only, excluded, weights)
-    plan = partial(choose_kinds, allowed, labs, given.minutes, sum(question.minutes for question in own))
-    others = list(map(exam_folder.provenance_of, exam_folder.other_exams(folder)))
-    originals = [other for other in others if _is_resit(other, plan)]
-    # The cases of the exam that this one repeats count twice, so that they are the last to return.
-    used = [slot for other in (*others, *originals) for slot in other.slots]
-    used_kinds = _used_kinds(earlier, originals, used)
-    kinds = plan(used_kinds)
-    names, seed = [kind.name for kind in kinds], partial(settings.seed, "exam", name, ",".join(labs))
-    slots = choose_cases(names, seed, earlier.slots, used)
+    # Plan and draw the questions.
+    options = _question_options(args)
+    selection = _select_kinds(labs, options, folder, earlier)
+    kind_names = [kind.name for kind in selection.chosen]
+    slots = choose_cases(kind_names, seed, earlier.slots, selection.used_slots)
     avoided = exam_folder.to_avoid(folder)
-    drawn = draw(names, given.versions, seed, avoided, slots)
-    versions = [as_printed(version, kinds, own, rules=not given.no_rules) for version in drawn]
+    drawn = draw(kind_names, args.versions, seed, avoided, slots)
+
+    # Render the pages.
+    versions = [
+        as_printed(version, selection.chosen, options.own_questions, rules=not options.no_rules)
+        for version in drawn
+    ]
     if earlier.is_shuffled:
         versions = [shuffled(version, seed) for version in versions]
-    duration = given.minutes or duration_for(versions[0].minutes)
-    texts = pages(versions, title, duration, answer_sheet=given.answer_sheet)
+    duration = options.minutes or duration_for(versions[0].minutes)
+    html_pages = pages(versions, title, duration, answer_sheet=args.answer_sheet)
 
-    options = [given.minutes, sorted(only), sorted(excluded), sorted(weights.items()), given.no_rules]
-    request = seed("request", json.dumps([options, Version("", own).digest]))
-    digests = {version.letter: version.digest for version in versions}
-    provenance = Provenance(request, slots, digests, used_kinds=used_kinds, is_shuffled=earlier.is_shuffled)
-    provenance = _supersede(folder, earlier, provenance, force=given.force)
-    fingerprints = [question.fingerprint for version in drawn for question in version.questions]
-    written = exam_folder.write(
-        folder, texts, fingerprints, avoided, force=given.force, provenance=provenance
+    # Write them, with the record that reprints and other exams need.
+    provenance = Provenance(
+        request=seed("request", options.as_json()),
+        slots=slots,
+        digests={version.letter: version.digest for version in versions},
+        used_kinds=selection.used_kinds,
+        is_shuffled=earlier.is_shuffled,
     )
-    count = counted(len(versions), "version")
-    print(f"Wrote {count} to {folder}" if written else f"{folder} already has this exam. Nothing changed.")
+    provenance = _supersede(folder, earlier, provenance, force=args.force)
+    written = exam_folder.write(
+        folder, html_pages, _fingerprints(drawn), avoided, force=args.force, provenance=provenance
+    )
+
+    if written:
+        print(f"Wrote {counted(len(versions), 'version')} to {folder}")
+    else:
+        print(f"{folder} already has this exam. Nothing changed.")
     print(f"The answer keys are in {folder / 'keys'}")
-    _summarize(versions[0], duration, allowed)
-    if repeated := [slot.kind for slot in slots if slot in used]:
-        print(
-            f"Another exam in {given.out} has the same case of {', '.join(repeated)}. A repeated protocol "
-            "change has the same answer, up to names. To leave a kind out, pass --exclude."
-        )
+    _summarize(versions[0], duration, selection.allowed)
+    _warn_of_repeated_cases(slots, selection.used_slots, args.out)
     print(f'The name "{name}" determines the questions. For a resit or another exam, pass another --name.')
     return 0
+
+
+def _settings_with_secret(args: argparse.Namespace) -> Settings:
+    settings = read_settings(args.root, args.seed_file, args.settings)
+    if not settings.is_secret or not settings.secret.strip(BLANK_BYTES):
+        raise CourseError(
+            "An exam needs the course's secret, or students could generate the same questions. Run this "
+            "command in the class folder, pass --seed-file, or create a secret with: labkit-grader init"
+        )
+    return settings
+
+
+def _question_options(args: argparse.Namespace) -> _QuestionOptions:
+    return _QuestionOptions(
+        minutes=args.minutes,
+        only=_items(args.kinds),
+        excluded=_items(args.exclude),
+        weights=_weights(args.weights),
+        no_rules=args.no_rules,
+        own_questions=_own_questions(args.append),
+    )
+
+
+def _own_questions(paths: Sequence[Path]) -> tuple[Question, ...]:
+    """Read the instructor's questions. A repeated file counts once."""
+    distinct_paths = {path.resolve(): path for path in paths}.values()
+    return tuple(question for path in distinct_paths for question in read_questions(path))
+
+
+def _select_kinds(
+    labs: Sequence[str], options: _QuestionOptions, folder: Path, earlier: Provenance
+) -> _KindSelection:
+    """Choose the kinds for the exam in `folder`, given its `earlier` printing and the exams beside it."""
+    allowed = eligible(labs, options.only, options.excluded, options.weights)
+    reserved_minutes = sum(question.minutes for question in options.own_questions)
+    plan = partial(choose_kinds, allowed, labs, options.minutes, reserved_minutes)
+
+    others = [exam_folder.provenance_of(other) for other in exam_folder.other_exams(folder)]
+    originals = [other for other in others if _is_resit(other, plan)]
+    # The cases of the exam that this one repeats count twice, so that they are the last to return.
+    used_slots = [slot for other in others + originals for slot in other.slots]
+    used_kinds = _used_kinds(earlier, originals, used_slots)
+    return _KindSelection(allowed, plan(used_kinds), used_kinds, used_slots)
 
 
 def _is_resit(exam: Provenance, plan: Callable[[list[str]], list[Kind]]) -> bool:
@@ -127,7 +209,13 @@ def _used_kinds(earlier: Provenance, originals: Sequence[Provenance], used: Sequ
     """Return the kinds that should give way to unused ones. A reprint or a resit takes those of its exam."""
     if earlier.slots:
         return earlier.used_kinds
-    return originals[0].used_kinds if originals else sorted({slot.kind for slot in used})
+    if originals:
+        return originals[0].used_kinds
+    return sorted({slot.kind for slot in used})
+
+
+def _fingerprints(versions: Sequence[Version]) -> list[str]:
+    return [question.fingerprint for version in versions for question in version.questions]
 
 
 def _supersede(folder: Path, earlier: Provenance, new: Provenance, *, force: bool) -> Provenance:
@@ -164,6 +252,14 @@ def _summarize(version: Version, duration: int, allowed: Sequence[Kind]) -> None
         print("No further question of these kinds fits. To fill the time, add labs or use --append.")
 
 
+def _warn_of_repeated_cases(slots: Sequence[Slot], used: Sequence[Slot], out: Path) -> None:
+    if repeated := [slot.kind for slot in slots if slot in used]:
+        print(
+            f"Another exam in {out} has the same case of {', '.join(repeated)}. A repeated protocol "
+            "change has the same answer, up to names. To leave a kind out, pass --exclude."
+        )
+
+
 def _items(texts: Sequence[str]) -> list[str]:
     """Split an option's values at commas.
 
@@ -177,9 +273,10 @@ def _items(texts: Sequence[str]) -> list[str]:
 def _weights(texts: Sequence[str]) -> dict[str, int]:
     weights = {}
     for item in _items(texts):
-        if not (found := re.fullmatch(r"(\w+)=([1-9])", item)):
+        match = re.fullmatch(r"(?P<kind>\w+)=(?P<weight>[1-9])", item)
+        if not match:
             raise CourseError("--weights takes a kind and a number from 1 to 9, as in raft_commit=2.")
-        weights[found[1]] = int(found[2])
+        weights[match["kind"]] = int(match["weight"])
     return weights
 
 
@@ -227,7 +324,8 @@ def _ranges(labs: Sequence[str]) -> str:
     runs: list[list[str]] = []
     for lab in labs:
         if runs and int(runs[-1][-1]) + 1 == int(lab):
-            runs[-1][1:] = [lab]
+            runs[-1].append(lab)
         else:
             runs.append([lab])
-    return "_".join("-".join(run) for run in runs)
+    ranges = [f"{run[0]}-{run[-1]}" if len(run) > 1 else run[0] for run in runs]
+    return "_".join(ranges)

@@ -8,7 +8,6 @@ import shutil
 import subprocess
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict
-from itertools import count
 from pathlib import Path
 
 from grading.classroom.report import replacing
@@ -26,6 +25,8 @@ questions. The key "avoided" lists the questions that were excluded when this ex
 PUBLISHED = ("labs", "datasets", "labkit", "grading")
 """The folders of a course that are copied into handouts or packages, regardless of ``.gitignore``."""
 PACKAGES = (PACKED.parent, Path(__file__).resolve().parents[1])
+"""The folders of the installed kit and grader."""
+_PAGE_PATTERNS = ("exam-[A-Z].html", "answer-sheet-[A-Z].html", "keys/key-[A-Z].html")
 GITIGNORE = "# Exams and answer keys must not be committed.\n*\n"
 
 
@@ -36,7 +37,9 @@ def require_private(folder: Path) -> None:
             f"Students could get an exam in {folder}, because {reason}. Nothing was written. "
             "Choose another folder with --out."
         )
-    if folder.exists() and not (folder / RECORD).is_file() and (folder.is_file() or any(folder.iterdir())):
+    if not folder.exists() or (folder / RECORD).is_file():
+        return
+    if folder.is_file() or any(folder.iterdir()):
         raise CourseError(
             f"{folder} exists and is not an exam's folder. Nothing was written. "
             "Choose another --name or --out."
@@ -49,13 +52,17 @@ def used_by_others(folder: Path) -> set[str]:
 
 
 def other_exams(folder: Path) -> list[Path]:
-    found = (path.parent for path in sorted(folder.parent.glob(f"*/{RECORD}")))
-    return [other for other in found if not (folder.exists() and other.samefile(folder))]
+    """Return the siblings of `folder` that hold an exam."""
+    exams = [record.parent for record in sorted(folder.parent.glob(f"*/{RECORD}"))]
+    if not folder.exists():
+        return exams
+    return [exam for exam in exams if not exam.samefile(folder)]
 
 
 def provenance_of(folder: Path) -> Provenance:
     """Return how the exam in `folder` was generated. The result is empty if there is no exam yet."""
-    if not (record := folder / RECORD).is_file():
+    record = folder / RECORD
+    if not record.is_file():
         return Provenance()
     try:
         return Provenance.from_record(json.loads(record.read_bytes()))
@@ -65,7 +72,10 @@ def provenance_of(folder: Path) -> Provenance:
 
 def keep_copy(folder: Path) -> Path:
     """Copy an exam that is about to be replaced into a new subfolder, and return that."""
-    copy = next(path for number in count(1) if not (path := folder / f"replaced-{number}").exists())
+    number = 1
+    while (folder / f"replaced-{number}").exists():
+        number += 1
+    copy = folder / f"replaced-{number}"
     shutil.copytree(folder, copy, ignore=shutil.ignore_patterns("replaced-*"))
     return copy
 
@@ -77,7 +87,8 @@ def to_avoid(folder: Path) -> set[str]:
     copied. The result therefore includes every previously avoided question and excludes this exam's own
     questions.
     """
-    record, others = folder / RECORD, used_by_others(folder)
+    record = folder / RECORD
+    others = used_by_others(folder)
     if not record.is_file():
         return others
     return others.union(_recorded(record, "avoided")).difference(_recorded(record))
@@ -97,43 +108,51 @@ def write(
     Changing an existing page requires `force`. With `force`, existing exam versions, answer sheets and keys
     are also deleted unless they are in `pages`.
     """
-    found = [
-        path for name in ("exam", "answer-sheet", "keys/key") for path in folder.glob(f"{name}-[A-Z].html")
-    ]
-    existing = {path.relative_to(folder).as_posix(): path.read_bytes() for path in sorted(found)}
+    existing = _existing_pages(folder)
     pending = {name: text for name, text in pages.items() if existing.get(name) != text.encode()}
-    if not force and (changed := [name for name in pending if name in existing]):
+    changed = [name for name in pending if name in existing]
+    if changed and not force:
         raise CourseError(
             f"{folder / changed[0]} already exists with different content. Nothing was written. "
             "For a new exam with new questions, pass another --name. To replace this exam, pass --force."
         )
-    record = folder / RECORD
-    used = sorted({*fingerprints, *(_recorded(record) if record.exists() else ())})
+
+    used = set(fingerprints)
+    if (folder / RECORD).exists():
+        used.update(_recorded(folder / RECORD))
+
     folder.mkdir(parents=True, exist_ok=True)
     folder.chmod(0o700)
     content = {
         "format": 1,
-        "fingerprints": used,
+        "fingerprints": sorted(used),
         "avoided": sorted(avoided),
         "provenance": asdict(provenance or Provenance()),
     }
-    first = {RECORD: json.dumps(content, indent=1) + "\n", ".gitignore": GITIGNORE}
-    for name, text in (first | pending).items():
+    bookkeeping = {RECORD: json.dumps(content, indent=1) + "\n", ".gitignore": GITIGNORE}
+    for name, text in (bookkeeping | pending).items():
         with replacing(folder / name) as file:
             file.write(text)
+
     if force:
         for name in existing.keys() - pages.keys():
             (folder / name).unlink()
     return len(pending)
 
 
+def _existing_pages(folder: Path) -> dict[str, bytes]:
+    """Return the content of each page in the folder, keyed by its relative path."""
+    paths = [path for pattern in _PAGE_PATTERNS for path in folder.glob(pattern)]
+    return {path.relative_to(folder).as_posix(): path.read_bytes() for path in sorted(paths)}
+
+
 def _exposure(folder: Path) -> str:
     """Return the reason why students could get files in `folder` (a resolved path), or "" if they cannot."""
-    for above in (folder, *folder.parents):
-        if os.path.exists(above / HANDOUT):
-            return f"it is inside the handout {above}"
-        if above in PACKAGES or (above.name.lower() in PUBLISHED and is_course(above.parent)):
-            return f"{above} is copied into handouts or packages"
+    for ancestor in (folder, *folder.parents):
+        if os.path.exists(ancestor / HANDOUT):
+            return f"it is inside the handout {ancestor}"
+        if ancestor in PACKAGES or (ancestor.name.lower() in PUBLISHED and is_course(ancestor.parent)):
+            return f"{ancestor} is copied into handouts or packages"
     return "Git tracks files in it" if _is_tracked(folder) else ""
 
 
@@ -147,15 +166,16 @@ def _is_tracked(folder: Path) -> bool:
 
 
 def _recorded(path: Path, key: str = "fingerprints") -> list[str]:
+    """Return one list of fingerprints from a `RECORD` file."""
     try:
         content = json.loads(path.read_bytes())
     except ValueError:
         content = None
     match content:
         case {"format": 1, "fingerprints": _}:
-            found = content.get(key, [])
-            if isinstance(found, list) and all(isinstance(one, str) for one in found):
-                return found
+            fingerprints = content.get(key, [])
+            if isinstance(fingerprints, list) and all(isinstance(item, str) for item in fingerprints):
+                return fingerprints
     raise _damaged(path)
 
 

@@ -11,7 +11,8 @@ from grading.questions.drafting import choice, subset
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.study.question_format import Block, Listing, Part, Question
 
-MAX_PARTS, MAX_NUMBER = 8, 600
+MAX_PARTS = 8
+MAX_NUMBER = 600
 DESCRIPTIONS = {
     str: "a string that is not empty",
     int: f"an integer from 1 to {MAX_NUMBER}",
@@ -27,46 +28,81 @@ def read_questions(path: Path) -> list[Question]:
         raise CourseError(f"{path} cannot be read: {error.strerror}") from None
     except ValueError as error:
         raise CourseError(f"{path} is not valid TOML in UTF-8: {error}") from None
-    _check(content, str(path), {"question": list}, {})
+    _check_table(content, str(path), required={"question": list}, optional={})
     return [_question(table, f"{path}, question {n}") for n, table in enumerate(content["question"], 1)]
 
 
-def _check(table: Any, where: str, required: dict[str, type], optional: dict[str, type]) -> None:
+def _check_table(table: Any, where: str, required: dict[str, type], optional: dict[str, type]) -> None:
+    """Check a TOML table's keys and the types of their values. `where` names the table in errors."""
     types = required | optional
     if not isinstance(table, dict):
         raise CourseError(f"{where} must be a table with the keys {', '.join(types)}.")
     if unknown := [key for key in table if key not in types]:
         raise CourseError(f"{where} has the unknown key {unknown[0]!r}. The keys are {', '.join(types)}.")
     for key in {**required, **table}:
-        value = table.get(key)
-        is_blank = not value or not str(value).strip()
-        if type(value) is not types[key] or is_blank or (type(value) is int and not 1 <= value <= MAX_NUMBER):
+        if not _is_valid(table.get(key), types[key]):
             raise CourseError(f"{where} needs {key!r}, as {DESCRIPTIONS[types[key]]}.")
 
 
+def _is_valid(value: object, expected: type) -> bool:
+    """Whether a value meets the requirement that `DESCRIPTIONS` states for the expected type."""
+    if type(value) is not expected:
+        return False
+    if isinstance(value, int):
+        return 1 <= value <= MAX_NUMBER
+    if isinstance(value, str):
+        return bool(value.strip())
+    return bool(value)
+
+
 def _question(table: Any, where: str) -> Question:
-    _check(table, where, {"title": str, "minutes": int, "part": list}, {"text": str, "code": str})
+    _check_table(
+        table,
+        where,
+        required={"title": str, "minutes": int, "part": list},
+        optional={"text": str, "code": str},
+    )
     if len(table["part"]) > MAX_PARTS:
         raise CourseError(f"{where} has more than {MAX_PARTS} parts. Split it into two questions.")
-    body: list[Block] = [text for text in re.split(r"\n\s*\n", table.get("text", "").strip()) if text]
+
+    paragraphs = re.split(r"\n\s*\n", table.get("text", "").strip())
+    body: list[Block] = [paragraph for paragraph in paragraphs if paragraph]
     if "code" in table:
         body.append(Listing(table["code"].strip("\n")))
     parts = tuple(_part(part, f"{where}, part {n}") for n, part in enumerate(table["part"], 1))
-    return Question("own", "", table["title"], table["minutes"], tuple(body), parts)
+    return Question(
+        kind="own", lab="", title=table["title"], minutes=table["minutes"], body=tuple(body), parts=parts
+    )
 
 
 def _part(table: Any, where: str) -> Part:
+    """Read a subquestion: free text, a single choice, or a multiple selection (a subset of the options)."""
     is_subset = isinstance(table, dict) and "options" in table and isinstance(table.get("answer"), list)
     required = {"prompt": str, "points": int, "answer": list if is_subset else str}
-    _check(table, where, required, {"options": list, "explanation": str})
-    prompt, answer, points = table["prompt"], table["answer"], table["points"]
-    explanation, options = table.get("explanation", "").strip(), table.get("options", [])
+    _check_table(table, where, required, optional={"options": list, "explanation": str})
+
+    prompt = table["prompt"]
+    answer = table["answer"]
+    points = table["points"]
+    explanation = table.get("explanation", "").strip()
+    options = table.get("options", [])
     if not options:
         return Part(prompt, "text", answer.strip(), explanation, points=points)
-    if not all(isinstance(option, str) for option in options) or len(set(options)) < max(2, len(options)):
-        raise CourseError(f"{where} needs 'options' as a list of at least two different strings.")
-    if any(not option.strip() or (is_subset and option.strip().lower() == "none") for option in options):
-        raise CourseError(f'{where} has a blank option, or "none", which a multiple selection adds itself.')
-    if any(one not in options for one in (answer if is_subset else [answer])):
+
+    _check_options(options, where, is_subset=is_subset)
+    selected = answer if is_subset else [answer]
+    if any(option not in options for option in selected):
         raise CourseError(f"{where} has an answer that is not one of its options.")
-    return (subset if is_subset else choice)(prompt, options, answer, [explanation], points)
+    if is_subset:
+        return subset(prompt, options, answer, [explanation], points)
+    return choice(prompt, options, answer, [explanation], points)
+
+
+def _check_options(options: list[Any], where: str, *, is_subset: bool) -> None:
+    are_strings = all(isinstance(option, str) for option in options)
+    if not are_strings or len(options) < 2 or len(set(options)) < len(options):
+        raise CourseError(f"{where} needs 'options' as a list of at least two different strings.")
+
+    normalized = [option.strip().lower() for option in options]
+    if "" in normalized or (is_subset and "none" in normalized):
+        raise CourseError(f'{where} has a blank option, or "none", which a multiple selection adds itself.')

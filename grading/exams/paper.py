@@ -1,4 +1,11 @@
-"""Draw the questions of each version of an exam. The random seeds derive from the course's secret."""
+"""Draw the questions of each version of an exam.
+
+A *slot* fixes a question's template (its *kind*) and the situation that it presents (its *case*). One random
+scenario is drawn for each slot, and each version gets a *variant* of it, with other names and values. A
+question's *fingerprint* is a hash of its scenario.
+
+The `seed` arguments are functions that derive a random seed from the course's secret and some labels.
+"""
 
 from __future__ import annotations
 
@@ -81,18 +88,24 @@ def draw(
     Practice questions and questions whose fingerprints are in `used` are excluded. All versions get the same
     scenario, with other names and values. Requesting more versions does not change the earlier ones.
     """
-    taken = set(used).union(*map(practice_fingerprints, dict.fromkeys(kinds)))
-    columns = [_versions_of(slot, count, seed, taken) for slot in slots or choose_cases(kinds, seed)]
+    taken = set(used)
+    for kind in dict.fromkeys(kinds):
+        taken |= practice_fingerprints(kind)
+
+    slots = slots or choose_cases(kinds, seed)
+    by_slot = [_versions_of(slot, count, seed, taken) for slot in slots]
+    by_version = zip(*by_slot, strict=True)
     return [
-        Version(letter, row) for letter, row in zip(ascii_uppercase, zip(*columns, strict=True), strict=False)
+        Version(letter, questions) for letter, questions in zip(ascii_uppercase, by_version, strict=False)
     ]
 
 
 def _versions_of(slot: Slot, count: int, seed: Callable[..., str], taken: set[str]) -> list[Question]:
     """Draw an unused scenario, add it to `taken`, and return `count` variants of it."""
     for attempt in range(MAX_DRAWS):
-        stream = variants(slot.kind, seed(*slot, str(attempt)), slot.case)
-        if (first := next(stream)).fingerprint not in taken:
+        stream = variants(slot.kind, seed(slot.kind, slot.case, str(attempt)), slot.case)
+        first = next(stream)
+        if first.fingerprint not in taken:
             break
     else:
         raise CourseError(
@@ -103,8 +116,7 @@ def _versions_of(slot: Slot, count: int, seed: Callable[..., str], taken: set[st
 
     def cost(question: Question) -> tuple[bool, int, int]:
         """Prefer a variant for which copying from another version earns few points."""
-        pairs = (pair for other in chosen for pair in zip(question.parts, other.parts, strict=True))
-        copied = sum(mine.points for mine, theirs in pairs if mine.answer == theirs.answer)
+        copied = sum(_points_for_copying(question, other) for other in chosen)
         return question.fingerprint in taken, chosen.count(question), copied
 
     while len(chosen) < count:
@@ -113,16 +125,19 @@ def _versions_of(slot: Slot, count: int, seed: Callable[..., str], taken: set[st
     return chosen
 
 
+def _points_for_copying(question: Question, source: Question) -> int:
+    """Return the points that the right answers to `source` would earn on `question`."""
+    pairs = zip(question.parts, source.parts, strict=True)
+    return sum(part.points for part, copied in pairs if part.answer == copied.answer)
+
+
 def as_printed(version: Version, kinds: Sequence[Kind], own: Sequence[Question], *, rules: bool) -> Version:
     """Apply the weights of `kinds`, omit the rules unless `rules`, and append the instructor's questions."""
-    questions = (
-        replace(
-            question,
-            body=tuple(block for block in question.body if rules or not isinstance(block, Rule)),
-            parts=tuple(_weighted(part, kind.weight) for part in question.parts),
-        )
-        for question, kind in zip(version.questions, kinds, strict=True)
-    )
+    questions = []
+    for question, kind in zip(version.questions, kinds, strict=True):
+        body = tuple(block for block in question.body if rules or not isinstance(block, Rule))
+        parts = tuple(_weighted(part, kind.weight) for part in question.parts)
+        questions.append(replace(question, body=body, parts=parts))
     return Version(version.letter, (*questions, *own))
 
 
@@ -133,16 +148,25 @@ def shuffled(version: Version, seed: Callable[..., str]) -> Version:
     of a page also swap. Pages move whole, so that all versions have as many. An odd short question stays on
     the cover, and the instructor's questions stay at the end.
     """
-    questions, steps = list(version.questions), ascii_uppercase.index(version.letter)
-    generated = [KINDS[question.kind] for question in questions if question.kind in KINDS]
-    short = sum(not kind.reasoning for kind in generated)
-    short_pages = [[at, at + 1] for at in range(short % 2, short, 2)]
-    for pages in (short_pages, [[at] for at in range(short, len(generated))]):
+    generated = [KINDS[question.kind] for question in version.questions if question.kind in KINDS]
+    short_count = sum(not kind.reasoning for kind in generated)
+    on_cover = short_count % 2
+
+    # A page is a list of the positions of its questions.
+    short_pages = [[position, position + 1] for position in range(on_cover, short_count, 2)]
+    reasoning_pages = [[position] for position in range(short_count, len(generated))]
+
+    questions = list(version.questions)
+    steps = ascii_uppercase.index(version.letter)
+    for pages in (short_pages, reasoning_pages):
         cycle = Draw(seed("order", str(pages))).shuffled(pages)
         for index, page in enumerate(cycle):
-            source, is_swapped = cycle[(index + steps) % len(cycle)], steps // len(cycle) % 2
-            for at, old in zip(page, reversed(source) if is_swapped else source, strict=True):
-                questions[at] = version.questions[old]
+            source_page = cycle[(index + steps) % len(cycle)]
+            rounds = steps // len(cycle)
+            if rounds % 2 == 1:
+                source_page = source_page[::-1]
+            for new_position, old_position in zip(page, source_page, strict=True):
+                questions[new_position] = version.questions[old_position]
     return Version(version.letter, tuple(questions))
 
 

@@ -1,10 +1,14 @@
-"""Decide what an exam asks: the kind and the case of each question, which all versions share."""
+"""Decide what an exam asks: the kind and the case of each question, which all versions share.
+
+A *kind* is a question template, and a *case* is one of the situations that it can present. A *short* kind
+asks for numbers or selections, and a *reasoning* kind for a written argument about a changed protocol.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import NamedTuple
 
@@ -18,6 +22,7 @@ WORKING_PERCENT = 90
 MAX_PER_KIND = 2
 """How often a kind with short answers may occur. A reasoning kind may occur once for each of its cases."""
 REASONING_SHARE = 0.4
+"""The share of an exam's questions that should be reasoning questions."""
 REASONING_GROUP = "schedules"
 """The name that selects all reasoning kinds on the command line."""
 
@@ -36,31 +41,43 @@ def eligible(
     weights: Mapping[str, int] | None = None,
 ) -> list[Kind]:
     """Return the kinds that an exam on `labs` may use, after the instructor's choices."""
+    _require_questions_for(labs)
+    kinds = {name: kind for name, kind in KINDS.items() if kind.labs.intersection(labs)}
+
+    # The group's weight is applied first, so that a weight for one kind takes precedence.
+    weights = weights or {}
+    for selector in sorted(weights, key=lambda selector: selector != REASONING_GROUP):
+        for name in _selected_names([selector], kinds):
+            kinds[name] = replace(kinds[name], weight=weights[selector])
+
+    wanted = _selected_names(only or kinds, kinds) - _selected_names(excluded, kinds)
+    if not wanted:
+        raise CourseError("No kind of question is left for these labs. Change --kinds or --exclude.")
+    return [kind for name, kind in kinds.items() if name in wanted]
+
+
+def _require_questions_for(labs: Sequence[str]) -> None:
     covered = sorted({lab for kind in KINDS.values() for lab in kind.labs})
     if missing := [lab for lab in labs if lab not in covered]:
         raise CourseError(
             f"There are no exam questions for lab {', '.join(missing)}. "
             f"Choose from labs {', '.join(covered)}."
         )
-    kinds = {name: kind for name, kind in KINDS.items() if kind.labs.intersection(labs)}
 
-    def named(name: str) -> list[str]:
-        if name == REASONING_GROUP:
-            return [kind.name for kind in kinds.values() if kind.reasoning]
-        if name not in kinds:
+
+def _selected_names(selectors: Collection[str], kinds: Mapping[str, Kind]) -> set[str]:
+    """Return the names of the selected kinds. Each selector is a kind's name or `REASONING_GROUP`."""
+    names: set[str] = set()
+    for selector in selectors:
+        if selector == REASONING_GROUP:
+            names.update(kind.name for kind in kinds.values() if kind.reasoning)
+        elif selector in kinds:
+            names.add(selector)
+        else:
             raise CourseError(
-                f"These labs have no kind of question named {name!r}. They have {', '.join(kinds)}."
+                f"These labs have no kind of question named {selector!r}. They have {', '.join(kinds)}."
             )
-        return [name]
-
-    # A weight for one kind takes precedence over the weight for its family.
-    for name, weight in sorted((weights or {}).items(), key=lambda item: item[0] != REASONING_GROUP):
-        kinds |= {one: replace(kinds[one], weight=weight) for one in named(name)}
-    wanted = {one for name in only or kinds for one in named(name)}
-    wanted -= {one for name in excluded for one in named(name)}
-    if not wanted:
-        raise CourseError("No kind of question is left for these labs. Change --kinds or --exclude.")
-    return [kind for name, kind in kinds.items() if name in wanted]
+    return names
 
 
 def choose_kinds(
@@ -80,70 +97,115 @@ def choose_kinds(
         chosen = list(kinds)
     else:
         try:
-            chosen = _fill(kinds, labs, duration, reserved, used)
+            chosen = _ExamPlanner(kinds, labs, duration, reserved, used).plan()
         except CourseError:  # the unused kinds may take longer
-            chosen = _fill(kinds, labs, duration, reserved, ())
+            chosen = _ExamPlanner(kinds, labs, duration, reserved, used=()).plan()
     return sorted(chosen, key=lambda kind: (kind.reasoning, kinds.index(kind)))
 
 
-def _fill(
-    kinds: Sequence[Kind], labs: Sequence[str], duration: int, reserved: int, used: Collection[str]
-) -> list[Kind]:
-    chosen: list[Kind] = []
+@dataclass
+class _ExamPlanner:
+    """Fills an exam's duration with questions. `choose_kinds` describes the arguments."""
 
-    def minutes() -> int:
-        return reserved + sum(kind.minutes for kind in chosen)
+    kinds: Sequence[Kind]
+    labs: Sequence[str]
+    duration: int
+    reserved: int
+    used: Collection[str]
+    chosen: list[Kind] = field(default_factory=list, init=False)
 
-    def minutes_left() -> int:
-        return duration * WORKING_PERCENT // 100 - minutes()
+    def plan(self) -> list[Kind]:
+        self._cover_every_lab()
+        self._require_enough_time()
+        self._exchange_for_reasoning()
+        self._fill_remaining_time()
+        return self.chosen
 
-    def needs_reasoning() -> bool:
-        """Whether one more reasoning question would bring their share closer to the target."""
-        return sum(kind.reasoning for kind in chosen) + 0.5 <= REASONING_SHARE * (len(chosen) + 1)
+    def _cover_every_lab(self) -> None:
+        """Choose a question for each lab, and a short one where possible."""
+        for lab in self.labs:
+            candidates = [kind for kind in self.kinds if lab in kind.labs]
+            is_covered = any(lab in kind.labs for kind in self.chosen)
+            if candidates and not is_covered:
+                best = max(candidates, key=lambda kind: (not kind.reasoning, self._priority(kind)))
+                self.chosen.append(self._prefer_unused(best, candidates))
 
-    def priority(kind: Kind) -> tuple[float, int, int, str]:
+    def _require_enough_time(self) -> None:
+        minutes = self._minutes_planned()
+        if minutes > self.duration:
+            with_own = ", with your own questions," if self.reserved else ""
+            raise CourseError(
+                f"One question for each of these labs{with_own} takes about {minutes} minutes, "
+                f"but the exam has {self.duration}. Allow more time, or choose fewer labs."
+            )
+
+    def _exchange_for_reasoning(self) -> None:
+        """Exchange some of the short questions for reasoning questions on the same labs."""
+        for kind in sorted(self.chosen, key=self._priority, reverse=True):
+            if kind.reasoning or not self._needs_reasoning():
+                continue
+            replacement = self._reasoning_replacement(kind)
+            if replacement is not None and replacement not in self.chosen:
+                self.chosen[self.chosen.index(kind)] = replacement
+
+    def _reasoning_replacement(self, short: Kind) -> Kind | None:
+        """Return the first reasoning kind that covers the same labs as `short`, and fits in its place."""
+        covered_labs = short.labs.intersection(self.labs)
+        available_minutes = short.minutes + self._minutes_left()
+        for kind in self.kinds:
+            if kind.reasoning and covered_labs <= kind.labs and kind.minutes <= available_minutes:
+                return kind
+        return None
+
+    def _fill_remaining_time(self) -> None:
+        while fitting := self._fitting_kinds():
+            preferred = [kind for kind in fitting if kind.reasoning == self._needs_reasoning()]
+            candidates = preferred or fitting
+            best = max(candidates, key=lambda kind: (-self.chosen.count(kind), self._priority(kind)))
+            self.chosen.append(self._prefer_unused(best, candidates))
+
+    def _fitting_kinds(self) -> list[Kind]:
+        """Return the kinds that can be added. No kind is repeated until every kind has been chosen."""
+        candidates = [kind for kind in self.kinds if kind not in self.chosen]
+        if not candidates:
+            candidates = [kind for kind in self.kinds if self._is_repeatable(kind)]
+        return [kind for kind in candidates if kind.minutes <= self._minutes_left()]
+
+    def _is_repeatable(self, kind: Kind) -> bool:
+        limit = len(kind.cases) if kind.reasoning else MAX_PER_KIND
+        return self.chosen.count(kind) < limit
+
+    def _prefer_unused(self, best: Kind, candidates: Sequence[Kind]) -> Kind:
+        """Return a candidate as suitable as `best` that no other exam has used, or else `best`."""
+
+        def is_equivalent(kind: Kind) -> bool:
+            return (
+                kind.weight == best.weight
+                and kind.reasoning == best.reasoning
+                and self.chosen.count(kind) == self.chosen.count(best)
+            )
+
+        unused = [kind for kind in candidates if is_equivalent(kind) and kind.name not in self.used]
+        return max(unused, key=self._priority, default=best)
+
+    def _priority(self, kind: Kind) -> tuple[float, int, int, str]:
         """Rank by the D'Hondt quotient, which gives each topic questions in proportion to its weight."""
-        asked = sum(other.lab == kind.lab for other in chosen)
-        return kind.weight / (1 + asked), kind.weight, len(kind.labs.intersection(labs)), kind.lab
+        questions_on_lab = sum(other.lab == kind.lab for other in self.chosen)
+        quotient = kind.weight / (1 + questions_on_lab)
+        labs_covered = len(kind.labs.intersection(self.labs))
+        return quotient, kind.weight, labs_covered, kind.lab
 
-    # Cover every lab, with short questions where possible.
-    for lab in labs:
-        if (own := [kind for kind in kinds if lab in kind.labs]) and not any(lab in k.labs for k in chosen):
-            best = max(own, key=lambda kind: (not kind.reasoning, priority(kind)))
-            chosen.append(max(_unused_equals(best, own, chosen, used), key=priority, default=best))
-    if minutes() > duration:
-        raise CourseError(
-            f"One question for each of these labs{', with your own questions,' if reserved else ''} takes "
-            f"about {minutes()} minutes, but the exam has {duration}. Allow more time, or choose fewer labs."
-        )
+    def _needs_reasoning(self) -> bool:
+        """Whether one more reasoning question would bring their share closer to the target."""
+        count = sum(kind.reasoning for kind in self.chosen)
+        target = REASONING_SHARE * (len(self.chosen) + 1)
+        return count + 0.5 <= target
 
-    # Exchange some of them for reasoning questions on the same labs.
-    for short in sorted(chosen, key=priority, reverse=True):
-        covered, time = short.labs.intersection(labs), short.minutes + minutes_left()
-        longer = [k for k in kinds if k.reasoning and covered <= k.labs and k.minutes <= time]
-        if longer and longer[0] not in chosen and not short.reasoning and needs_reasoning():
-            chosen[chosen.index(short)] = longer[0]
+    def _minutes_planned(self) -> int:
+        return self.reserved + sum(kind.minutes for kind in self.chosen)
 
-    # Fill the remaining time. No kind is repeated while another is unused.
-    while True:
-        unused = [kind for kind in kinds if kind not in chosen]
-        repeatable = [k for k in kinds if chosen.count(k) < (len(k.cases) if k.reasoning else MAX_PER_KIND)]
-        if not (fitting := [kind for kind in unused or repeatable if kind.minutes <= minutes_left()]):
-            return chosen
-        preferred = [kind for kind in fitting if kind.reasoning == needs_reasoning()] or fitting
-        best = max(preferred, key=lambda kind: (-chosen.count(kind), priority(kind)))
-        chosen.append(max(_unused_equals(best, preferred, chosen, used), key=priority, default=best))
-
-
-def _unused_equals(
-    best: Kind, candidates: Sequence[Kind], chosen: list[Kind], used: Collection[str]
-) -> list[Kind]:
-    """Return the candidates that could replace `best`, and that no other exam has `used`."""
-
-    def standing(kind: Kind) -> tuple[int, bool, int]:
-        return kind.weight, kind.reasoning, chosen.count(kind)
-
-    return [kind for kind in candidates if standing(kind) == standing(best) and kind.name not in used]
+    def _minutes_left(self) -> int:
+        return self.duration * WORKING_PERCENT // 100 - self._minutes_planned()
 
 
 def choose_cases(
@@ -154,21 +216,36 @@ def choose_cases(
     The cases of an `earlier` printing of this exam come first, so that a reprint is the same. The cases that
     other exams have `used` come last, even if they are hard, and the most often used last of all.
     """
-    draw, slots, uses = Draw(seed("cases")), list[Slot](), Counter(used)
-    # About a third of the changes are harmless. The count varies, so that it gives no verdict away.
-    changes = [position for position, kind in enumerate(kinds) if KINDS[kind].reasoning]
-    harmless = draw.shuffled(changes)[: (len(changes) + draw.between(-1, 3)) // 3]
+    draw = Draw(seed("cases"))
+    uses_elsewhere = Counter(used)
+    harmless_positions = _harmless_positions(kinds, draw)
+    slots: list[Slot] = []
 
-    def rank(kind: str, case: Case) -> tuple[int, ...]:
-        slot, is_first = Slot(kind, case.name), all(other.kind != kind for other in slots)
+    def penalties(kind: str, case: Case) -> tuple[int, ...]:
+        """Return the reasons against using a case for the next question, the most important first."""
+        slot = Slot(kind, case.name)
+        earlier_position = earlier.index(slot) if slot in earlier else len(earlier)
+        is_first_of_kind = all(other.kind != kind for other in slots)
+        should_be_harmless = len(slots) in harmless_positions
         return (
             slots.count(slot),
-            [*earlier, slot].index(slot),
-            uses[slot],
-            is_first and not case.hard,
-            case.harmless != (len(slots) in harmless),
+            earlier_position,
+            uses_elsewhere[slot],
+            is_first_of_kind and not case.hard,
+            case.harmless != should_be_harmless,
         )
 
     for kind in kinds:
-        slots.append(Slot(kind, min(draw.shuffled(KINDS[kind].cases), key=partial(rank, kind)).name))
+        best = min(draw.shuffled(KINDS[kind].cases), key=partial(penalties, kind))
+        slots.append(Slot(kind, best.name))
     return slots
+
+
+def _harmless_positions(kinds: Sequence[str], draw: Draw) -> list[int]:
+    """Choose the reasoning questions whose change should leave the protocol safe.
+
+    They are about a third. The count varies, so that it gives no verdict away.
+    """
+    positions = draw.shuffled(position for position, kind in enumerate(kinds) if KINDS[kind].reasoning)
+    count = (len(positions) + draw.between(-1, 3)) // 3
+    return positions[:count]

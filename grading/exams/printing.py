@@ -19,8 +19,15 @@ from labkit.notebook.study.question_format import Block, Figure, Part, Question,
 
 MAX_SHEET_ROWS = 36
 """The number of questions that fit on the answer sheet."""
-LINES_PER_MINUTE, MIN_LINES, MAX_LINES = 1.2, 2, 26
-MIN_ROWS_BESIDE_TEXT, MAX_WIDTH_BESIDE_TEXT = 4, 400
+
+# The ruled lines for a written answer.
+LINES_PER_MINUTE = 1.2
+MIN_LINES = 2
+MAX_LINES = 26
+
+# Text flows beside a table with at least this many rows, or a figure at most this many pixels wide.
+MIN_ROWS_BESIDE_TEXT = 4
+MAX_WIDTH_BESIDE_TEXT = 400
 
 
 def pages(
@@ -30,11 +37,13 @@ def pages(
     templates = {"exam": "exam.html", "keys/key": "key.html"}
     if answer_sheet:
         templates["answer-sheet"] = "answer_sheet.html"
-        if not 1 <= (rows := sum(map(_is_short, versions[0].questions))) <= MAX_SHEET_ROWS:
+        rows = sum(_is_short(question) for question in versions[0].questions)
+        if not 1 <= rows <= MAX_SHEET_ROWS:
             raise CourseError(
                 f"An answer sheet holds 1 to {MAX_SHEET_ROWS} questions with short answers, but this exam "
                 f"has {rows}. Nothing was written. Omit --answer-sheet."
             )
+
     environment = jinja2.Environment(
         loader=jinja2.FileSystemLoader(Path(__file__).with_name("templates")),
         autoescape=True,
@@ -55,9 +64,12 @@ def pages(
 
 def marking(part: Part) -> str:
     """Return the marking scheme for one part of a question, as printed in the answer key."""
-    full, half = counted(part.points, "point"), f"{part.points / 2:g}"
+    full = counted(part.points, "point")
+    half = f"{part.points / 2:g}"
+    if part.type == "text" and part.criteria:
+        return f"up to {full}, by adding these criteria."
     if part.type == "text":
-        return f"up to {full}" + (", by adding these criteria." if part.criteria else ".")
+        return f"up to {full}."
     if part.type == "subset" and has_half_credit(part):
         return f"{full} for exactly this selection; {half} if one option is missing or extra; otherwise 0."
     if part.type == "subset":
@@ -70,6 +82,7 @@ def marking(part: Part) -> str:
 
 
 def _is_short(question: Question) -> bool:
+    """Whether every part is answered with numbers or options, and none with free text."""
     return all(part.type != "text" for part in question.parts)
 
 
@@ -79,9 +92,14 @@ def _layouts(questions: Sequence[Question]) -> list[str]:
     A generated question takes half a page, or a whole one if it needs a written answer. The half pages are
     paired from the end, so that an odd one out shares the cover. The instructor's questions follow freely.
     """
-    halves = sum(question.kind in KINDS and _is_short(question) for question in questions)
-    paired = ["" if remaining % 2 else "new-page" for remaining in range(halves, 0, -1)]
-    return paired + ["whole-page" if question.kind in KINDS else "own" for question in questions[halves:]]
+    half_pages = sum(question.kind in KINDS and _is_short(question) for question in questions)
+    layouts = []
+    for remaining in range(half_pages, 0, -1):
+        starts_pair = remaining % 2 == 0
+        layouts.append("new-page" if starts_pair else "")
+    for question in questions[half_pages:]:
+        layouts.append("whole-page" if question.kind in KINDS else "own")
+    return layouts
 
 
 def _is_narrow(block: Block) -> bool:
