@@ -1,4 +1,8 @@
-"""A project's ``oral.toml``: its bank of questions, and the settings for the search for changes."""
+"""A project's ``oral.toml``: its bank of questions, and the settings for the search for changes.
+
+An oral check asks about small *changes* to the student's own program. General questions about the project's
+design, from the *bank*, fill the rest of the sheet.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +33,10 @@ class Question:
 
 @dataclass(frozen=True, slots=True)
 class Clients:
-    """How to continue a run: clients with these `roles` append to `key`, and wait for `progress_ms`."""
+    """How to continue a failed run, to see whether the failure reaches a client.
+
+    Clients with these `roles` append to `key`, and wait up to `progress_ms` for a result.
+    """
 
     roles: Sequence[str] = ()
     key: str = ""
@@ -43,7 +50,9 @@ class Bank:
     questions: tuple[Question, ...]
     budget: int
     skipped_checks: tuple[str, ...]
+    """The names of the public checks that the search does not use."""
     synonyms: Mapping[str, str]
+    """Maps an invariant's name to that of the property it tests."""
     clients: Clients = field(default_factory=Clients)
 
     def draw(
@@ -53,13 +62,17 @@ class Bank:
 
         A question of an `earlier` attempt is repeated only if no other one is left.
         """
-        left, chosen = list(self.questions), list[Question]()
-        random.Random(seed).shuffle(left)
+        remaining = list(self.questions)
+        random.Random(seed).shuffle(remaining)
+        chosen: list[Question] = []
+
+        def drawbacks(question: Question) -> tuple[int, ...]:
+            same_milestone = sum(other.milestone == question.milestone for other in chosen)
+            return question in earlier, question.milestone not in milestones, same_milestone
+
         for _ in range(count):
-            asked = [question.milestone for question in chosen]
-            unused = [one for one in left if one not in earlier] or left
-            best = min(unused, key=lambda one: (one.milestone not in milestones, asked.count(one.milestone)))
-            left.remove(best)
+            best = min(remaining, key=drawbacks)
+            remaining.remove(best)
             chosen.append(best)
         return sorted(chosen, key=self.questions.index)
 
@@ -72,16 +85,19 @@ def read_bank(lab: CourseLab) -> Bank:
             f"Lab {lab.id} has no oral checks. They need a project with a question bank, {path}."
         )
     try:
-        return _bank(tomllib.loads(path.read_text(encoding="utf-8-sig")), lab)
+        return _parse_bank(tomllib.loads(path.read_text(encoding="utf-8-sig")), lab)
     except ValueError as error:
         raise CourseError(f"{path} is invalid: {error}") from None
 
 
-def _bank(raw: dict[str, Any], lab: CourseLab) -> Bank:
-    events, entries = raw.pop("grading_events", None), raw.pop("question", [])
-    skipped, synonyms = raw.pop("skipped_checks", []), raw.pop("synonyms", {})
-    clients = _clients(raw.pop("clients", {}))
+def _parse_bank(raw: dict[str, Any], lab: CourseLab) -> Bank:
+    events = raw.pop("grading_events", None)
+    entries = raw.pop("question", [])
+    skipped = raw.pop("skipped_checks", [])
+    synonyms = raw.pop("synonyms", {})
+    clients = _parse_clients(raw.pop("clients", {}))
     raw.pop("consequences", None)  # accepted for the banks of earlier releases, and not used
+
     if raw:
         raise ValueError(f"it has the unknown key {next(iter(raw))!r}")
     if type(events) is not int or events < 1:
@@ -92,11 +108,12 @@ def _bank(raw: dict[str, Any], lab: CourseLab) -> Bank:
         raise ValueError("[synonyms] must map names of invariants to names of properties")
     if not isinstance(entries, list) or len(entries) < SHEET_QUESTIONS:
         raise ValueError(f"it needs at least {SHEET_QUESTIONS} [[question]] tables")
-    questions = tuple(_question(number, entry, lab) for number, entry in enumerate(entries, 1))
+
+    questions = tuple(_parse_question(number, entry, lab) for number, entry in enumerate(entries, 1))
     return Bank(questions, GRADINGS * events, tuple(skipped), synonyms, clients)
 
 
-def _clients(table: Any) -> Clients:
+def _parse_clients(table: Any) -> Clients:
     match table:
         case {"roles": [*roles], "key": str(key), "progress_ms": int(limit), **rest} if (
             limit > 0 and not rest
@@ -111,7 +128,7 @@ def _is_table_of_strings(table: Any) -> bool:
     return isinstance(table, dict) and all(isinstance(value, str) for value in table.values())
 
 
-def _question(number: int, entry: Any, lab: CourseLab) -> Question:
+def _parse_question(number: int, entry: Any, lab: CourseLab) -> Question:
     has_keys = isinstance(entry, dict) and entry.keys() == {"milestone", "text", "answer"}
     if not has_keys or not all(isinstance(value, str) and value.strip() for value in entry.values()):
         raise ValueError(f"question {number} must have exactly the strings milestone, text and answer")

@@ -1,4 +1,9 @@
-"""The changes to a student's program that could become questions."""
+"""The small changes to a student's program that could become questions in an oral check.
+
+A program is a ``Bundle`` of source texts, with a ``Section`` for each cell or file. A ``Mutant`` is a change
+to one text, such as a dropped condition. A *probe* is a print that is added to the unchanged program, and
+that reports when a run reaches a point at which the change would matter.
+"""
 
 from __future__ import annotations
 
@@ -18,12 +23,19 @@ KINDS = tuple(kind for kind in Kind if kind != Kind.OTHER)
 SAVES = (Kind.SAVE_REMOVED, Kind.SAVE_DELAYED)
 CONSTRUCTORS = ("__init__", "__post_init__", "on_start")
 """Removing a statement from these functions nearly always leaves an attribute undefined."""
-CHANGED_LINES_MAX, CONTEXT_LINES = 8, 4
+CHANGED_LINES_MAX = 8
+CONTEXT_LINES = 4
+"""The number of unchanged lines on each side of a diff."""
 CANDIDATES_MAX = 3_000
 """The limit for one program. Each candidate holds a copy of its file; the reference solutions have 300."""
 
 DiffLine = tuple[str, int | None, str]
-"""A sign ("-", "+" or " "), the line's number in the original unless it is added, and its text."""
+"""A sign ("-", "+" or " "), the line's number in the original unless it is added, and its text.
+
+It is not a named record, because it comes back from JSON as a list.
+"""
+FunctionLine = tuple[str, str]
+"""A function's name, and a stripped line of its code. Unlike a line number, this survives edits elsewhere."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,51 +59,54 @@ class Candidate:
         """Return the program with this change, which is switched off beyond `limits`."""
         return _with_source(program, self.section, switched(self.section.source, self.mutant, limits))
 
-    def touches(self, lines: Collection[tuple[str, str]]) -> bool:
-        """Whether this changes one of `lines`, each a function's name and a stripped line of its code."""
+    def touches(self, lines: Collection[FunctionLine]) -> bool:
+        """Whether this changes one of `lines`."""
         if not any(function == self.mutant.function for function, _ in lines):
             return False
-        own = _lines_without_comments(self.section.source)[self._lines.start - 1 : self._lines.stop - 1]
-        return any((self.mutant.function, text.strip()) in lines for text in own)
+        source_lines = _lines_without_comments(self.section.source)
+        changed_lines = source_lines[self._indexes.start : self._indexes.stop]
+        return any((self.mutant.function, text.strip()) in lines for text in changed_lines)
 
     def overlaps(self, other: Candidate) -> bool:
         """Whether both change the same line."""
-        return self.section is other.section and not set(self._lines).isdisjoint(other._lines)
+        return self.section is other.section and not set(self._indexes).isdisjoint(other._indexes)
 
     @property
-    def _lines(self) -> range:
-        return range(self.mutant.line, self.mutant.line + self.mutant.before.count("\n") + 1)
+    def _indexes(self) -> range:
+        """The indexes of the changed lines in the original, counted from 0."""
+        first = self.mutant.line - 1
+        line_count = self.mutant.before.count("\n") + 1
+        return range(first, first + line_count)
 
     def diff(self) -> list[DiffLine]:
-        """Return the changed lines with a few lines of context. Comments could give the answer away."""
-        old, new = _lines_without_comments(self.section.source), _lines_without_comments(self.mutant.text)
-        start = max(0, self._lines.start - 1 - CONTEXT_LINES)
-        end = min(len(old), self._lines.stop - 1 + CONTEXT_LINES)
-        old, new = old[start:end], new[start : end + len(new) - len(old)]
-        lines: list[DiffLine] = []
-        for tag, first, last, new_first, new_last in difflib.SequenceMatcher(None, old, new).get_opcodes():
-            lines += [(" " if tag == "equal" else "-", start + n + 1, old[n]) for n in range(first, last)]
-            lines += [("+", None, text) for text in new[new_first:new_last] if tag != "equal"]
-        return lines
+        """Return the changed lines with some context. Omit comments, which could give the answer away."""
+        old = _lines_without_comments(self.section.source)
+        new = _lines_without_comments(self.mutant.text)
+        start = max(0, self._indexes.start - CONTEXT_LINES)
+        old_end = min(len(old), self._indexes.stop + CONTEXT_LINES)
+        new_end = old_end + len(new) - len(old)
+        return _diff(old[start:old_end], new[start:new_end], first_number=start + 1)
 
 
 def candidates_in(program: Bundle) -> list[Candidate]:
     """Return the small changes to the program's cells and files. This parses the code, but never runs it."""
-    found: list[Candidate] = []
+    candidates: list[Candidate] = []
     for section in (*program.sections, *program.modules):
         probes: dict[object, str] = {}
         for mutant in _mutants_of(section):
-            if len(found) == CANDIDATES_MAX:
-                return found
-            found.append(Candidate(section, mutant, probes.setdefault(mutant.trigger, str(len(found)))))
-    return found
+            if len(candidates) == CANDIDATES_MAX:
+                return candidates
+            # Mutants with the same trigger share a probe, which is named for the index of the first one.
+            probe = probes.setdefault(mutant.trigger, str(len(candidates)))
+            candidates.append(Candidate(section, mutant, probe))
+    return candidates
 
 
 def with_probes(program: Bundle, candidates: Sequence[Candidate]) -> Bundle:
     """Return the program, instrumented with the candidates' probes."""
     for section in (*program.sections, *program.modules):
-        own = (one for one in candidates if one.section is section)
-        if probes := {one.mutant.trigger: one.probe for one in own}:
+        in_section = (candidate for candidate in candidates if candidate.section is section)
+        if probes := {candidate.mutant.trigger: candidate.probe for candidate in in_section}:
             program = _with_source(program, section, instrumented(section.source, probes))
     return program
 
@@ -99,13 +114,22 @@ def with_probes(program: Bundle, candidates: Sequence[Candidate]) -> Bundle:
 def _mutants_of(section: Section) -> Iterator[Mutant]:
     try:
         for mutant in mutants(section.source, KINDS):
-            is_setup = (
-                mutant.kind == Kind.STATEMENT_REMOVED and mutant.function.split(".")[-1] in CONSTRUCTORS
-            )
-            if not is_setup and mutant.before.count("\n") < CHANGED_LINES_MAX:
+            is_in_constructor = mutant.function.split(".")[-1] in CONSTRUCTORS
+            removes_setup = is_in_constructor and mutant.kind == Kind.STATEMENT_REMOVED
+            if not removes_setup and mutant.before.count("\n") < CHANGED_LINES_MAX:
                 yield mutant
     except (SyntaxError, ValueError, RecursionError):  # a scratch cell need not be valid Python
         return
+
+
+def _diff(old: Sequence[str], new: Sequence[str], first_number: int) -> list[DiffLine]:
+    lines: list[DiffLine] = []
+    for tag, old_start, old_end, new_start, new_end in difflib.SequenceMatcher(None, old, new).get_opcodes():
+        sign = " " if tag == "equal" else "-"
+        lines += [(sign, first_number + index, old[index]) for index in range(old_start, old_end)]
+        if tag != "equal":
+            lines += [("+", None, text) for text in new[new_start:new_end]]
+    return lines
 
 
 def _lines_without_comments(source: str) -> list[str]:
@@ -119,7 +143,9 @@ def _lines_without_comments(source: str) -> list[str]:
 
 
 def _with_source(program: Bundle, section: Section, source: str) -> Bundle:
+    """Return the program with a new `source` for one of its sections."""
+
     def changed(sections: Sequence[Section]) -> tuple[Section, ...]:
-        return tuple(replace(one, source=source) if one is section else one for one in sections)
+        return tuple(replace(other, source=source) if other is section else other for other in sections)
 
     return replace(program, sections=changed(program.sections), modules=changed(program.modules))

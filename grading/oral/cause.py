@@ -3,12 +3,17 @@
 A change often takes effect many times before it does any harm. Bisection finds the *decisive* step: if the
 change is switched off just before it, the run no longer fails. Up to that step the two runs are the same, so
 both versions of the code get the same input in the same state.
+
+The failed run is repeated with three versions of the program: the plain *changed* one, an *announced* one
+that prints whenever the change takes effect, and a *switched* one that reverts to the student's *submitted*
+code partway through. A step is one handler call, and its *place* is its index in the run.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from grading.oral.candidates import Candidate
 from grading.oral.contrast import Comparison, Contrast
@@ -34,8 +39,10 @@ from labkit.state.text import readable
 Observe = Callable[[Bundle, Container[int]], Observation]
 """Repeats a failure with a version of the program, and records the state after the calls at some places."""
 
-STATES_BEFORE, STATES_AFTER = 150, 700
-"""States are recorded for this many calls around the decisive step, and before the end of the run."""
+STATES_BEFORE = 150
+"""States are recorded for this many calls before the decisive step, and before the end of the run."""
+STATES_AFTER = 700
+"""States are also recorded for this many calls from the decisive step on."""
 LOOKAHEAD = 30
 """How many calls are searched for a visible difference, starting with the one in which the change is off."""
 
@@ -47,6 +54,7 @@ class Cause:
     run: Observation
     place: int
     contrast: Contrast
+    """What the submitted and the changed code do in this step."""
     values: list[str]
     """The function's arguments and the condition's operands, for each time that the change takes effect."""
     submitted_state: Snapshot
@@ -59,55 +67,102 @@ class Cause:
     """The places, among the log entries that the step applies, of those in which the change takes effect."""
 
 
+class _CallIdentity(NamedTuple):
+    """All that a switched program can use to tell its calls apart."""
+
+    node: str
+    clock_us: int
+    arguments: str
+
+
 def find_cause(program: Bundle, candidate: Candidate, observe: Observe) -> Cause | None:
     """Return the cause of a failure. Return None if it does not recur, or if no step visibly differs."""
     run = observe(candidate.applied_to(program), ())
     if not run.fails:
         return None
-    versions = (candidate.announced_in(program, compares=compares) for compares in (True, False))
-    runs = (observe(version, ()) for version in versions)
-    announced = next((one for one in runs if _outline(one) == _outline(run)), None)
+    announced = _announced_run(program, candidate, observe, like=run)
     if announced is None:
         return None
-    places = _places_of_change(announced)
-    # The switch cannot tell two equal calls at the same instant apart.
-    instants = sorted({_identity(run.calls[at]): at for at in reversed(places)}.values())
+    switch_points = _switch_points(run, _places_of_change(announced))
+    if not switch_points:
+        return None
+    calls = list(switch_points)
+    places = list(switch_points.values())
 
-    def switched_off(count: int, states: Container[int] = ()) -> Observation:
-        calls = [run.calls[at] for at in instants]
-        return observe(candidate.switched_in(program, _limits(calls[:count], calls[count:])), states)
+    def switched_off_after(count: int, states: Container[int] = ()) -> Observation:
+        limits = _limits(on=calls[:count], off=calls[count:])
+        return observe(candidate.switched_in(program, limits), states)
 
     def has_same_failure(count: int) -> bool:
-        other = switched_off(count)
-        return other.fails and _subject(other) == _subject(run)
+        switched = switched_off_after(count)
+        return switched.fails and _harm_identity(switched) == _harm_identity(run)
 
-    if not instants:
+    harmless_count = _harmless_count(len(places), has_same_failure)
+    decisive_place = _start_of_repetition(run, places[: harmless_count + 1])
+
+    # Run both versions once more, and this time record states.
+    window = range(decisive_place, decisive_place + LOOKAHEAD)
+    switched = switched_off_after(places.index(decisive_place), window)
+    recorded = observe(candidate.applied_to(program), _recorded_places(run, decisive_place, places[0]))
+    if not recorded.fails:
         return None
-    count = _harmless_count(len(instants), has_same_failure)
-    count = instants.index(_start_of_repetition(run, instants[: count + 1]))
-    window = range(instants[count], instants[count] + LOOKAHEAD)
-    other = switched_off(count, window)
-    run = observe(candidate.applied_to(program), _recorded_places(run, window.start, places[0]))
-    return _first_difference(run, other, announced, window) if run.fails else None
+    return _first_difference(recorded, switched, announced, window)
+
+
+def _announced_run(
+    program: Bundle, candidate: Candidate, observe: Observe, like: Observation
+) -> Observation | None:
+    """Return a run of the announced program that behaves `like` the plain changed program, if one does."""
+    # Comparing evaluates a condition twice, which alters the run if the condition has side effects.
+    for compares in (True, False):
+        announced = observe(candidate.announced_in(program, compares=compares), ())
+        if _behaviour(announced) == _behaviour(like):
+            return announced
+    return None
+
+
+def _switch_points(run: Observation, places: Sequence[int]) -> dict[_CallIdentity, int]:
+    """Map the calls at `places` to their place. Of equal calls at one instant, only the first counts."""
+    points: dict[_CallIdentity, int] = {}
+    for place in places:
+        call = run.calls[place]
+        identity = _CallIdentity(call.event.node, call.clock_us or 0, arguments_text(call.event))
+        points.setdefault(identity, place)
+    return points
 
 
 def _first_difference(
-    run: Observation, other: Observation, announced: Observation, window: range
+    run: Observation, switched: Observation, announced: Observation, window: range
 ) -> Cause | None:
-    """Compare the changed program's `run` with the `other`, in which the change is off from `window` on."""
+    """Compare the changed program's `run` with one in which the change is `switched` off from `window` on."""
     places = _places_of_change(announced)
     background = run.background()
-    comparison = Comparison(SheetWording(run.harm.value if run.harm else ""), background)
-    for place, (changed, submitted) in enumerate(zip(run.calls, other.calls, strict=False)):
-        if changed.event != submitted.event:
+    written = run.harm.value if run.harm else ""
+    comparison = Comparison(SheetWording(written), background)
+
+    for place, (changed, submitted) in enumerate(zip(run.calls, switched.calls, strict=False)):
+        if changed.event != submitted.event:  # the runs have diverged
             return None
-        takes_effect = place in window and place in places
-        if takes_effect and (found := comparison.contrast(changed, submitted, run.calls[:place])):
-            found["later"] = comparison.later_difference(run.calls[place:], other.calls[place:])
-            call = announced.calls[place]
-            entries = _entries_with_change(call, background) if background else {}
-            values = _values(call.reports, _named_in_row(call, list(entries.values())))
-            return Cause(run, place, found, values, submitted.state, places[0], other.passes, list(entries))
+        if place not in window or place not in places:
+            continue
+        contrast = comparison.contrast(changed, submitted, run.calls[:place])
+        if contrast is None:
+            continue
+
+        contrast["later"] = comparison.later_difference(run.calls[place:], switched.calls[place:])
+        call = announced.calls[place]
+        entries = _entries_with_change(call, background) if background else {}
+        already_shown = _named_in_row(call, list(entries.values()))
+        return Cause(
+            run=run,
+            place=place,
+            contrast=contrast,
+            values=_values(call.reports, already_shown),
+            submitted_state=submitted.state,
+            first_place=places[0],
+            is_decisive=switched.passes,
+            entries=list(entries),
+        )
     return None
 
 
@@ -116,15 +171,18 @@ def _places_of_change(announced: Observation) -> list[int]:
 
 
 def _entries_with_change(call: Call, background: Background) -> dict[int, object]:
-    """Return the entries during whose application the change takes effect, by their place in the call."""
+    """Return the log entries in whose application the change takes effect, by their index in the call.
+
+    This is for programs that run on a replicated log from the lab, which `background` describes.
+    """
     applied: list[object] = []
-    found = {}
+    affected = {}
     for effect in background.foreground(call.event, events_of(call.output, call.event.node)).effects:
         if effect.kind == "apply":
             applied += effect.data
         elif applied and effect.kind == "print" and effect.data.strip() == TAKES_EFFECT:
-            found[len(applied) - 1] = applied[-1]
-    return found
+            affected[len(applied) - 1] = applied[-1]
+    return affected
 
 
 def _named_in_row(call: Call, entries: Sequence[object]) -> set[str]:
@@ -134,34 +192,46 @@ def _named_in_row(call: Call, entries: Sequence[object]) -> set[str]:
     return {readable(value, RECEIVED_MAX) for value in entries or (call.event.peer, call.event.data)}
 
 
-def _identity(call: Call) -> tuple[str, int, str]:
-    return call.event.node, call.clock_us or 0, arguments_text(call.event)
+def _limits(on: Sequence[_CallIdentity], off: Sequence[_CallIdentity]) -> Limits:
+    """Return the limits that leave the change on in the calls `on`, but not in the later calls `off`."""
+    last_times = {call.node: call.clock_us for call in on}
+    limits = {}
+    for node, last_us in last_times.items():
+        simultaneous = [call.arguments for call in off if call.node == node and call.clock_us == last_us]
+        limits[node] = (last_us, simultaneous)
+    return limits
 
 
-def _limits(on: Sequence[Call], off: Sequence[Call]) -> Limits:
-    last = {call.event.node: call.clock_us or 0 for call in on}
-    ties = [_identity(call) for call in off if last.get(call.event.node) == (call.clock_us or 0)]
-    return {node: (at, [text for id, _, text in ties if id == node]) for node, at in last.items()}
-
-
-def _recorded_places(run: Observation, place: int, first_place: int) -> set[int]:
+def _recorded_places(run: Observation, decisive_place: int, first_place: int) -> set[int]:
     """Choose the calls after which to record the state, which is costly. Idle periods are long."""
-    near = {*range(place - STATES_BEFORE, place + STATES_AFTER), first_place}
-    ends, previous, latest = {*range(len(run.calls) - STATES_BEFORE, len(run.calls))}, {}, dict[str, int]()
-    for at, call in enumerate(run.calls):
-        previous[at], latest[call.event.node] = latest.get(call.event.node, at), at
+    chosen = {first_place}
+    chosen.update(range(decisive_place - STATES_BEFORE, decisive_place + STATES_AFTER))
+    chosen.update(range(len(run.calls) - STATES_BEFORE, len(run.calls)))
+
+    # Add each node's boots, and its last call.
+    latest_of_node: dict[str, int] = {}
+    previous: dict[int, int] = {}
+    for place, call in enumerate(run.calls):
+        previous[place] = latest_of_node.get(call.event.node, place)
+        latest_of_node[call.event.node] = place
         if call.event.kind == "start":
-            near.add(at)
-    chosen = near | ends | {*latest.values()}
-    return chosen | {previous[at] for at in chosen if at in previous}
+            chosen.add(place)
+    chosen.update(latest_of_node.values())
+
+    # The state before a call is the state after its node's previous call.
+    return chosen | {previous[place] for place in chosen if place in previous}
 
 
 def _harmless_count(total: int, fails: Callable[[int], bool]) -> int:
     """Return how often the change can take effect without a failure. It fails after `total` times."""
-    harmless, harmful = 0, total
+    harmless = 0
+    harmful = total
     middle = 1  # the first time is often enough
     while harmful - harmless > 1:
-        harmless, harmful = (harmless, middle) if fails(middle) else (middle, harmful)
+        if fails(middle):
+            harmful = middle
+        else:
+            harmless = middle
         middle = (harmless + harmful) // 2
     return harmless
 
@@ -174,7 +244,9 @@ def _start_of_repetition(run: Observation, places: Sequence[int]) -> int:
     if not (run.harm and run.harm.kind == NO_PROGRESS and run.simulation):
         return places[-1]
     faults = run.simulation.trace.of_kind("crash", "start", "net")
-    since_us = max(faults[-1].time_us or 0, (run.harm.witness and run.harm.witness.invoked_us) or 0)
+    since_us = faults[-1].time_us or 0
+    if run.harm.witness:  # the stuck operation
+        since_us = max(since_us, run.harm.witness.invoked_us or 0)
     last = run.calls[places[-1]].event
 
     def is_alike(place: int) -> bool:
@@ -185,7 +257,7 @@ def _start_of_repetition(run: Observation, places: Sequence[int]) -> int:
     return next(filter(is_alike, places), places[-1])
 
 
-def _subject(run: Observation) -> tuple[object, ...] | None:
+def _harm_identity(run: Observation) -> tuple[object, ...] | None:
     """Identify a run's harm, so that the decisive step causes the very result that the sheet quotes."""
     harm = run.harm
     if harm and harm.kind == WRONG_RESULT and harm.witness:
@@ -193,9 +265,11 @@ def _subject(run: Observation) -> tuple[object, ...] | None:
     return (harm.kind == NO_PROGRESS, harm.value) if harm else None
 
 
-def _outline(run: Observation) -> tuple[object, ...]:
+def _behaviour(run: Observation) -> tuple[object, ...]:
+    """Summarize a run without its prints, for a comparison."""
+    harm_text = run.harm.text if run.harm else None
     calls = [(call.event, call.effects) for call in run.calls]
-    return run.fails, run.harm and run.harm.text, calls
+    return run.fails, harm_text, calls
 
 
 def _values(reports: Sequence[str], known: Container[str]) -> list[str]:
@@ -208,11 +282,14 @@ def _values(reports: Sequence[str], known: Container[str]) -> list[str]:
             arguments = []
         elif report == EVALUATES:
             operands = []
-        elif report.startswith(RECEIVES) and report.partition(" = ")[2] not in known:
-            arguments.append(report.removeprefix(RECEIVES))
+        elif report.startswith(RECEIVES):
+            _, _, value = report.partition(" = ")
+            if value not in known:
+                arguments.append(report.removeprefix(RECEIVES))
         elif report.startswith(READS):
             operands.append(report.removeprefix(READS))
         elif report == TAKES_EFFECT:
             evaluations.append(", ".join(dict.fromkeys(arguments + operands)))
+
     distinct = list(dict.fromkeys(filter(None, evaluations)))
-    return [*distinct[:1], *(f"then {text}" for text in distinct[1:])]
+    return distinct[:1] + [f"then {text}" for text in distinct[1:]]

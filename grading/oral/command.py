@@ -1,4 +1,9 @@
-"""The ``oral`` command: write the sheets for an oral check of each student's project."""
+"""The ``oral`` command: write the sheets for an oral check of each student's project.
+
+A student's sheet shows small *changes* to their own program and asks what can go wrong. Questions from the
+project's *bank* fill it up, and the examiner's sheet has the answers. The search for changes takes minutes,
+so its results are saved. A student who repeats the check gets new questions for that *attempt*.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +15,6 @@ from collections.abc import Iterable, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
 from tqdm import tqdm
 
@@ -28,6 +32,7 @@ from grading.classroom.workers import WorkerLost, map_in_processes
 from grading.content.course import CourseLab, open_lab
 from grading.lms.roster import Roster
 from grading.oral.bank import SHEET_QUESTIONS, Bank, Question, read_bank
+from grading.oral.candidates import FunctionLine
 from grading.oral.preparation import Prepared, Preparer, Task, attempt_names
 from grading.oral.sheets import sheet_paths, write_sheets
 from grading.teaching.feedback import display_names, lab_title
@@ -41,7 +46,7 @@ SEARCHES = Path("examiner", ".searches")
 """Where the results are saved. They contain the answers."""
 
 
-def add_to(commands: Any) -> None:
+def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
     """Add ``oral`` to a parser's subcommands."""
     parser = commands.add_parser("oral", help="write questions about each student's project, with answers")
     add = parser.add_argument
@@ -78,42 +83,50 @@ class OralRun:
     settings: Settings
     folder: Path
     teams: dict[str, list[Record]]
+    """The grading record of each member, for the teams that are to get sheets."""
     names: dict[str, str]
+    """Each student's name as it is printed."""
     attempt: int = 1
     written: int = 0
+    """The number of teams whose sheets have been written."""
     short: int = 0
     """The number of teams with too few changes."""
 
     def tasks(self, grades: Path) -> list[Task]:
         """Return a task for each team."""
+        fingerprint = self._fingerprint()
+        return [self._task(student, grades, fingerprint) for student in self.teams]
+
+    def _fingerprint(self) -> str:
+        """Return a digest of the inputs that all searches share: the checks, this code, and the options."""
         code = [*sorted(Path(__file__).parent.glob("*.py")), Path(mutants.__file__)]
-        options = (
-            self.bank.budget,
-            self.bank.skipped_checks,
-            self.bank.synonyms,
-            self.bank.clients,
-            self.settings.limits,
-        )
-        shared = fingerprints.digest(
+        bank = self.bank
+        options = (bank.budget, bank.skipped_checks, bank.synonyms, bank.clients, self.settings.limits)
+        return fingerprints.digest(
             [fingerprints.of_checks(self.lab), *map(Path.read_bytes, code), repr(options)]
         )
-        tasks = []
-        for student, (record, *_) in self.teams.items():
-            location = Location(student, record["assignment"], self.lab.id, submission_folder(grades, record))
-            passed = tuple(check["name"] for _, check in checks_of(record) if check["status"] == "passed")
-            avoided = self._earlier_lines(student)
-            inputs = fingerprints.digest(
-                [shared, self._seed(student), record["digest"], repr(avoided), *passed]
-            )
-            problems = (one["what"] for _, one in checks_of(record) if one["public"] and one["what"])
-            tasks.append(
-                Task(location, record["digest"], passed, next(problems, ""), inputs, self.attempt, avoided)
-            )
-        return tasks
+
+    def _task(self, student: str, grades: Path, fingerprint: str) -> Task:
+        record = self.teams[student][0]
+        location = Location(student, record["assignment"], self.lab.id, submission_folder(grades, record))
+        checks = [check for _, check in checks_of(record)]
+        passed = tuple(check["name"] for check in checks if check["status"] == "passed")
+        problems = (check["what"] for check in checks if check["public"] and check["what"])
+        avoided = self._earlier_lines(student)
+        inputs = [fingerprint, self._seed(student), record["digest"], repr(avoided), *passed]
+        return Task(
+            location=location,
+            digest=record["digest"],
+            passed_checks=passed,
+            problem=next(problems, ""),
+            inputs=fingerprints.digest(inputs),
+            attempt=self.attempt,
+            avoided=avoided,
+        )
 
     def has_sheet(self, student: str, attempt: int) -> bool:
         """Whether a team has an examiner's sheet for that attempt."""
-        return sheet_paths(self.folder, student, attempt)[1].exists()
+        return self._examiner_sheet(student, attempt).exists()
 
     def saved(self, task: Task) -> Prepared | None:
         """Return the result of an earlier search with the same inputs, if there is one."""
@@ -140,24 +153,29 @@ class OralRun:
 
     def write(self, task: Task, prepared: Prepared) -> str:
         """Write a team's sheets, and return a line that describes them."""
-        student, changes = task.location.student, len(prepared["changes"])
+        student = task.location.student
         team = self.teams[student]
-        started = {id for id, check in checks_of(team[0]) if check["points"]}
+        change_count = len(prepared["changes"])
+        started = {milestone for milestone, check in checks_of(team[0]) if check["points"]}
         questions = self.bank.draw(
-            SHEET_QUESTIONS - changes, started, self._seed(student), self._earlier_questions(student)
+            SHEET_QUESTIONS - change_count, started, self._seed(student), self._earlier_questions(student)
         )
-        name = ", ".join(self.names[record["student"]] for record in team)
-        paths, title = sheet_paths(self.folder, student, self.attempt), lab_title(self.lab.name)
-        write_sheets(paths, name, title, prepared, questions, self.attempt)
-        self.written += 1
-        self.short += bool(prepared["shortfall"])
-        members = ", ".join(record["student"] for record in team)
-        line = f"{members}: {counted(changes, 'change')}, {counted(len(questions), 'question')} from the bank"
-        return printable(line + (f"   ! {prepared['shortfall']}" if prepared["shortfall"] else ""))
 
-    def _earlier_lines(self, student: str) -> tuple[tuple[str, str], ...]:
+        name = ", ".join(self.names[record["student"]] for record in team)
+        paths = sheet_paths(self.folder, student, self.attempt)
+        write_sheets(paths, name, lab_title(self.lab.name), prepared, questions, self.attempt)
+        self.written += 1
+
+        members = ", ".join(record["student"] for record in team)
+        contents = f"{counted(change_count, 'change')}, {counted(len(questions), 'question')} from the bank"
+        if prepared["shortfall"]:
+            self.short += 1
+            contents += f"   ! {prepared['shortfall']}"
+        return printable(f"{members}: {contents}")
+
+    def _earlier_lines(self, student: str) -> tuple[FunctionLine, ...]:
         """Return the lines that earlier attempts changed. Their numbers can differ in a new submission."""
-        lines: list[tuple[str, str]] = []
+        lines: list[FunctionLine] = []
         for attempt in range(1, self.attempt):
             path = self._result_path(student, attempt)
             try:
@@ -173,9 +191,13 @@ class OralRun:
         return tuple(lines)
 
     def _earlier_questions(self, student: str) -> list[Question]:
-        paths = (sheet_paths(self.folder, student, attempt)[1] for attempt in range(1, self.attempt))
+        paths = (self._examiner_sheet(student, attempt) for attempt in range(1, self.attempt))
         text = "".join(html.unescape(path.read_text(encoding="utf-8", errors="replace")) for path in paths)
         return [question for question in self.bank.questions if question.text in text]
+
+    def _examiner_sheet(self, student: str, attempt: int) -> Path:
+        _, examiner_sheet = sheet_paths(self.folder, student, attempt)
+        return examiner_sheet
 
     def _seed(self, student: str) -> str:
         return self.settings.seed("oral", self.lab.id, student, *attempt_names(self.attempt))
@@ -184,74 +206,110 @@ class OralRun:
         return self.folder.joinpath(SEARCHES, *attempt_names(attempt or self.attempt), f"{student}.json")
 
 
-def _oral(given: argparse.Namespace) -> int:
-    lab = open_lab(given.lab, given.root)
-    bank, settings = read_bank(lab), read_settings(given.root, given.seed_file, given.settings)
-    if not settings.is_secret:
-        raise CourseError(
-            "Oral checks need the course's secret, or students could compute their questions. Run this "
-            "command in the class folder, pass --seed-file, or create a secret with: labkit-grader init"
-        )
-    records = read_results(given.grades, lab.id, given.student)
-    names = display_names(records, Roster(given.roster) if given.roster else None)
-    chosen = {one_student(students_of(records), text) for text in given.student} or names.keys()
+def _oral(args: argparse.Namespace) -> int:
+    lab = open_lab(args.lab, args.root)
+    bank = read_bank(lab)
+    settings = read_settings(args.root, args.seed_file, args.settings)
+    _require_secret(settings)
+    records = read_results(args.grades, lab.id, args.student)
+    names = display_names(records, Roster(args.roster) if args.roster else None)
+    requested = {one_student(students_of(records), text) for text in args.student}
+    students = requested or set(names)
     _require_sandbox()
-    every_team = {team[0]["student"]: team for team in _teams([one for one in records if "digest" in one])}
-    teams = {
-        first: team for first, team in every_team.items() if any(one["student"] in chosen for one in team)
-    }
-    run = OralRun(lab, bank, settings, given.grades / "oral" / lab.id, dict(teams), names, given.attempt)
+
+    graded = [record for record in records if _has_program(record)]
+    all_teams = {team[0]["student"]: team for team in _teams(graded)}
+    teams = _teams_with(students, all_teams)
+    run = OralRun(lab, bank, settings, args.grades / "oral" / lab.id, dict(teams), names, args.attempt)
+
     # A class can take hours, so lock only the sheets' folder. The grader can run in the meantime.
     with exclusive_run(run.folder):
-        run.discard(run.searched() - every_team.keys())
-        for record in records:
-            if "digest" not in record and record["student"] in chosen:
-                print(printable(f"{record['student']}: no sheets, because no program was graded"))
-        kept = _set_aside(run)
-        _write_all(run, given)
-    short = f" {run.short} of them had too few changes, and got more bank questions." if run.short else ""
-    print(f"Wrote sheets for {run.written} of {counted(len(teams), 'submission')}.{short}")
+        run.discard(run.searched() - all_teams.keys())
+        _report_ungraded(records, students)
+        kept_count = _set_aside(run)
+        pending = _write_unchanged(run, args)
+        _search_and_write(run, pending, args)
+
+    _print_summary(run, len(teams))
+    for line in copy_oral_sheets(settings, lab.id, args.grades):
+        print(printable(line))
+    all_have_sheets = run.written + kept_count >= len(teams)
+    return 0 if teams and all_have_sheets else 1
+
+
+def _has_program(record: Record) -> bool:
+    return "digest" in record
+
+
+def _teams_with(students: set[str], teams: dict[str, list[Record]]) -> dict[str, list[Record]]:
+    """Return the teams that have one of `students` as a member."""
+    selected = {}
+    for name, team in teams.items():
+        if any(record["student"] in students for record in team):
+            selected[name] = team
+    return selected
+
+
+def _report_ungraded(records: Sequence[Record], students: set[str]) -> None:
+    for record in records:
+        if not _has_program(record) and record["student"] in students:
+            print(printable(f"{record['student']}: no sheets, because no program was graded"))
+
+
+def _print_summary(run: OralRun, team_count: int) -> None:
+    summary = f"Wrote sheets for {run.written} of {counted(team_count, 'submission')}."
+    if run.short:
+        summary += f" {run.short} of them had too few changes, and got more bank questions."
+    print(summary)
     if run.written:
         print(f"Show those in {run.folder / 'student'}. The answers are in {run.folder / 'examiner'}.")
-    for line in copy_oral_sheets(settings, lab.id, given.grades):
-        print(printable(line))
-    return int(not teams or run.written + kept < len(teams))
 
 
 def _set_aside(run: OralRun) -> int:
     """Remove the teams that get no new sheets from `run`, and return how many of them keep their old ones."""
-    kept = 0
+    kept_count = 0
     for student in list(run.teams):
-        if missing := [attempt for attempt in range(1, run.attempt) if not run.has_sheet(student, attempt)]:
+        missing = [attempt for attempt in range(1, run.attempt) if not run.has_sheet(student, attempt)]
+        if missing:
             print(
                 printable(f"{student}: no sheets, because attempt {missing[0]} has none. Write those first.")
             )
+            del run.teams[student]
         elif run.has_sheet(student, run.attempt) and run.has_sheet(student, run.attempt + 1):
             print(printable(f"{student}: the sheets are kept, because there is a later attempt"))
-            kept += 1
-        else:
-            continue
-        del run.teams[student]
-    return kept
+            kept_count += 1
+            del run.teams[student]
+    return kept_count
 
 
-def _write_all(run: OralRun, given: argparse.Namespace) -> None:
+def _write_unchanged(run: OralRun, args: argparse.Namespace) -> list[Task]:
+    """Write the sheets whose saved search is still valid. Discard the others, and return their tasks."""
     pending = []
-    for task in run.tasks(given.grades):
-        if not given.force and (saved := run.saved(task)):
-            print(f"{run.write(task, saved)} (unchanged)")
+    for task in run.tasks(args.grades):
+        saved = None if args.force else run.saved(task)
+        if saved:
+            summary = run.write(task, saved)
+            print(f"{summary} (unchanged)")
         else:
             run.discard([task.location.student])
             pending.append(task)
-    if pending:
-        print(f"Searching {counted(len(pending), 'program')}. Each can take a few minutes.", flush=True)
-    submissions = dict.fromkeys(task.location.folder.parent.parent for task in pending)
-    private = [*submissions, given.grades, given.root / "grading", given.root / ".labkit"]
-    private += filter(None, [run.settings.secret_file])
-    preparer = Preparer(given.root, run.lab.id, run.bank, run.settings, tuple(private))
-    results = map_in_processes(preparer.prepare, pending, max(1, min(given.jobs, len(pending))))
+    return pending
+
+
+def _search_and_write(run: OralRun, tasks: list[Task], args: argparse.Namespace) -> None:
+    if tasks:
+        print(f"Searching {counted(len(tasks), 'program')}. Each can take a few minutes.", flush=True)
+
+    submission_roots = dict.fromkeys(task.location.folder.parent.parent for task in tasks)
+    hidden_paths = [*submission_roots, args.grades, args.root / "grading", args.root / ".labkit"]
+    if run.settings.secret_file:
+        hidden_paths.append(run.settings.secret_file)
+    preparer = Preparer(args.root, run.lab.id, run.bank, run.settings, tuple(hidden_paths))
+
+    jobs = max(1, min(args.jobs, len(tasks)))
+    results = map_in_processes(preparer.prepare, tasks, jobs)
     try:
-        with closing(results), progress_bar(len(pending)) as progress:
+        with closing(results), progress_bar(len(tasks)) as progress:
             for task, result in results:
                 if isinstance(result, str):
                     tqdm.write(printable(f"{task.location.student}: no sheets, because {result}"))
@@ -270,6 +328,14 @@ def _teams(records: Sequence[Record]) -> list[list[Record]]:
     for record in sorted(records, key=lambda record: record["student"]):
         teams.setdefault((*authors_of(record), record["digest"]), []).append(record)
     return list(teams.values())
+
+
+def _require_secret(settings: Settings) -> None:
+    if not settings.is_secret:
+        raise CourseError(
+            "Oral checks need the course's secret, or students could compute their questions. Run this "
+            "command in the class folder, pass --seed-file, or create a secret with: labkit-grader init"
+        )
 
 
 def _require_sandbox() -> None:

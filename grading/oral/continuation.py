@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import closing, suppress
+from contextlib import closing
 from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Any
@@ -26,9 +26,17 @@ from labkit.state.text import cut
 
 EVENTS_MAX = 20_000
 """The limit for one run, including its continuation."""
-OUTAGE_MS, SETTLE_MS = 1_000, 1_000
+OUTAGE_MS = 1_000
+SETTLE_MS = 1_000
+"""How long the system runs without faults before a failover."""
 REPAIRED = "the network is reliable from here on"
-KEYS_MAX, SERVERS_MAX, VERDICT_MAX = 6, 3, 300
+"""The note in the trace that marks the end of the network's faults."""
+KEYS_MAX = 6
+"""The number of recently used keys that are read back."""
+SERVERS_MAX = 3
+"""The number of servers that are tried as the one to crash."""
+VERDICT_MAX = 300
+"""The number of characters that are quoted from a check's message."""
 
 
 class Fault(Enum):
@@ -58,9 +66,9 @@ def continuations(servers: Sequence[NodeId]) -> Iterator[Continuation]:
     """Yield the continuations to try, with the simplest first. `servers` starts with the main suspects."""
     yield Continuation()
     yield Continuation(Fault.PROLONGED)
-    yield from (Continuation(Fault.OUTAGE, (id,)) for id in servers[:SERVERS_MAX])
+    yield from (Continuation(Fault.OUTAGE, (server,)) for server in servers[:SERVERS_MAX])
     yield Continuation(Fault.REBOOT, tuple(sorted(servers)))
-    yield from (Continuation(Fault.FAILOVER, (id,)) for id in servers[:SERVERS_MAX])
+    yield from (Continuation(Fault.FAILOVER, (server,)) for server in servers[:SERVERS_MAX])
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,46 +81,53 @@ class Schedule:
 
     def observe(self, program: MeteredProgram, continuation: Continuation) -> Observation:
         """Follow the script and the continuation, and judge what the clients saw."""
-        with program.metered(EVENTS_MAX), closing(_Run(program, self)) as run:
+        with program.metered(EVENTS_MAX), closing(_ContinuedRun(program, self)) as run:
             run.follow(self.script, program.classes)
             stuck = run.continue_with(continuation)
             harm = wrong_read(run.history) or self._wrong_result(run)
             if stuck and continuation.requires_progress and not (harm or run.violation):
                 harm = no_progress(stuck, run.now_us, self.clients.progress_ms, continuation.servers)
             passes = not (harm or run.violation or stuck)
-            return Observation(program.calls, run, harm is not None, passes, harm)
+            return Observation(program.calls, run, fails=harm is not None, passes=passes, harm=harm)
         return Observation(program.calls)  # the run reached a limit
 
-    def _wrong_result(self, run: _Run) -> Harm | None:
+    def _wrong_result(self, run: _ContinuedRun) -> Harm | None:
         """Ask the check's judge about the history. An empty trace keeps it from seeing anything else."""
+        if not self.experiment.judge:
+            return None
         history_only = copy.copy(run)
         history_only.trace = Trace(run.trace.nodes)
-        with suppress(Undecided):
-            if self.experiment.judge and (found := self.experiment.judge(history_only)):
-                witness = next((one for one in found.about if isinstance(one, Operation)), None)
-                verdict = cut(found.claim, VERDICT_MAX).removesuffix(".")
-                return Harm(WRONG_RESULT, f"The check reports: {verdict}.", witness)
-        return None
+        try:
+            violation = self.experiment.judge(history_only)
+        except Undecided:
+            return None
+        if not violation:
+            return None
+
+        witness = next((subject for subject in violation.about if isinstance(subject, Operation)), None)
+        verdict = cut(violation.claim, VERDICT_MAX).removesuffix(".")
+        return Harm(WRONG_RESULT, f"The check reports: {verdict}.", witness)
 
 
-class _Run(ScriptedSimulation):
+class _ContinuedRun(ScriptedSimulation):
     """A simulation without invariants. Only an exception stops it."""
 
     def __init__(self, program: MeteredProgram, schedule: Schedule) -> None:
-        experiment, self._clients = schedule.experiment, schedule.clients
+        experiment = schedule.experiment
+        self._clients = schedule.clients
         super().__init__(program, experiment.system, seed=experiment.seed, link=link_of(schedule.script))
         self.events_max = EVENTS_MAX
         self._writes = 0
 
     def _state(self, key: Any, value: Any, node: NodeId) -> None:
-        """Ignore facts, which may contradict each other."""
+        """Override the simulator's test of a stated fact, so that no invariant can end the run."""
 
     def continue_with(self, continuation: Continuation) -> Operation | None:
         """Run a continuation. Return the operation at which the clients are stuck, if any."""
         fault = continuation.fault
         if fault in (Fault.REBOOT, Fault.OUTAGE):
-            for id in continuation.servers:
-                self.crash(id)
+            for server in continuation.servers:
+                self.crash(server)
         if fault is Fault.OUTAGE:
             self._repair(down=continuation.servers)
         if fault is Fault.PROLONGED:
@@ -127,43 +142,49 @@ class _Run(ScriptedSimulation):
         return self._drain() or self._audit()
 
     def _repair(self, down: Sequence[NodeId] = ()) -> None:
+        """End all faults, and restart the servers except those that are to stay `down`."""
         self._log("note", "", REPAIRED)
         self.heal()
         self.set_link(delay_ms=self._link.delay_ms, loss=0, duplication=0, tail=0, corruption=0)
-        for id, member in self._members.items():
-            self.crash_within(id, None)
-            self.resume(id)
+        for node, member in self._members.items():
+            self.crash_within(node, None)
+            self.resume(node)
             if member.drift_ppm:  # correct the rate without a jump
-                self.set_clock(id, skew_ms=(member.clock_us(self.now_us) - self.now_us + 1) / 1000)
-            if id in self.system.node_ids and id not in down:
-                self.restart(id)
+                self.set_clock(node, skew_ms=(member.clock_us(self.now_us) - self.now_us + 1) / 1000)
+            if node in self.system.node_ids and node not in down:
+                self.restart(node)
 
     def _usable_clients(self) -> list[NodeId]:
-        return [id for id, role in self.system.clients if role in self._clients.roles and self.is_up(id)]
+        roles = self._clients.roles
+        return [client for client, role in self.system.clients if role in roles and self.is_up(client)]
 
     def _write(self) -> None:
-        for id in self._usable_clients()[-1:]:
+        """Let a client append a unique value."""
+        if clients := self._usable_clients():
             self._writes += 1
-            self.invoke(id, "append", self._clients.key, f"new{self._writes}. ")
+            self.invoke(clients[-1], "append", self._clients.key, f"new{self._writes}. ")
 
     def _audit(self) -> Operation | None:
         """Write once, and read the keys twice, so that a lost write can be told from a stale read."""
         self._write()
-        keys = dict.fromkeys([*keys_of(self.history)[:KEYS_MAX], self._clients.key])
-        for id in self._usable_clients()[-1:]:
+        recent_keys = keys_of(self.history)[:KEYS_MAX]
+        keys = dict.fromkeys([*recent_keys, self._clients.key])
+        if clients := self._usable_clients():
             for key in (*keys, *keys):
-                self.invoke(id, "get", key)
+                self.invoke(clients[-1], "get", key)
         return self._drain()
 
     def _drain(self) -> Operation | None:
         """Run until the clients are idle. If none gets a result in time, return the oldest open operation."""
-        members = {id: self._members[id] for id in self._usable_clients()}
+        clients = {node: self._members[node] for node in self._usable_clients()}
 
         def pending() -> int:
-            return sum(len(one.calls) - one.waiting + one.busy for one in members.values())
+            # `waiting` is the index of a client's next operation, and `busy` says that one is in flight.
+            return sum(len(client.calls) - client.waiting + client.busy for client in clients.values())
 
-        while left := pending():
-            self.run_until(lambda: pending() < left, self.now_ms + self._clients.progress_ms)
-            if pending() == left:
-                return next((op for op in self.history if op.client in members and not op.returned_us), None)
+        while pending_before := pending():
+            self.run_until(lambda: pending() < pending_before, self.now_ms + self._clients.progress_ms)
+            if pending() == pending_before:
+                unanswered = (operation for operation in self.history if not operation.returned_us)
+                return next((operation for operation in unanswered if operation.client in clients), None)
         return None

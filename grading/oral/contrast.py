@@ -1,10 +1,17 @@
-"""Contrast what the submitted and the changed code do in one handler call."""
+"""Contrast what the submitted and the changed code do in one handler call.
+
+An oral check asks about a small change to a student's program. The examiner's sheet shows one call twice: as
+*submitted* (``old`` below) and as *changed* (``new``). It lists the call's *effects*, such as sends and
+saves, and the state in which the node ends. Some projects run on a *given log*, a replicated log that the lab
+provides. That log's own work, the *background*, is left out; the rest is the *foreground*.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import chain
 from typing import Any, TypedDict
 
 from grading.oral.runs import Call
@@ -19,6 +26,7 @@ from labkit.state.diff import Change, differences
 from labkit.state.text import brief
 from labkit.state.values import MISSING, fields_of, is_private, is_same
 
+# How many items a sheet lists: of one version's own effects, of shared effects, and of differences in state.
 EFFECTS_SHOWN = 3
 SHARED_SHOWN = 1
 STATE_SHOWN = 3
@@ -55,73 +63,90 @@ class Comparison:
         """
         submitted = _with_same_crash(submitted, changed)
         storage = _storage_of(changed.event.node, earlier)
-        state = self._state_differences(changed, submitted)
+        state_changes = self._state_differences(changed, submitted)
         new = self._effects(changed)
         old = self._effects(submitted)
-        if new == old and not state:  # the change may be in snapshot(), whose result the log saves
-            new = self._effects(changed, _saved_differently(changed, submitted))
-            old = self._effects(submitted, _saved_differently(submitted, changed))
-        if not state and _without_repeated_saves(new, storage) == _without_repeated_saves(old, storage):
-            return None
-        found = self._of_effects(new, old, storage)
-        if self._ending(changed) == self._ending(submitted):
-            found["after"] += self._ending(changed)
-        else:
-            # Each version's crash must come after all of its effects.
-            found["changed"] += found["after"] + self._ending(changed)
-            found["submitted"] += found["after"] + self._ending(submitted)
-            found["after"] = []
-        found["changed"] += self._final_state(state)
-        found["submitted"] += self._final_state([_reversed(change) for change in state])
-        found["attributes"] = list(dict.fromkeys(str(change.path[0]) for change in state))
-        return found
+        if not state_changes:
+            if new == old:  # the change may be in snapshot(), whose result the log saves
+                new = self._effects(changed, _saved_differently(changed, submitted))
+                old = self._effects(submitted, _saved_differently(submitted, changed))
+            if _without_repeated_saves(new, storage) == _without_repeated_saves(old, storage):
+                return None
+
+        contrast = self._contrast_effects(new, old, storage)
+        self._add_crashes(contrast, changed, submitted)
+        if state_changes:
+            contrast["changed"].append(self._final_state(state_changes))
+            contrast["submitted"].append(self._final_state([_reversed(change) for change in state_changes]))
+            contrast["attributes"] = list(dict.fromkeys(str(change.path[0]) for change in state_changes))
+        return contrast
 
     def later_difference(self, changed: Sequence[Call], submitted: Sequence[Call]) -> str:
-        """Describe the first call in which two runs send different messages, unless they start so."""
+        """Describe the first call in which two runs send different messages, unless it is the very first."""
         restarted = set()
-        for place, (new, old) in enumerate(zip(changed, submitted, strict=False)):
+        for index, (new, old) in enumerate(zip(changed, submitted, strict=False)):
             if new.event != old.event:
                 break
-            if sent := self._different_sends(new, old):
+            if difference := self._different_sends(new, old):
+                if index == 0:
+                    return ""
                 when = "after its restart, " if new.event.node in restarted else ""
-                return f"{when}{self._input(new)}: {sent}" if place else ""
-            if place and new.event.kind == "start":
+                return f"{when}{self._input(new)}: {difference}"
+            if index > 0 and new.event.kind == "start":
                 restarted.add(new.event.node)
         return ""
+
+    def _add_crashes(self, contrast: Contrast, changed: Call, submitted: Call) -> None:
+        new_crash = self._crash_texts(changed)
+        old_crash = self._crash_texts(submitted)
+        if new_crash == old_crash:
+            contrast["after"] += new_crash
+            return
+        # Each version's crash must come after all of its effects.
+        contrast["changed"] += contrast["after"] + new_crash
+        contrast["submitted"] += contrast["after"] + old_crash
+        contrast["after"] = []
 
     def _input(self, call: Call) -> str:
         return self.wording.input(self._foreground(call).input, self.background)
 
-    def _foreground(self, call: Call, kept: Sequence[str] = ()) -> Foreground:
+    def _foreground(self, call: Call, log_saves: Sequence[str] = ()) -> Foreground:
         effects = events_of(call.done, call.event.node)
         if self.background:
-            return self.background.foreground(call.event, effects, kept)
-        return Foreground(call.event, effects, 0)
+            return self.background.foreground(call.event, effects, log_saves)
+        return Foreground(call.event, effects, hidden=0)
 
     def _different_sends(self, changed: Call, submitted: Call) -> str:
         new = [effect for effect in self._effects(changed) if effect.kind == "send"]
         old = [effect for effect in self._effects(submitted) if effect.kind == "send"]
-        texts = []
-        for side, sends in ("submitted", _without(old, new)), ("changed", _without(new, old)):
-            if sends:
-                texts.append(f"only as {side}, it {', '.join(self._texts(sends, SHARED_SHOWN))}")
-        return "; ".join([*texts, *self._hidden_differences(_without(new, old), _without(old, new))])
-
-    def _effects(self, call: Call, kept: Sequence[str] = ()) -> list[Event]:
-        """Return a call's own effects, and a given log's saves of the names in `kept`."""
-        shown = self._foreground(call, kept)
-        return list(filter(is_action, own_effects(shown.input, shown.effects)))
-
-    def _of_effects(self, new: list[Event], old: list[Event], storage: Mapping[str, Any]) -> Contrast:
-        start = _shared_length(new, old)
-        end = _shared_length(new[start:][::-1], old[start:][::-1])
-        before = new[:start]
-        after = new[len(new) - end :]
-        new = new[start : len(new) - end]
-        old = old[start : len(old) - end]
         only_new = _without(new, old)
         only_old = _without(old, new)
-        stored = {**storage, **_saved(before)}
+
+        texts = []
+        for version, sends in [("submitted", only_old), ("changed", only_new)]:
+            if sends:
+                actions = ", ".join(self._texts(sends, SHARED_SHOWN))
+                texts.append(f"only as {version}, it {actions}")
+        texts += self._hidden_differences(only_new, only_old)
+        return "; ".join(texts)
+
+    def _effects(self, call: Call, log_saves: Sequence[str] = ()) -> list[Event]:
+        """Return a call's own effects, and a given log's saves of the names in `log_saves`."""
+        shown = self._foreground(call, log_saves)
+        return list(filter(is_action, own_effects(shown.input, shown.effects)))
+
+    def _contrast_effects(self, new: list[Event], old: list[Event], storage: Mapping[str, Any]) -> Contrast:
+        """Split two lists of effects into a common prefix, the differing middles, and a common suffix."""
+        prefix_length = _common_prefix_length(new, old)
+        suffix_length = _common_prefix_length(new[prefix_length:][::-1], old[prefix_length:][::-1])
+        before = new[:prefix_length]
+        after = new[len(new) - suffix_length :]
+        new = new[prefix_length : len(new) - suffix_length]
+        old = old[prefix_length : len(old) - suffix_length]
+
+        only_new = _without(new, old)
+        only_old = _without(old, new)
+        stored = {**storage, **_saved_fields(before)}
         return Contrast(
             before=self._shared(before, storage, leads_to_difference=bool(new or old)),
             submitted=self._texts(old, EFFECTS_SHOWN, only_old, stored),
@@ -131,7 +156,7 @@ class Comparison:
             ],
             after=self._shared(after, {}),
             attributes=[],
-            unsaved=_updated(_saved(only_old), stored),
+            unsaved=_updated_names(_saved_fields(only_old), stored),
             new_messages=[type(effect.data).__name__ for effect in only_new if effect.kind == "send"],
             later="",
         )
@@ -140,9 +165,9 @@ class Comparison:
         self, effects: Sequence[Event], storage: Mapping[str, Any], *, leads_to_difference: bool = False
     ) -> list[str]:
         """Describe effects of both versions. Name a log entry only if the differing effects belong to it."""
-        application = [effect for effect in effects if effect.kind == "apply"][-1:]
-        limit = 0 if application and not leads_to_difference else SHARED_SHOWN
-        return self._texts(effects, limit, application, storage)
+        last_application = [effect for effect in effects if effect.kind == "apply"][-1:]
+        limit = 0 if last_application and not leads_to_difference else SHARED_SHOWN
+        return self._texts(effects, limit, last_application, storage)
 
     def _texts(
         self,
@@ -151,19 +176,26 @@ class Comparison:
         wanted: Sequence[Event] = (),
         storage: Mapping[str, Any] | None = None,
     ) -> list[str]:
+        """Describe up to `limit` effects, preferably the `wanted` ones, and count the others."""
         return [line.text for line in shortened(self.wording.lines(effects, wanted, storage), limit)]
 
-    def _hidden_differences(self, new: Sequence[Event], old: Sequence[Event]) -> Iterator[str]:
-        """Describe the first two messages or saves that differ only in a part that is not printed."""
-        originals = {self._texts([effect], 1)[0]: effect for effect in old if effect.kind in ("send", "save")}
-        for effect in new:
-            original = originals.get(self._texts([effect], 1)[0])
-            if original and (found := changes(_content(original), _content(effect))):
-                texts = [as_words(change) for change in found]
-                yield f"(unlike the submitted {effect.kind}: {joined(texts, self.wording.limit)})"
-                return
+    def _text(self, effect: Event) -> str:
+        return self._texts([effect], limit=1)[0]
 
-    def _ending(self, call: Call) -> list[str]:
+    def _hidden_differences(self, new: Sequence[Event], old: Sequence[Event]) -> list[str]:
+        """Describe the first pair of messages or saves that differ only in a part that is not printed."""
+        originals = {self._text(effect): effect for effect in old if effect.kind in ("send", "save")}
+        for effect in new:
+            original = originals.get(self._text(effect))
+            if original is None:
+                continue
+            texts = [as_words(change) for change in changes(_content(original), _content(effect))]
+            if texts:
+                return [f"(unlike the submitted {effect.kind}: {joined(texts, self.wording.limit)})"]
+        return []
+
+    def _crash_texts(self, call: Call) -> list[str]:
+        """Describe the crash within a call, if there is one, with the effects that it prevents."""
         if call.cut is None:
             return []
         done = self._foreground(call).effects
@@ -171,43 +203,43 @@ class Comparison:
         skipped = list(filter(is_action, intended[len(done) :]))
         if not skipped:
             return ["crashes"]
+
         first, *others = self.wording.lines(skipped)
-        rest = f" (and {counted(sum(line.count for line in others), 'more effect')})" if others else ""
-        return [f"crashes before it {first.text}{rest}"]
+        text = f"crashes before it {first.text}"
+        if others:
+            omitted = sum(line.count for line in others)
+            text += f" (and {counted(omitted, 'more effect')})"
+        return [text]
 
     def _state_differences(self, changed: Call, submitted: Call) -> list[Change]:
-        """Put the affected write first. The attributes take turns, so that none hides another."""
+        """Return how the states after two calls differ, starting with the lost or repeated write."""
         if changed.cut is not None:  # the crash discards the state
             return []
-        found = [
+        shown = [
             change
             for change in differences(submitted.state, changed.state)
-            if self._is_own(changed.state.attributes, change)
+            if self._is_shown(changed.state.attributes, change)
         ]
-        found.sort(key=lambda change: not self.wording.copies_gained(change))
-        seen = Counter[Any]()
+        shown.sort(key=lambda change: not self.wording.copies_gained(change))
+        return _alternating_attributes(shown)
 
-        def turn(change: Change) -> int:
-            seen[change.path[0]] += 1
-            return seen[change.path[0]]
-
-        return sorted(found, key=turn)
-
-    def _is_own(self, attributes: Mapping[str, Any], change: Change) -> bool:
+    def _is_shown(self, attributes: Mapping[str, Any], change: Change) -> bool:
         is_in_log = self.background and self.background.owns_path(attributes, change.path)
         return not (is_in_log or is_private(attributes, change.path))
 
-    def _final_state(self, state: Sequence[Change]) -> list[str]:
-        text = ", ".join(map(self._new_value, state[:STATE_SHOWN]))
-        if others := len(state[STATE_SHOWN:]):
-            text += f" (and {counted(others, 'more difference')})"
-        return [f"ends with {text}"] if state else []
+    def _final_state(self, state_changes: Sequence[Change]) -> str:
+        text = ", ".join(self._new_value(change) for change in state_changes[:STATE_SHOWN])
+        omitted = len(state_changes) - STATE_SHOWN
+        if omitted > 0:
+            text += f" (and {counted(omitted, 'more difference')})"
+        return f"ends with {text}"
 
     def _new_value(self, change: Change) -> str:
         if change.new is MISSING:
             return f"no {change.name}"
         if not change.is_items:
             return f"{change.name} = {self.wording.value(change.new)}"
+        # A collection gained the items in `new`, and lost those in `old`.
         if change.new:
             return f"the extra {self.wording.value(list(change.new))} in {change.name}"
         return f"{counted(len(change.old), 'item')} fewer in {change.name}"
@@ -217,11 +249,23 @@ def lasting(submitted: Snapshot, changed: Snapshot, final: Snapshot) -> list[str
     """Describe the values in which `changed` differs from `submitted`, and which `final` still has."""
     at_end = {change.name: change.new for change in differences(submitted, final)}
     texts = []
-    for change in sorted(differences(submitted, changed), key=lambda change: change.old is not MISSING):
+    additions_first = sorted(differences(submitted, changed), key=lambda change: change.old is not MISSING)
+    for change in additions_first:
         is_value = not (change.is_items or change.new is MISSING or is_private(final.attributes, change.path))
         if is_value and is_same(at_end.get(change.name, MISSING), change.new):
             texts.append(f"{change.name} = {brief(change.new)}")
     return texts
+
+
+def _alternating_attributes(state_changes: Sequence[Change]) -> list[Change]:
+    """Put each attribute's first change before any attribute's second, so that none hides another."""
+    counts: Counter[object] = Counter()
+    rounds: dict[int, list[Change]] = {}
+    for change in state_changes:
+        attribute = change.path[0]
+        counts[attribute] += 1
+        rounds.setdefault(counts[attribute], []).append(change)
+    return list(chain.from_iterable(rounds.values()))
 
 
 def _reversed(change: Change) -> Change:
@@ -229,15 +273,16 @@ def _reversed(change: Change) -> Change:
 
 
 def _content(effect: Event) -> Snapshot:
+    """Return the fields of a save or of a message, in a form that can be diffed."""
     return Snapshot(effect.data if effect.kind == "save" else fields_of(effect.data))
 
 
-def _shared_length(first: Sequence[Event], second: Sequence[Event]) -> int:
+def _common_prefix_length(first: Sequence[Event], second: Sequence[Event]) -> int:
     length = min(len(first), len(second))
-    return next((place for place in range(length) if first[place] != second[place]), length)
+    return next((index for index in range(length) if first[index] != second[index]), length)
 
 
-def _saved(effects: Iterable[Event]) -> dict[str, Any]:
+def _saved_fields(effects: Iterable[Event]) -> dict[str, Any]:
     fields: dict[str, Any] = {}
     for effect in effects:
         if effect.kind == "save":
@@ -249,25 +294,26 @@ def _storage_of(node: str, calls: Iterable[Call]) -> dict[str, Any]:
     storage: dict[str, Any] = {}
     for call in calls:
         if call.event.node == node:
-            storage |= _saved(events_of(call.done, node))
+            storage |= _saved_fields(events_of(call.done, node))
     return storage
 
 
-def _updated(fields: Mapping[str, Any], storage: Mapping[str, Any]) -> list[str]:
+def _updated_names(fields: Mapping[str, Any], storage: Mapping[str, Any]) -> list[str]:
     return [name for name, value in fields.items() if not is_same(storage.get(name, MISSING), value)]
 
 
 def _saved_differently(call: Call, other: Call) -> list[str]:
+    """Return the names that `call` saves, and that `other` does not save with the same value."""
     node = call.event.node
-    return _updated(_storage_of(node, [call]), _storage_of(node, [other]))
+    return _updated_names(_storage_of(node, [call]), _storage_of(node, [other]))
 
 
 def _without_repeated_saves(effects: Sequence[Event], storage: Mapping[str, Any]) -> list[Event]:
-    kept: list[Event] = []
+    remaining: list[Event] = []
     for effect in effects:
-        if effect.kind != "save" or _updated(effect.data, {**storage, **_saved(kept)}):
-            kept.append(effect)
-    return kept
+        if effect.kind != "save" or _updated_names(effect.data, {**storage, **_saved_fields(remaining)}):
+            remaining.append(effect)
+    return remaining
 
 
 def _with_same_crash(submitted: Call, changed: Call) -> Call:
@@ -283,8 +329,9 @@ def _with_same_crash(submitted: Call, changed: Call) -> Call:
 
 
 def _without(effects: Sequence[Event], others: Sequence[Event]) -> list[Event]:
-    left = list(effects)
+    """Return `effects` with one occurrence of each of `others` removed."""
+    remaining = list(effects)
     for effect in others:
-        if effect in left:
-            left.remove(effect)
-    return left
+        if effect in remaining:
+            remaining.remove(effect)
+    return remaining

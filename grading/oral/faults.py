@@ -1,8 +1,13 @@
-"""Describe the faults of a run in the rows of an examiner's sheet."""
+"""Find the faults in a run's trace, and describe them for the examiner's sheet of an oral check.
+
+Faults are crashes, restarts, pauses and changes to the network. Simultaneous ones share a row of the sheet.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from itertools import groupby
 
 from grading.oral.continuation import REPAIRED
 from grading.oral.wording import joined
@@ -10,14 +15,46 @@ from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.trace import Event
 
 FAULT_MAX = 150
+"""The number of characters for one row's faults."""
 FAULT_KINDS = ("crash", "pause", "resume", "net", "note")
+NODE_FAULTS = {"crash": "crash", "start": "restart", "pause": "pause", "resume": "resumption"}
+"""The noun for each kind of fault that affects one node."""
+
+
+@dataclass(frozen=True, eq=False)
+class FaultGroup:
+    """Faults at the same instant. `row` is the index of the first one in the trace."""
+
+    row: int
+    events: list[Event]
+
+    @property
+    def outages(self) -> set[str]:
+        """The nodes that crash or restart."""
+        return {event.node for event in self.events if event.kind in ("crash", "start")}
+
+    @property
+    def only_repairs(self) -> bool:
+        """Whether the events only end faults of the network."""
+        return all(is_repair(event) for event in self.events)
+
+
+def fault_groups(events: Mapping[int, Event], split_at: int) -> list[FaultGroup]:
+    """Group the faults among `events`, which are keyed by trace row. No group spans the row `split_at`."""
+    fault_rows = [row for row, event in events.items() if is_fault(event)]
+    groups = []
+    for _, simultaneous in groupby(fault_rows, key=lambda row: (events[row].time_us, row > split_at)):
+        rows = list(simultaneous)
+        groups.append(FaultGroup(rows[0], [events[row] for row in rows]))
+    return groups
 
 
 def is_fault(event: Event) -> bool:
-    """Whether a sheet lists an event as a fault. A copy of a message shows where it arrives."""
+    """Whether a sheet lists an event as a fault. A duplicated message is shown where it arrives instead."""
     if event.kind == "net":
         return event.data.action not in ("copy", "end copy", "clock", "normal clock")
-    return event.kind in FAULT_KINDS or (event.kind == "start" and event.id > 1)
+    is_restart = event.kind == "start" and event.id > 1  # the id counts the node's boots
+    return event.kind in FAULT_KINDS or is_restart
 
 
 def is_repair(event: Event) -> bool:
@@ -29,18 +66,20 @@ def is_repair(event: Event) -> bool:
 
 def fault_text(events: Iterable[Event]) -> str:
     """Describe simultaneous faults, with crashes and restarts first."""
-    verbs = {"crash": "crash", "start": "restart", "pause": "pause", "resume": "resumption"}
-    groups: dict[str, list[str]] = {}
+    nodes_by_fault: dict[str, list[str]] = {}
+    network_texts: list[str] = []
     is_repaired = False
     for event in events:
         if event.data == REPAIRED:  # this says more than the other changes to the network
-            groups, is_repaired = {text: ids for text, ids in groups.items() if ids} | {REPAIRED: []}, True
-        if event.kind in verbs:
-            groups.setdefault(f"{verbs[event.kind]} of ", []).append(event.node)
+            network_texts = [REPAIRED]
+            is_repaired = True
+        if event.kind in NODE_FAULTS:
+            nodes_by_fault.setdefault(NODE_FAULTS[event.kind], []).append(event.node)
         elif not is_repaired:
-            groups.setdefault(_network_text(event), [])
-    ordered = sorted(groups.items(), key=lambda item: not item[1])
-    return joined([text + ", ".join(ids) for text, ids in ordered], FAULT_MAX)
+            network_texts.append(_network_text(event))
+
+    node_texts = [f"{fault} of {', '.join(nodes)}" for fault, nodes in nodes_by_fault.items()]
+    return joined([*node_texts, *dict.fromkeys(network_texts)], FAULT_MAX)
 
 
 def _network_text(event: Event) -> str:

@@ -13,43 +13,63 @@ from typing import Any, NamedTuple
 from labkit.nodes.history import Operation
 from labkit.state.text import cut, readable
 
-LOST_WRITE, STALE_READ, MISSED_WRITE = "a lost write", "a stale read", "a read that misses a completed write"
-DUPLICATE, WRONG_RESULT, NO_PROGRESS = "a write that takes effect twice", "a wrong result", "no progress"
+# The kinds of harm. Each completes the sentence "A client sees ...".
+LOST_WRITE = "a lost write"
+STALE_READ = "a stale read"
+MISSED_WRITE = "a read that misses a completed write"
+DUPLICATE = "a write that takes effect twice"
+WRONG_RESULT = "a wrong result"
+NO_PROGRESS = "no progress"
+
 RESULT_MAX = 60
+"""The number of characters for a read's result."""
+_SYNONYMS = {"read": "get", "write": "put"}
+_LATER_READS = {
+    STALE_READ: " A later read returns it.",
+    LOST_WRITE: " No later read returns it.",
+    MISSED_WRITE: "",
+}
 
 
 @dataclass(frozen=True, slots=True)
 class Harm:
-    """A failure that a client saw in its operation `witness`. `write` wrote the `value` that is affected."""
+    """A failure that a client saw."""
 
     kind: str
     text: str
+    """The evidence, in sentences for the examiner."""
     witness: Operation | None = None
+    """The operation that got a wrong result, or no result."""
     write: Operation | None = None
+    """The lost or repeated write, if any. It wrote `value` to `key`."""
     value: str = ""
     key: str = ""
 
 
 class _Access(NamedTuple):
-    """An operation on one key, or one step of a transaction."""
+    """An operation on one key, or one step of a transaction. `action` is "get", "put" or "append"."""
 
     operation: Operation
-    f: str
+    action: str
     key: Any
     value: Any
-    result: Any
+    result: Any = None
+
+    @property
+    def result_text(self) -> str:
+        return str(self.result or "")
 
 
 def wrong_read(history: Iterable[Operation]) -> Harm | None:
     """Return the first read that lacks a completed write, or shows an append more than once."""
-    accesses = [one for operation in history for one in _accesses(operation)]
-    reads = [one for one in accesses if one.f == "get" and one.operation.outcome == "ok"]
-    reads.sort(key=lambda one: one.operation.returned or 0)
+    accesses = list(_accesses(history))
+    reads = _completed_reads(accesses)
     for read in reads:
-        writes = [one for one in accesses if one.key == read.key and one.f != "get"]
-        if not all(isinstance(one.value, str | None) for one in writes):
+        writes = [access for access in accesses if access.key == read.key and access.action != "get"]
+        if not all(isinstance(write.value, str | None) for write in writes):
             continue  # the rules look for substrings
-        if harm := _duplicate(read, writes) or _missing(read, writes, reads):
+        harm = _duplicate(read, writes) or _missing(read, writes, reads)
+        if harm:
             return harm
     return None
 
@@ -66,7 +86,7 @@ def no_progress(operation: Operation, now_us: int | None, waited_ms: float, down
 
 def keys_of(history: Iterable[Operation]) -> list[str]:
     """Return the keys that the operations use, with the most recent one first."""
-    keys = [one.key for operation in history for one in _accesses(operation)]
+    keys = [access.key for access in _accesses(history)]
     return list(dict.fromkeys(reversed(keys)))
 
 
@@ -81,77 +101,109 @@ def time_of(time_us: int | None) -> str:
     return f"{(time_us or 0) // 1000:,} ms"
 
 
-def _accesses(operation: Operation) -> Iterator[_Access]:
-    f = operation.f.partition("@")[0]  # "get@n1" is a get that is sent to n1
-    f = {"read": "get", "write": "put"}.get(f, f)
-    if f in ("get", "put", "append"):
-        yield _Access(operation, f, operation.key, operation.value, operation.result)
-    elif f == "txn":
-        results = operation.result if isinstance(operation.result, tuple) else ()
-        for place, (step, key, value) in enumerate(operation.value):
-            if step == "transfer":  # it overwrites two keys with values that are unknown here
-                yield from (_Access(operation, "put", one, None, None) for one in (key, value[0]))
-            elif step != "get" or place < len(results):
-                yield _Access(operation, step, key, value, results[place] if step == "get" else None)
+def _accesses(history: Iterable[Operation]) -> Iterator[_Access]:
+    for operation in history:
+        action = operation.f.partition("@")[0]  # "get@n1" is a get that is sent to n1
+        action = _SYNONYMS.get(action, action)
+        if action in ("get", "put", "append"):
+            yield _Access(operation, action, operation.key, operation.value, operation.result)
+        elif action == "txn":
+            yield from _steps_of(operation)
+
+
+def _steps_of(transaction: Operation) -> Iterator[_Access]:
+    """Yield a transaction's writes, and those of its reads that have a result."""
+    results = transaction.result if isinstance(transaction.result, tuple) else ()
+    for index, (action, key, value) in enumerate(transaction.value):
+        if action == "transfer":  # it overwrites two keys with values that are unknown here
+            other_key = value[0]
+            yield _Access(transaction, "put", key, value=None)
+            yield _Access(transaction, "put", other_key, value=None)
+        elif action != "get":
+            yield _Access(transaction, action, key, value)
+        elif index < len(results):
+            yield _Access(transaction, action, key, value, results[index])
+
+
+def _completed_reads(accesses: Sequence[_Access]) -> list[_Access]:
+    reads = [access for access in accesses if access.action == "get" and access.operation.outcome == "ok"]
+    return sorted(reads, key=lambda read: read.operation.returned or 0)
 
 
 def _duplicate(read: _Access, writes: Sequence[_Access]) -> Harm | None:
-    appends = [one for one in writes if one.f == "append" and one.value]
-    if any(one.value is None for one in writes):
+    """Return the harm if a read shows one of its key's `writes` more than once."""
+    if any(write.value is None for write in writes):  # an unknown value could contain anything
         return None
+    appends = [write for write in writes if write.action == "append" and write.value]
     for write in appends:
-        if _is_unique(write, writes) and (count := str(read.result or "").count(write.value)) > 1:
+        count = read.result_text.count(write.value)
+        if count > 1 and _is_unique(write, writes):
+            result = _shortened_around(write.value, read.result)
             text = (
                 f"{call_of(write.operation)} is the only write of {write.value!r} to that key. "
-                f"{_returned(read, _around(write.value, read.result))}, which contains it {count} times."
+                f"{_describe_read(read, result)}, which contains it {count} times."
             )
             return Harm(DUPLICATE, text, read.operation, write.operation, write.value, write.key)
     return None
 
 
 def _missing(read: _Access, writes: Sequence[_Access], reads: Sequence[_Access]) -> Harm | None:
-    missed = [one for one in writes if _is_missed(one, read, writes)]
-    for write in sorted(missed, key=lambda one: not _is_unique(one, writes)):
-        later = [one for one in reads if one.key == read.key and _precedes(read, one)]
-        later = later if _is_unique(write, writes) else []
-        if any(write.value in str(one.result or "") for one in later):
-            kind, ending = STALE_READ, " A later read returns it."
-        elif any(_is_missed(write, one, writes) for one in later):
-            kind, ending = LOST_WRITE, " No later read returns it."
-        else:
-            kind, ending = MISSED_WRITE, ""
-        text = (
-            f"{call_of(write.operation)} completes at {time_of(write.operation.returned_us)}. "
-            f"{_returned(read, readable(read.result, RESULT_MAX))}, without {write.value!r}.{ending}"
-        )
-        return Harm(kind, text, read.operation, write.operation, write.value, write.key)
-    return None
+    """Return the harm if a read lacks one of its key's `writes`."""
+    missed = [write for write in writes if _is_missed(write, read, writes)]
+    if not missed:
+        return None
+
+    # Only a unique value can be recognized in later reads.
+    unique = [write for write in missed if _is_unique(write, writes)]
+    if unique:
+        write = unique[0]
+        later_reads = [other for other in reads if other.key == read.key and _precedes(read, other)]
+        kind = _kind_of_miss(write, later_reads, writes)
+    else:
+        write = missed[0]
+        kind = MISSED_WRITE
+
+    result = readable(read.result, RESULT_MAX)
+    text = (
+        f"{call_of(write.operation)} completes at {time_of(write.operation.returned_us)}. "
+        f"{_describe_read(read, result)}, without {write.value!r}.{_LATER_READS[kind]}"
+    )
+    return Harm(kind, text, read.operation, write.operation, write.value, write.key)
+
+
+def _kind_of_miss(write: _Access, later_reads: Sequence[_Access], writes: Sequence[_Access]) -> str:
+    if any(write.value in read.result_text for read in later_reads):
+        return STALE_READ
+    if any(_is_missed(write, read, writes) for read in later_reads):
+        return LOST_WRITE
+    return MISSED_WRITE
 
 
 def _is_unique(write: _Access, writes: Sequence[_Access]) -> bool:
     """Whether no other write contains this one's value, as "11;" contains "1;"."""
-    return sum(str(one.value).count(write.value) for one in writes) == 1
+    return sum(str(other.value).count(write.value) for other in writes) == 1
 
 
 def _is_missed(write: _Access, read: _Access, writes: Sequence[_Access]) -> bool:
     """Whether a read lacks an earlier write, although no put can have taken effect between the two."""
-    if not write.value or not _precedes(write, read) or write.value in str(read.result or ""):
+    if not write.value or not _precedes(write, read) or write.value in read.result_text:
         return False
-    puts = (one for one in writes if one.f == "put" and one is not write)
+    puts = (other for other in writes if other.action == "put" and other is not write)
     return all(_precedes(put, write) or _precedes(read, put) for put in puts)
 
 
 def _precedes(first: _Access, second: _Access) -> bool:
+    """Whether `first` completes before `second` is invoked."""
     return first.operation.outcome == "ok" and (first.operation.returned or 0) < second.operation.invoked
 
 
-def _around(value: str, result: object) -> str:
+def _shortened_around(value: str, result: object) -> str:
     """Shorten a result only between the occurrences of `value`."""
     parts = str(result).split(value)
     return repr(value.join(cut(part, RESULT_MAX // 3) for part in parts))
 
 
-def _returned(read: _Access, result: str) -> str:
+def _describe_read(read: _Access, result: str) -> str:
     operation = read.operation
     return (
         f"{operation.client}'s read of {read.key!r}, invoked at {time_of(operation.invoked_us)}, "

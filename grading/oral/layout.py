@@ -1,5 +1,9 @@
 """Shorten the answers of an examiner's sheet to fill two printed pages, or three if they need more.
 
+An answer explains one change to the student's program. It has the diff, the *harm* that a client sees, the
+violated property, and a table of events. In that table, the *decisive* step is the one that causes the
+failure, and its *contrast* says what the code does there with and without the change.
+
 Heights are estimated in lines of text. The constants match the print styles in ``examiner.html``, for the
 width of A4 and the height of US Letter.
 """
@@ -7,14 +11,15 @@ width of A4 and the height of US Letter.
 from __future__ import annotations
 
 import math
-import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import takewhile
 from typing import NamedTuple
 
 from grading.oral.bank import Question
-from grading.oral.candidates import CONTEXT_LINES, DiffLine
+from grading.oral.candidates import CONTEXT_LINES
+from grading.oral.diff_lines import CODE_WIDTH, Code, excerpt
+from grading.oral.diff_lines import marked as marked
 from grading.oral.harm import NO_PROGRESS
 from grading.oral.preparation import ChangeQuestion
 from grading.oral.story import Row
@@ -25,39 +30,56 @@ PAGE_LINES = 60
 """The lines of a page, without some slack at the page break."""
 FIXED_LINES = 14
 """The lines of the title, the introduction and the scale."""
-TEXT_WIDTH = 116
-ROW_WIDTH = 100
-CONTRAST_WIDTH = 86
-CODE_WIDTH = 80
+
+# The lines that headings and margins add to a change, to a question from the bank, and to a table row.
 CHANGE_LINES = 2.6
 QUESTION_LINES = 0.6
 ROW_SPACING = 0.1
-"""The lines for headings and margins."""
-MARK_WIDTHS = {"first": 38, "violation": 14, "decisive": 14}
-ROWS_MAX = 10
-CUTS = (ROWS_MAX, 3), (8, 2), (6, 1), (5, 1)
-"""The numbers of rows and of context lines to which the answers are cut in turn. Essential rows stay."""
+
+# The characters that fit in one line of a paragraph, of a table row, and of the contrast.
+TEXT_WIDTH = 116
+ROW_WIDTH = 100
+CONTRAST_WIDTH = 86
+
+# The characters to allow for the template's own words.
+HARM_LABEL = 18  # "A client sees"
+NO_HARM_NOTE = TEXT_WIDTH + 20  # "Only the violation below was seen. ..."
+PROPERTY_LABEL = 40  # "Violated property: ... The check reports:"
+NO_INVARIANT_NOTE = 35  # "(its scenario need not be the cause)"
+QUESTION_LABEL = 18  # "4. Your design."
+ANSWER_LABEL = 16  # "Model answer."
+MARK_LABELS = {"first": 38, "violation": 14, "decisive": 14}  # the note after a marked row
+
+# The most characters for the values that the changed code reads, and for the check's message.
 VALUES_MAX = 240
 REPORT_MAX = 230
-CODE_MAX = 200
+
+ROWS_MAX = 10
 
 
-class Code(NamedTuple):
-    """A line of a diff. `marked` is the part in which it differs from its counterpart."""
+class AnswerSize(NamedTuple):
+    """The number of an answer's table rows, and of the unchanged lines on each side of its diff."""
 
-    sign: str
-    number: int | None
-    start: str
-    marked: str = ""
-    end: str = ""
+    rows: int
+    context: int
+
+
+SIZES = (
+    AnswerSize(rows=ROWS_MAX, context=3),
+    AnswerSize(rows=8, context=2),
+    AnswerSize(rows=6, context=1),
+    AnswerSize(rows=5, context=1),
+)
+"""The sizes to which the answers are cut in turn, until they fit. Essential rows always stay."""
 
 
 @dataclass
 class Answer:
-    """The printed part of a change's answer."""
+    """The printed part of a change's answer. The template reads its properties."""
 
     change: ChangeQuestion
     context: int = CONTEXT_LINES
+    """The number of unchanged lines on each side of the diff."""
     rows_shown: int = ROWS_MAX
 
     def __post_init__(self) -> None:
@@ -86,10 +108,11 @@ class Answer:
     @property
     def report(self) -> str:
         """The first line of the check's message, unless the harm says the same."""
-        is_about_history = self.change["is_about_history"] and self.change["harm"] not in ("", NO_PROGRESS)
-        if is_about_history:
+        shows_wrong_result = self.change["harm"] not in ("", NO_PROGRESS)
+        if self.change["is_about_history"] and shows_wrong_result:
             return ""
-        return cut(self.change["report"].partition("\n")[0], REPORT_MAX)
+        first_line = self.change["report"].partition("\n")[0]
+        return cut(first_line, REPORT_MAX)
 
     @property
     def follows_violation(self) -> bool:
@@ -100,12 +123,7 @@ class Answer:
     @property
     def diff(self) -> list[Code]:
         """The changed lines with their context, without the common indentation."""
-        lines = self.change["diff"]
-        changed = [place for place, (sign, _, _) in enumerate(lines) if sign != " "] or [0]
-        lines = lines[max(0, changed[0] - self.context) : changed[-1] + self.context + 1]
-        lines = [line for line in lines if line[2].strip()]
-        indent = min((len(text) - len(text.lstrip()) for _, _, text in lines), default=0)
-        return [*map(_shortened, marked([(sign, number, text[indent:]) for sign, number, text in lines]))]
+        return excerpt(self.change["diff"], self.context)
 
     @property
     def rows(self) -> list[tuple[Row, str]]:
@@ -116,86 +134,70 @@ class Answer:
     @property
     def height(self) -> float:
         """The estimated number of lines."""
-        change = self.change
-        harm = change["harm_text"] + change["harm"] if change["harm"] else " " * (TEXT_WIDTH + 20)
-        texts = [f"{harm}{'':18}", f"{change['invariant'] or ' ' * 35}{self.report}{'':40}"]
-        rows = [
-            f"{row['event']}: {results}{'':{MARK_WIDTHS.get(row['mark'], 0)}}" for row, results in self.rows
-        ]
-        code = ["".join(line[2:]) for line in self.diff]
+        row_lengths = [_row_length(row, results) for row, results in self.rows]
+        contrast_lengths = [len(text) for text in self.contrast.values()]
+        code_lengths = [len(line.text) for line in self.diff]
+        note_lines = 0 if self.change["is_first"] else 1  # "The changed code also runs earlier"
         return (
             CHANGE_LINES
-            + _lines(texts, TEXT_WIDTH)
-            + _lines(rows, ROW_WIDTH)
-            + _lines(self.contrast.values(), CONTRAST_WIDTH)
-            + ROW_SPACING * len(rows)
-            + _lines(code, CODE_WIDTH)
-            + (not change["is_first"])
+            + _wrapped_lines([self._harm_length(), self._property_length()], TEXT_WIDTH)
+            + _wrapped_lines(row_lengths, ROW_WIDTH)
+            + _wrapped_lines(contrast_lengths, CONTRAST_WIDTH)
+            + ROW_SPACING * len(row_lengths)
+            + _wrapped_lines(code_lengths, CODE_WIDTH)
+            + note_lines
         )
+
+    def _harm_length(self) -> int:
+        if not self.change["harm"]:
+            return HARM_LABEL + NO_HARM_NOTE
+        return HARM_LABEL + len(self.change["harm"]) + len(self.change["harm_text"])
+
+    def _property_length(self) -> int:
+        invariant = self.change["invariant"]
+        name_length = len(invariant) if invariant else NO_INVARIANT_NOTE
+        return PROPERTY_LABEL + name_length + len(self.report)
 
 
 def fitted(changes: Sequence[ChangeQuestion], questions: Sequence[Question]) -> list[Answer]:
     """Return the answers. Leave out the least relevant rows and the outer lines of code, as far as needed."""
-    taken = FIXED_LINES + sum(map(_question_height, questions))
+    other_lines = FIXED_LINES + sum(_question_height(question) for question in questions)
     for pages in 2, 3:
+        room = pages * PAGE_LINES - other_lines
         answers = [Answer(change) for change in changes]
-        if _shorten(answers, pages * PAGE_LINES - taken):
+        for size in SIZES:
+            _shorten(answers, room, size)
+        if _total_height(answers) <= room:
             break
     return answers
 
 
+def _shorten(answers: Sequence[Answer], room: float, smallest: AnswerSize) -> None:
+    """Shorten the answers in place, until they fit in `room` lines or have reached the `smallest` size."""
+    while answers and _total_height(answers) > room:
+        most_rows = max(answers, key=lambda answer: (answer.has_spare_row, answer.rows_shown))
+        most_context = max(answers, key=lambda answer: answer.context)
+        if most_rows.has_spare_row and most_rows.rows_shown > smallest.rows:
+            most_rows.rows_shown -= 1
+        elif most_context.context > smallest.context:
+            most_context.context -= 1
+        else:
+            return
+
+
+def _total_height(answers: Sequence[Answer]) -> float:
+    return sum(answer.height for answer in answers)
+
+
 def _question_height(question: Question) -> float:
-    return QUESTION_LINES + _lines([f"{'':18}{question.text}", f"{'':16}{question.answer}"], TEXT_WIDTH)
+    lengths = [QUESTION_LABEL + len(question.text), ANSWER_LABEL + len(question.answer)]
+    return QUESTION_LINES + _wrapped_lines(lengths, TEXT_WIDTH)
 
 
-def _shorten(answers: Sequence[Answer], room: float) -> bool:
-    """Shorten the answers in place, and return whether they fit."""
-    for rows_min, context_min in CUTS:
-        while sum(answer.height for answer in answers) > room and answers:
-            longest = max(answers, key=lambda answer: (answer.has_spare_row, answer.rows_shown))
-            widest = max(answers, key=lambda answer: answer.context)
-            if longest.has_spare_row and longest.rows_shown > rows_min:
-                longest.rows_shown -= 1
-            elif widest.context > context_min:
-                widest.context -= 1
-            else:
-                break
-    return sum(answer.height for answer in answers) <= room
+def _row_length(row: Row, results: str) -> int:
+    return len(f"{row['event']}: {results}") + MARK_LABELS.get(row["mark"], 0)
 
 
-def marked(diff: Sequence[DiffLine]) -> list[Code]:
-    """If one line replaces another, mark the part in which they differ."""
-    pair = [text for sign, _, text in diff if sign != " "]
-    is_replacement = [sign for sign, _, _ in diff if sign != " "] == ["-", "+"]
-    if not is_replacement or pair[0] == pair[1]:
-        return [Code(*line) for line in diff]
-    old, new = (re.findall(r"\w+|[<>=!]+|.", text) for text in pair)
-    before = _common_start(old, new)
-    after = _common_start(old[len(before) :][::-1], new[len(before) :][::-1])
-    start, end = len("".join(before)), len("".join(after))
-    return [
-        Code(sign, number, text[:start], text[start : len(text) - end], text[len(text) - end :])
-        if sign != " "
-        else Code(sign, number, text)
-        for sign, number, text in diff
-    ]
-
-
-def _common_start(first: Sequence[str], second: Sequence[str]) -> list[str]:
-    return [
-        token for token, _ in takewhile(lambda pair: pair[0] == pair[1], zip(first, second, strict=False))
-    ]
-
-
-def _shortened(line: Code) -> Code:
-    if len("".join(line[2:])) <= CODE_MAX:
-        return line
-    if not (line.marked or line.end):
-        return line._replace(start=cut(line.start, CODE_WIDTH if line.sign == " " else CODE_MAX))
-    return Code(
-        line.sign, line.number, *(cut(part, CODE_MAX // 3) for part in (line.start, line.marked, line.end))
-    )
-
-
-def _lines(texts: Iterable[str], width: int) -> int:
-    return sum(math.ceil(len(text) / width) or 1 for text in texts)
+def _wrapped_lines(lengths: Iterable[int], width: int) -> int:
+    """Count the lines that paragraphs of these `lengths` take, at `width` characters a line."""
+    return sum(max(1, math.ceil(length / width)) for length in lengths)

@@ -1,4 +1,8 @@
-"""Search one submission for changes, and describe the result as plain JSON that can be saved and resumed."""
+"""Search one submission for changes, and describe the result as plain JSON that can be saved and resumed.
+
+A *change* is a small edit that makes the student's program fail. An oral check asks the student how. The
+*decisive* step is the handler call in which the change causes that failure.
+"""
 
 from __future__ import annotations
 
@@ -17,48 +21,56 @@ from grading.classroom.settings import Settings
 from grading.classroom.submissions import Location, read_submission
 from grading.content.course import CourseLab, open_lab
 from grading.oral.bank import Bank
-from grading.oral.candidates import DiffLine
+from grading.oral.candidates import DiffLine, FunctionLine
 from grading.oral.contrast import Contrast
 from grading.oral.runs import Budget, Outcome, OutOfTime
-from grading.oral.search import SEARCH_SHARE, WANTED, Finding, Search
+from grading.oral.search import WANTED, Finding, Search
 from grading.oral.story import Row
 from grading.untrusted import sandbox
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import judging
+from labkit.judging.verdict import Check
 from labkit.loading.bundle import Bundle
-from labkit.nodes.formatting import cut
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
-from labkit.state.text import brief
+from labkit.state.text import brief, cut
 
 PROBLEM_MAX = 200
 
 
 class ChangeQuestion(TypedDict):
-    """A change and its answer. `invariant` is "" if only the failure message names the property.
-
-    `harm` is the kind of harm that a client saw, or "". `rows` lead from the decisive step to the failure;
-    see ``Cause`` for `contrast` and the three fields after it. `is_about_history` is true if the check's own
-    verdict was already about the clients' results.
-    """
+    """A change and its answer."""
 
     place: str
+    """The name of the changed cell or file."""
     function: str
     kind: str
+    """The kind of change, a value of ``mutants.Kind``."""
     diff: list[DiffLine]
     invariant: str
+    """The violated invariant, or "" if only the failure message names the property."""
     milestone: str
     check: CheckResult
+    """The check that the changed program fails."""
     harm: str
+    """The kind of harm that a client saw, such as "a lost write", or ""."""
     harm_text: str
     rows: list[Row]
+    """The events that lead from the decisive step to the failure."""
     rows_min: int
+    """The number of rows that must be printed."""
     contrast: Contrast
+    """What the code does in the decisive step, with and without the change."""
     values: list[str]
+    """The values that the changed code reads in that step."""
     is_first: bool
+    """Whether the change first takes effect in that step."""
     is_decisive: bool
+    """Whether the run passes if the change is switched off from that step on."""
     violates_at_once: bool
+    """Whether that step itself violates the invariant."""
     is_about_history: bool
+    """Whether the check's own verdict was already about the clients' results."""
     report: str
     """The check's message without its remarks, which could suggest a wrong cause."""
 
@@ -67,10 +79,13 @@ class Prepared(TypedDict):
     """The result of a search. `shortfall` says why there are too few changes, if so."""
 
     inputs: str
+    """A copy of ``Task.inputs``, which tells whether a saved result is still valid."""
     changes: list[ChangeQuestion]
     shortfall: str
     tried: int
+    """The number of changes that were run."""
     events: int
+    """The cost of the search, in simulated events."""
     sources: list[tuple[str, str]]
     """The name and the text of each of the program's cells or files."""
 
@@ -86,7 +101,7 @@ class Task:
     """The message of the first public check that did not pass."""
     inputs: str
     attempt: int = 1
-    avoided: tuple[tuple[str, str], ...] = ()
+    avoided: tuple[FunctionLine, ...] = ()
     """The lines that earlier attempts changed, each with the name of its function."""
 
 
@@ -116,27 +131,38 @@ class Preparer:
             return task, f"the grader failed ({error!r}). Run the command again to retry."
 
     def _prepared(self, task: Task) -> Prepared:
-        lab, wanted = self._lab, (self._lab.public & {*task.passed_checks}) - {*self.bank.skipped_checks}
-        checks = sorted((one for one in lab.checks if one.name in wanted), key=lambda one: one.exercise)
+        lab = self._lab
+        bank = self.bank
+        checks = self._usable_checks(task)
         if not checks:
-            cause = f" (the first one reports: {cut(' '.join(task.problem.split()), PROBLEM_MAX)})"
-            shortfall = "the program passes no public check that could reveal a change" + cause * bool(
-                task.problem
-            )
-            return Prepared(
-                inputs=task.inputs, changes=[], shortfall=shortfall, tried=0, events=0, sources=[]
-            )
+            return _without_checks(task)
+
         submission = read_submission(task.location, lab, self.settings.timezone)
         if answers_digest(submission) != task.digest:
             raise CourseError("the submitted code differs from the code that was graded. Run grade again.")
-        program = work_of(submission, lab).program(checks[-1].exercise)
+        last_milestone = checks[-1].exercise
+        program = work_of(submission, lab).program(last_milestone)
+
         seed = partial(self.settings.seed, "oral", lab.id, submission.student, *attempt_names(task.attempt))
         with judging(lab, "sandbox", self.settings.limits) as judge:
-            bank = self.bank
             search = Search(
                 judge, program, checks, seed, Budget(bank.budget), bank.synonyms, bank.clients, task.avoided
             )
             return searched(search, task.inputs)
+
+    def _usable_checks(self, task: Task) -> list[Check]:
+        """Return the public checks that the program passed and the bank does not skip, by milestone."""
+        names = (self._lab.public & set(task.passed_checks)) - set(self.bank.skipped_checks)
+        checks = [check for check in self._lab.checks if check.name in names]
+        return sorted(checks, key=lambda check: check.exercise)
+
+
+def _without_checks(task: Task) -> Prepared:
+    shortfall = "the program passes no public check that could reveal a change"
+    if task.problem:
+        single_line = " ".join(task.problem.split())
+        shortfall += f" (the first one reports: {cut(single_line, PROBLEM_MAX)})"
+    return Prepared(inputs=task.inputs, changes=[], shortfall=shortfall, tried=0, events=0, sources=[])
 
 
 def attempt_names(attempt: int) -> tuple[str, ...]:
@@ -151,10 +177,10 @@ def searched(search: Search, inputs: str) -> Prepared:
         shortfall = _shortfall(search)
     except OutOfTime:
         shortfall = "the search reached the CPU time limit for a submission"
-    found = sorted(search.found, key=lambda one: one.failure.outcome.scenario.check.exercise)
+    findings = sorted(search.found, key=lambda finding: finding.failure.outcome.scenario.check.exercise)
     return Prepared(
         inputs=inputs,
-        changes=list(map(_question, found)),
+        changes=list(map(_question, findings)),
         shortfall=shortfall,
         tried=len(search.tried),
         events=search.budget.spent,
@@ -176,25 +202,31 @@ def _shortfall(search: Search) -> str:
     if len(search.found) == WANTED:
         return ""
     tried = counted(len(search.tried), "candidate")
-    if search.budget.spent > SEARCH_SHARE * search.budget.events:
+    if search.is_out_of_budget:
         return f"the search used up its budget after {tried}"
     return f"the search tried {tried}, and the checks that the program passes exercise no others"
 
 
 def _question(finding: Finding) -> ChangeQuestion:
-    failure, cause, story = finding.failure, finding.cause, finding.story
-    candidate, check, harm = failure.candidate, failure.outcome.scenario.check, cause.run.harm
+    failure = finding.failure
+    cause = finding.cause
+    story = finding.story
+    candidate = failure.candidate
+    check = failure.outcome.scenario.check
+    harm = cause.run.harm
     violation = failure.outcome.violation
+    # A scenario's own assertion has no name, so its violation carries the check's title.
+    named_violation = violation if violation and violation.rule != check.title else None
     return ChangeQuestion(
         place=candidate.section.name,
         function=candidate.mutant.function,
         kind=candidate.mutant.kind,
         diff=candidate.diff(),
-        invariant=violation.rule if violation and violation.rule != check.title else "",
+        invariant=named_violation.rule if named_violation else "",
         milestone=check.exercise,
         check=_check_result(finding),
         harm=harm.kind if harm else "",
-        harm_text=" ".join(filter(None, [harm.text, story.final_state(), story.cluster()])) if harm else "",
+        harm_text=_harm_text(finding),
         rows=story.rows(),
         rows_min=story.rows_min,
         contrast=cause.contrast,
@@ -202,9 +234,17 @@ def _question(finding: Finding) -> ChangeQuestion:
         is_first=cause.place == cause.first_place,
         is_decisive=cause.is_decisive,
         violates_at_once=story.violates_at_once,
-        is_about_history=violation is not None and not violation.at and violation.rule != check.title,
+        is_about_history=named_violation is not None and not named_violation.at,  # at no single event
         report=_report(failure.outcome),
     )
+
+
+def _harm_text(finding: Finding) -> str:
+    harm = finding.cause.run.harm
+    if harm is None:
+        return ""
+    sentences = [harm.text, finding.story.final_state(), finding.story.cluster()]
+    return " ".join(sentence for sentence in sentences if sentence)
 
 
 def _report(outcome: Outcome) -> str:
@@ -216,23 +256,32 @@ def _report(outcome: Outcome) -> str:
 def _check_result(finding: Finding) -> CheckResult:
     """Describe the check's failure. Its counterexample shows the chosen steps, and replays the scenario."""
     outcome = finding.failure.outcome
-    check, what = outcome.scenario.check, outcome.verdict.what if outcome.verdict else ""
+    check = outcome.scenario.check
+    explanation = outcome.verdict.what if outcome.verdict else ""
     result: CheckResult = {
-        "name": check.name, "title": check.title, "public": True, "status": "failed",
-        "what": what, "source": check.source, "points": 0.0, "max": 0.0,
-    }  # fmt: skip
-    if (replay := outcome.scenario.as_replay()) is None:
+        "name": check.name,
+        "title": check.title,
+        "public": True,
+        "status": "failed",
+        "what": explanation,
+        "source": check.source,
+        "points": 0.0,
+        "max": 0.0,
+    }
+    replay = outcome.scenario.as_replay()
+    if replay is None:
         return result
-    example = replace(
+
+    counterexample = replace(
         replay,
         rule=outcome.violation.rule if outcome.violation else check.title,
-        what=what,
+        what=explanation,
         steps=finding.story.formatted_steps(),
         events=len(finding.cause.run.calls),
         setup={"name": check.name, "broke": False, **replay.setup},  # the last step is not the violation
     )
-    result["counterexample"] = example.encoded()
-    result["messages"] = [brief(one) for one in messages_of(example)]
-    result["file"] = f"{example.name}.json"
-    result["replay"] = f'replay("{check.exercise}", file="{example.name}.json")'
+    result["counterexample"] = counterexample.encoded()
+    result["messages"] = [brief(message) for message in messages_of(counterexample)]
+    result["file"] = f"{counterexample.name}.json"
+    result["replay"] = f'replay("{check.exercise}", file="{counterexample.name}.json")'
     return result

@@ -17,13 +17,17 @@ from grading.authoring.mutants import Span, Trigger, When
 MARK = "labkit-probe-"
 """The start of a probe's output. The probe's name follows."""
 
+# The source of each trigger's condition, about an expression's value or about a comparison's operands. It
+# avoids built-in names, which a program may shadow: ``(0).__class__`` is ``int``.
 ON_VALUE = {When.TRUE: "value", When.FALSE: "not value", When.EXECUTED: "True"}
 ON_OPERANDS = {
     When.EQUAL: "left == right",
     When.LESS: "left.__class__ is right.__class__ is (0).__class__ and left < right",
     When.GREATER: "left.__class__ is right.__class__ is (0).__class__ and left > right",
 }
-"""The source of each condition. It avoids built-in names such as ``type``, which a program may shadow."""
+
+Reports = dict[When, str]
+"""The probes at one place in the code: the source of a print for each condition."""
 
 
 def instrumented(source: str, probes: Mapping[Trigger, str]) -> str:
@@ -32,35 +36,48 @@ def instrumented(source: str, probes: Mapping[Trigger, str]) -> str:
 
 
 class _Instrumenter(ast.NodeTransformer):
+    """Puts prints before the probed statements, and wraps the probed expressions."""
+
     def __init__(self, probes: Mapping[Trigger, str]) -> None:
-        self._reports: defaultdict[tuple[Span, bool], dict[When, str]] = defaultdict(dict)
+        self._at_statement: defaultdict[Span, Reports] = defaultdict(dict)
+        self._at_expression: defaultdict[Span, Reports] = defaultdict(dict)
         for trigger, name in probes.items():
-            self._reports[trigger.span, trigger.is_statement][trigger.when] = f"print({MARK + name!r})"
+            reports_at = self._at_statement if trigger.is_statement else self._at_expression
+            reports_at[trigger.span][trigger.when] = f"print({MARK + name!r})"
 
     def visit(self, node: ast.AST) -> ast.AST | list[ast.stmt]:
         node = self.generic_visit(node)
         if isinstance(node, ast.stmt):
-            reports = self._reports.pop((Span.of(node), True), {})
-            return [*(ast.parse(report).body[0] for report in reports.values()), node]
+            reports = self._at_statement.pop(Span.of(node), {})
+            prints = [ast.parse(report).body[0] for report in reports.values()]
+            return [*prints, node]
         if isinstance(node, ast.expr):
-            return _wrapped(node, self._reports.pop((Span.of(node), False), {}))
+            return _wrapped(node, self._at_expression.pop(Span.of(node), {}))
         return node
 
 
-def _wrapped(node: ast.expr, reports: Mapping[When, str]) -> ast.expr:
-    """Return an expression that evaluates each part of `node` once, reports, and has the same value."""
+def _wrapped(node: ast.expr, reports: Reports) -> ast.expr:
+    """Return an expression that evaluates each part of `node` once, reports, and has the same value.
 
-    def tests(conditions: Mapping[When, str]) -> str:
-        return ", ".join(
-            f"{test} and {reports[when]}" for when, test in conditions.items() if when in reports
-        )
+    For example, ``a < b`` may become::
 
-    if isinstance(node, ast.Compare) and tests(ON_OPERANDS):
+        (lambda left, right: (left == right and print(...), left < right)[-1])(a, b)
+    """
+    operand_reports = _conditional_reports(ON_OPERANDS, reports)
+    if operand_reports and isinstance(node, ast.Compare):
         comparison = ast.unparse(ast.Compare(ast.Name("left"), node.ops, [ast.Name("right")]))
-        node = _call(
-            f"lambda left, right: ({tests(ON_OPERANDS)}, {comparison})[-1]", node.left, *node.comparators
-        )
-    return _call(f"lambda value: ({tests(ON_VALUE)}, value)[-1]", node) if tests(ON_VALUE) else node
+        function = f"lambda left, right: ({operand_reports}, {comparison})[-1]"
+        node = _call(function, node.left, *node.comparators)
+
+    value_reports = _conditional_reports(ON_VALUE, reports)
+    if value_reports:
+        node = _call(f"lambda value: ({value_reports}, value)[-1]", node)
+    return node
+
+
+def _conditional_reports(conditions: Mapping[When, str], reports: Reports) -> str:
+    """Return the source "CONDITION and print(...), ..." for those `conditions` that have a report."""
+    return ", ".join(f"{test} and {reports[when]}" for when, test in conditions.items() if when in reports)
 
 
 def _call(function: str, *arguments: ast.expr) -> ast.expr:

@@ -1,4 +1,9 @@
-"""Describe the results of a step in one row of an examiner's sheet."""
+"""Describe the results of a step in one row of an examiner's sheet.
+
+A *step* is one handler call of a failed run. Its results are its effects (sends, saves, ...), its lost
+messages, and its changes to the node's state. If the failure is a lost or repeated write, a *move* is a
+change in which the state gains or loses the written value. Moves are listed first.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +23,7 @@ from labkit.state.values import is_private, lookup
 RESULTS_MAX = 140
 """The room for a row's results. Its most important effect and change are shown even if they need more."""
 WANTED_MAX = 3
+"""Up to this many effects that concern the failure are shown even if they do not fit."""
 CHANGE_MAX = 60
 """A longer change is only counted, if the step has effects to show."""
 SIZES = (4, 2), (3, 2), (3, 1), (2, 1), (1, 1)
@@ -37,16 +43,18 @@ def results_of(
     """
     wording = SheetWording(value)
     effects = list(filter(is_action, own_effects(step.input, step.effects)))
-    wanted = list(_wanted(effects, clients, entries, wording))
+    wanted = list(_wanted_effects(effects, clients, entries, wording))
     lines = wording.lines(effects, wanted)
-    changes, hidden = _changes(step, attributes, wording)
-    least = min(WANTED_MAX, sum(effect in wanted for effect in effects))
+    changes, unlisted = _ranked_changes(step, attributes, wording)
+    effects_min = min(WANTED_MAX, sum(effect in wanted for effect in effects))
+
     for effect_count, change_count in SIZES:
-        texts = [line.text for line in shortened(lines, max(effect_count, least))]
-        texts += _faults(step)
-        texts += _state(changes, change_count, hidden)
+        texts = [line.text for line in shortened(lines, max(effect_count, effects_min))]
+        texts += _describe_faults(step)
+        texts += _describe_state(changes, change_count, unlisted)
         if len("; ".join(texts)) <= RESULTS_MAX:
             break
+
     if has_states(step):
         return texts or [NO_EFFECT]
     return [*texts, "(state not recorded)"] if texts else [NO_EFFECTS_OR_STATE]
@@ -67,49 +75,68 @@ def moves_in(step: RunStep, wording: SheetWording) -> list[Change]:
     changes = filter(wording.copies_gained, differences(step.state_before, step.state))
     moves = [change for change in changes if not is_private(step.after, change.path)]
     stored = [move for move in moves if _is_stored_string(move, step)]
-    if stored or not moves:
+    if stored:
         return stored
-    keeps_copy = wording.copies_in(dict(step.before)) and wording.copies_in(dict(step.after))
-    return [] if keeps_copy else moves
+    if moves and _keeps_copy(step, wording):
+        return []
+    return moves
+
+
+def _keeps_copy(step: RunStep, wording: SheetWording) -> bool:
+    """Whether the node has the written value somewhere, both before and after the step."""
+    return wording.copies_in(dict(step.before)) > 0 and wording.copies_in(dict(step.after)) > 0
 
 
 def _is_stored_string(change: Change, step: RunStep) -> bool:
+    """Whether a change is to a string in a dict, as the values of a key-value store are."""
     is_in_map = type(lookup(step.after, change.path[:-1])) is dict
     return is_in_map and str in (type(change.old), type(change.new))
 
 
-def _wanted(
+def _wanted_effects(
     effects: Sequence[Event], clients: Container[str], entries: Container[object], wording: SheetWording
 ) -> Iterator[Event]:
     """Yield the replies to `clients` with the entries that cause them, and other relevant entries."""
-    application: list[Event] = []
+    latest_application: list[Event] = []
     for effect in effects:
         if effect.kind == "apply":
-            application = [effect]
-            if effect.data[0] in entries or wording.copies_in(effect.data):
+            latest_application = [effect]
+            entry = effect.data[0]
+            if entry in entries or wording.copies_in(effect.data):
                 yield effect
         elif effect.kind == "send" and effect.peer in clients:
-            yield from application
+            yield from latest_application
             yield effect
 
 
-def _changes(step: RunStep, attributes: Container[str], wording: SheetWording) -> tuple[list[str], int]:
+def _ranked_changes(
+    step: RunStep, attributes: Container[str], wording: SheetWording
+) -> tuple[list[str], int]:
     """Return the descriptions of a step's changes by relevance, and the number of the other changes."""
     if not has_states(step):
         return [], 0
     moves = moves_in(step, wording)
 
-    def is_hidden(change: Change) -> bool:
-        return bool(wording.copies_gained(change))
+    def affects_write(change: Change) -> bool:
+        return wording.copies_gained(change) != 0
 
-    state = state_changes(step.state_before, step.state, is_hidden=is_hidden)
-    others = sorted(state.listed, key=lambda change: attribute_of(change[0]) not in attributes)
-    texts = [text for text in map(as_words, others) if len(text) <= CHANGE_MAX or not step.effects]
-    hidden = state.hidden - len(moves) + len(others) - len(texts)
-    return [_move(move, wording) for move in moves] + texts, hidden
+    state = state_changes(step.state_before, step.state, is_hidden=affects_write)
+    unlisted = state.hidden - len(moves)  # the moves are hidden there, but described here
+    preferred = []
+    others = []
+    for change in state.listed:
+        path, _, _ = change
+        text = as_words(change)
+        if len(text) > CHANGE_MAX and step.effects:
+            unlisted += 1
+        elif attribute_of(path) in attributes:
+            preferred.append(text)
+        else:
+            others.append(text)
+    return [_describe_move(move, wording) for move in moves] + preferred + others, unlisted
 
 
-def _move(change: Change, wording: SheetWording) -> str:
+def _describe_move(change: Change, wording: SheetWording) -> str:
     has_both = wording.copies_in(change.old) and wording.copies_in(change.new)
     copy = "a copy of " if has_both else ""
     if wording.copies_gained(change) > 0:
@@ -118,18 +145,23 @@ def _move(change: Change, wording: SheetWording) -> str:
     return f"{change.name} loses {copy}{wording.written!r}{now}"
 
 
-def _faults(step: RunStep) -> Iterator[str]:
+def _describe_faults(step: RunStep) -> Iterator[str]:
     if step.cut is not None:
         yield "crashes"
-    receivers: dict[str, dict[str, None]] = {}
+    receivers_by_class: dict[str, list[str]] = {}
     for drop in step.lost:
-        receivers.setdefault(type(drop.data).__name__, {})[drop.node] = None
-    for name, ids in receivers.items():
-        yield f"its {name} to {', '.join(ids)} is lost"
+        receivers_by_class.setdefault(type(drop.data).__name__, []).append(drop.node)
+    for message_class, receivers in receivers_by_class.items():
+        names = ", ".join(dict.fromkeys(receivers))
+        yield f"its {message_class} to {names} is lost"
 
 
-def _state(changes: Sequence[str], limit: int, hidden: int) -> list[str]:
-    texts = [", ".join(changes[:limit])] if changes else []
-    if others := hidden + len(changes[limit:]):
-        texts.append(changes_left_out(others))
-    return [f"state: {' '.join(texts)}"] if changes else texts
+def _describe_state(changes: Sequence[str], limit: int, unlisted: int) -> list[str]:
+    """List up to `limit` changes in one text, and count the rest together with the `unlisted` ones."""
+    omitted = unlisted + len(changes[limit:])
+    if not changes:
+        return [changes_left_out(omitted)] if omitted else []
+    text = "state: " + ", ".join(changes[:limit])
+    if omitted:
+        text += f" {changes_left_out(omitted)}"
+    return [text]

@@ -1,4 +1,8 @@
-"""Write the two HTML sheets of an oral check. Every value from a submission is escaped."""
+"""Write the two HTML sheets of an oral check. Every value from a submission is escaped.
+
+The student's sheet shows small changes to their program, and questions from the project's bank. The
+examiner's sheet adds the answers.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,8 @@ from grading.classroom.explanation import counterexample_of
 from grading.classroom.record import CheckResult
 from grading.classroom.report import replacing
 from grading.oral.bank import Question
-from grading.oral.layout import Code, fitted, marked
+from grading.oral.diff_lines import Code, marked
+from grading.oral.layout import fitted
 from grading.oral.preparation import Prepared, attempt_names
 from grading.teaching.feedback import Failure, file_of
 from grading.teaching.pages import render_from
@@ -28,7 +33,7 @@ HEADINGS = {
 
 
 def sheet_paths(folder: Path, student: str, attempt: int = 1) -> tuple[Path, Path]:
-    """Return the paths of the sheet to show and of the examiner's sheet."""
+    """Return the paths of the student's sheet and of the examiner's sheet."""
     name = ".".join((student, *attempt_names(attempt), "html"))
     return folder / "student" / name, folder / "examiner" / name
 
@@ -44,27 +49,29 @@ def write_sheets(
     """Write both sheets. The student's template never receives an answer or a seed."""
     changes = [
         {
-            "heading": HEADINGS[Kind(one["kind"])],
-            "place": one["place"],
-            "function": one["function"],
-            "diff": marked(one["diff"]),
+            "heading": HEADINGS[Kind(change["kind"])],
+            "place": change["place"],
+            "function": change["function"],
+            "diff": marked(change["diff"]),
         }
-        for one in prepared["changes"]
+        for change in prepared["changes"]
     ]
-    shown = {"name": name, "lab": lab, "attempt": attempt, "changes": changes}
-    student = render_from(TEMPLATES, "student.html", **shown, questions=[one.text for one in questions])
-    examiner = render_from(
+    shared = {"name": name, "lab": lab, "attempt": attempt, "changes": changes}
+    student_page = render_from(
+        TEMPLATES, "student.html", **shared, questions=[question.text for question in questions]
+    )
+    examiner_page = render_from(
         TEMPLATES,
         "examiner.html",
-        **shown,
+        **shared,
         prepared=prepared,
         questions=questions,
         answers=fitted(prepared["changes"], questions),
-        failures=[_failure(one["check"]) for one in prepared["changes"]],
+        failures=[_failure(change["check"]) for change in prepared["changes"]],
         sources=[(place, _numbered(source)) for place, source in prepared["sources"]],
         report_style="".join(map(stylesheet, ("base", "report"))),
     )
-    for path, text in zip(paths, (student, examiner), strict=True):
+    for path, text in zip(paths, (student_page, examiner_page), strict=True):
         with replacing(path) as file:
             file.write(text)
 
@@ -74,5 +81,7 @@ def _numbered(source: str) -> list[Code]:
 
 
 def _failure(check: CheckResult) -> Failure:
-    example = counterexample_of(check)
-    return Failure(check, file=file_of(check), views=failure_html(example, None) if example else "")
+    counterexample = counterexample_of(check)
+    file = file_of(check)
+    views = failure_html(counterexample, None) if counterexample else ""
+    return Failure(check, file=file, views=views)

@@ -1,0 +1,91 @@
+"""Record the failures that small changes to a student's program cause, and rate them as oral questions.
+
+A good question needs a fault to go wrong, ends in *harm* that a client sees (such as a lost write), has a
+short explanation, and differs from the other questions. Each shortcoming adds to a failure's *weakness*.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from enum import IntEnum
+from typing import NamedTuple
+
+from grading.oral.candidates import SAVES, Candidate
+from grading.oral.continuation import Continuation, Schedule
+from grading.oral.harm import DUPLICATE, NO_PROGRESS, Harm
+from grading.oral.runs import Outcome
+
+
+class Weakness(IntEnum):
+    """Why a failure is a poorer question. The sum is how many candidates are tried before it is used."""
+
+    ONLY_A_STALL = 20
+    SAME_TOPIC = 25
+    NEEDS_NO_FAULT = 30
+    LONG_STORY = 40
+    SAME_FAILURE = 45
+    NO_HARM = 100
+
+
+class Sequel(NamedTuple):
+    """How to reproduce harm: repeat the failed run's `schedule`, then run the `continuation`."""
+
+    schedule: Schedule
+    continuation: Continuation
+
+
+@dataclass(frozen=True, slots=True)
+class Failure:
+    """A changed program's failed run."""
+
+    candidate: Candidate
+    """The change."""
+    outcome: Outcome
+    property: str
+    """The name of the violated property."""
+    weakness: int = 0
+    """The sum of the weaknesses that do not depend on the other questions."""
+    harm: Harm | None = None
+    sequel: Sequel | None = None
+
+    def weakened(self, weakness: int) -> Failure:
+        """Return this failure with an additional weakness."""
+        return replace(self, weakness=self.weakness + weakness)
+
+    def weakness_beside(self, chosen: Sequence[Failure]) -> int:
+        """Return the total weakness on a sheet that already has the `chosen` failures."""
+        weakness = self.weakness
+        if self.topic() and any(other.topic() == self.topic() for other in chosen):
+            weakness += Weakness.SAME_TOPIC
+        if any(self.resembles(other) for other in chosen):
+            weakness += Weakness.SAME_FAILURE
+        return weakness
+
+    def is_usable_beside(self, chosen: Sequence[Failure]) -> bool:
+        """Whether this makes another question on a sheet that already has the `chosen` failures."""
+        if any(self.candidate.overlaps(other.candidate) for other in chosen):
+            return False
+        similar = [other for other in chosen if self.resembles(other)]
+        if not similar:
+            return True
+        return self.harm is not None and not any(self._shares_function(other) for other in similar)
+
+    def topic(self) -> str:
+        """Return the subject of a question that any program could get, or "" for other questions."""
+        if self.candidate.mutant.kind in SAVES:
+            return "persistence"
+        if self.harm and self.harm.kind in (DUPLICATE, NO_PROGRESS):
+            return self.harm.kind
+        return ""
+
+    def resembles(self, other: Failure) -> bool:
+        """Whether both violate the same property, with the same kind of harm or in the same function."""
+        if self.property != other.property:
+            return False
+        if self.harm is None or other.harm is None:  # unknown harm may be of the same kind
+            return True
+        return self.harm.kind == other.harm.kind or self._shares_function(other)
+
+    def _shares_function(self, other: Failure) -> bool:
+        return self.candidate.mutant.function == other.candidate.mutant.function

@@ -1,0 +1,185 @@
+"""The steps of a failed run, and the landmarks among them that an explanation must mention.
+
+The run is that of a student's program with one small change. A *step* is one handler call, and the *decisive*
+step is the one in which the change causes the failure. *Harm* is a failure that a client sees, such as a lost
+write. Some projects run on a *given log*, a replicated log that the lab provides: a node submits an *entry*
+in one step, and each replica applies it in a later one.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Iterator, Sequence
+from functools import cached_property
+
+from grading.oral.cause import Cause
+from grading.oral.harm import NO_PROGRESS
+from grading.oral.results import has_states
+from grading.oral.runs import Call, Observation
+from grading.oral.wording import SheetWording
+from labkit.diagnosis.run_step import Applied, RunStep
+from labkit.diagnosis.step_recorder import Watched, steps_of
+from labkit.nodes.facts import Violation
+from labkit.nodes.history import Operation
+from labkit.nodes.message import NodeId
+from labkit.nodes.trace import ENDS, events_of
+
+ENTRIES_MAX = 3
+"""How many of its log entries the decisive step names."""
+UNFINISHED_STEPS = 10
+"""This many steps at the end of a run are too late for their consequences to be seen."""
+
+
+class FailureTimeline:
+    """The steps of a failed run. `violation` is the first one that the check saw in the same run."""
+
+    def __init__(self, cause: Cause, violation: Violation | None) -> None:
+        self.cause = cause
+        self.harm = cause.run.harm
+        self.simulation = cause.run.simulation
+        """None for a test of one node."""
+        self.steps = _steps_of(cause.run)
+        self.background = cause.run.background()
+        """Identifies a given log's internal messages and timers, if there is such a log."""
+        self.wording = SheetWording(self.harm.value if self.harm else "")
+
+        self.decisive = self.steps[cause.place]
+        self.first_affected = self.steps[cause.first_place]
+        """The first step in which the change takes effect."""
+        self.violating = self._step_at(violation.at) if violation and violation.at else None
+        """The step that violates an invariant, if a single step does."""
+        self.witness = self._end_of(self.harm.witness) if self.harm else None
+        """The step in which a client gets the wrong result, if any."""
+        self.last = self._last_relevant_step()
+        self.after_decisive = self.steps[cause.place + 1 : self.last.number]
+        """The steps that follow the decisive one, up to and including ``last``."""
+
+        self.servers = self.simulation.system.node_ids if self.simulation else (self.decisive.node,)
+        self.unsaved = cause.contrast["unsaved"]
+        """The names of the values that only the unchanged code saves in the decisive step."""
+
+    @property
+    def is_stalled(self) -> bool:
+        """Whether the harm is that a client never gets a result."""
+        return self.harm is not None and self.harm.kind == NO_PROGRESS
+
+    @cached_property
+    def outline(self) -> list[RunStep]:
+        """The decisive step, then the steps that show the failure, the affected write, and a restart."""
+        outline = [self.decisive]
+        outline += _replying_step(self.witness)
+        if self.violating and self.violating.number <= self.last.number:
+            outline.append(self.violating)
+        if self.harm:
+            outline += _replying_step(self._end_of(self.harm.write))
+        if self.unsaved:  # a missing save shows only after a restart
+            restarts = [step for step in self.later_steps_of_node() if step.is_restart]
+            outline += restarts[:1]
+        outline += self.stalled_attempts()[:2]
+        if not (self.harm or self.violating):
+            outline.append(self.last)
+        return outline
+
+    def later_steps_of_node(self) -> list[RunStep]:
+        """Return the steps that the decisive step's node takes after it, up to the failure."""
+        return [step for step in self.after_decisive if step.node == self.decisive.node]
+
+    def steps_before(self, step: RunStep) -> list[RunStep]:
+        """Return all nodes' steps before `step`."""
+        return self.steps[: step.number - 1]  # step numbers start at 1
+
+    def entries_of(self, step: RunStep) -> list[Applied]:
+        """Return a step's log entries or, for the decisive step, a few that the changed code received."""
+        if step is not self.decisive:
+            return step.applied
+        indexes = [index for index in self.cause.entries if index < len(step.applied)]
+        # Prefer the entries that contain the affected write.
+        indexes.sort(key=lambda index: not self.wording.copies_in(step.applied[index].entry))
+        return [step.applied[index] for index in sorted(indexes[:ENTRIES_MAX])]
+
+    def stalled_attempts(self) -> list[RunStep]:
+        """In a stall, return the last reactions to the stuck client's messages, and the steps that follow."""
+        if self.harm is None or not self.is_stalled:
+            return []
+        client = self.harm.witness.client if self.harm.witness else ""
+        last_quarter = self.steps[len(self.steps) * 3 // 4 : -UNFINISHED_STEPS]
+        latest_by_kind = {_kind_of_reaction(step): step for step in last_quarter if step.event.peer == client}
+
+        # Reactions that change state or lose a message come first.
+        reactions = sorted(
+            latest_by_kind.values(), key=lambda step: not (changed_attributes(step) or step.lost)
+        )
+        attempts = [application_of(step) for step in reactions]
+        following = [step for step in descendants(attempts[:1]) if step.node in self.servers]
+        return attempts + following[:2]
+
+    def _last_relevant_step(self) -> RunStep:
+        if self.witness:
+            return self.witness
+        if self.violating and not self.harm:
+            return self.violating
+        return self.steps[-1]
+
+    def _step_at(self, trace_row: int) -> RunStep:
+        index = bisect_right(self.steps, trace_row, key=lambda step: step.row) - 1
+        return self.steps[max(0, index)]
+
+    def _end_of(self, operation: Operation | None) -> RunStep | None:
+        """Return the client's step in which an operation ends."""
+        if operation is None:
+            return None
+        for step in self.steps:
+            if any(effect.kind in ENDS and effect.id == operation.id for effect in step.effects):
+                return step
+        return None
+
+
+def changed_attributes(step: RunStep) -> frozenset[str]:
+    """Return the attributes that a step changes, if the states before and after it were recorded."""
+    return step.changed if has_states(step) else frozenset()
+
+
+def application_of(step: RunStep) -> RunStep:
+    """If a step only submits an entry to a given log, return the step that applies it; else the step."""
+    effect_kinds = {effect.kind for effect in step.effects}
+    only_submits = effect_kinds == {"submit"} and not changed_attributes(step)
+    return step.deliveries[0] if only_submits and step.deliveries else step
+
+
+def descendants(steps: Sequence[RunStep], depth: int = 3) -> Iterator[RunStep]:
+    """Yield the steps that the messages of `steps` lead to within `depth` hops, breadth first."""
+    for _ in range(depth):
+        steps = [delivery for step in steps for delivery in step.deliveries]
+        yield from steps
+
+
+def _kind_of_reaction(step: RunStep) -> tuple[type, ...]:
+    """Classify a step by the types of its input and of its effects."""
+    effect_types = [type(effect.data) for effect in step.effects]
+    return type(step.event.data), *effect_types
+
+
+def _replying_step(end: RunStep | None) -> list[RunStep]:
+    """Return the server's step, if any, that sent the reply with which an operation ended."""
+    return [end.cause] if end and end.cause else []
+
+
+def _steps_of(run: Observation) -> list[RunStep]:
+    if run.simulation is None:
+        return _steps_without_trace(run.calls)
+    watched = Watched(run.simulation.program, with_states=True)
+    watched.calls = [(call.effects, call.state) for call in run.calls]
+    return steps_of(run.simulation.trace, watched)
+
+
+def _steps_without_trace(calls: Sequence[Call]) -> list[RunStep]:
+    """Build the steps of a test of one node, which has no trace."""
+    steps = []
+    latest: dict[NodeId, RunStep] = {}
+    for index, call in enumerate(calls):
+        node = call.event.node
+        step = RunStep(index + 1, index, call.event, call.effects, call.state, previous=latest.get(node))
+        step.effects = events_of(call.effects, node)
+        steps.append(step)
+        latest[node] = step
+    return steps
