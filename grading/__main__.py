@@ -1,4 +1,7 @@
-"""The grader's command line. The exit status is 0 for success, 1 for a failure, and 2 for bad input."""
+"""The grader's command line. The exit status is 0 for success, 1 for a failure, and 2 for bad input.
+
+The commands for a lab's author are defined here. Each other package adds its own with ``add_to``.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +10,6 @@ import re
 import sys
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
 
 if __name__ == "__main__":  # ``command`` imports this module again, once it handles Ctrl-C
     from grading import command
@@ -48,6 +50,8 @@ from labkit.notebook.course.changes import CHANGED, RELAXED, REWORDED, Change
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.display.console import print_anything, until_pipe_closes
 
+LAB_SEEDS = 200
+"""The default number of seeds for ``soak``, in a lab that is not a project."""
 HOST_HELP = "run answers in a sandbox, in separate processes (the default), or locally in this process"
 
 
@@ -58,11 +62,11 @@ def main(argv: Sequence[str]) -> int:
 
 
 @breakpoints.ignored()
-def _execute(given: argparse.Namespace) -> int:
+def _execute(args: argparse.Namespace) -> int:
     try:
         require_matching_kit()
-        _default_roster(given)
-        return int(given.run(given))
+        _default_roster(args)
+        return int(args.run(args))
     except (AnswersError, CourseError, HostFailed, SourceError) as error:
         print(error, file=sys.stderr)
         return 2
@@ -73,60 +77,77 @@ def _execute(given: argparse.Namespace) -> int:
         return 2
 
 
-def _default_roster(given: argparse.Namespace) -> None:
+def _default_roster(args: argparse.Namespace) -> None:
     """Give a command that takes --roster the one in ``course.toml``, unless the option was passed."""
-    if "roster" in given and given.roster is None:
-        given.roster = configured_roster(given.root, getattr(given, "settings", None))
-        if given.roster:
-            given.is_default_roster = True
-            print(f"Using the roster {given.roster}")
+    if "roster" in args and args.roster is None:
+        args.roster = configured_roster(args.root, getattr(args, "settings", None))
+        if args.roster:
+            args.is_default_roster = True
+            print(f"Using the roster {args.roster}")
 
 
-def _build(given: argparse.Namespace) -> int:
-    ids = given.labs or all_labs(given.root)
-    labs = [open_lab(id[:2] if given.check and _is_notebook(id) else id, given.root) for id in ids]
+def _build(args: argparse.Namespace) -> int:
+    targets = args.labs or all_labs(args.root)
+    labs = [_lab_of(target, args) for target in targets]
     require_no_conflicts(labs)
     require_valid_sources(labs)
-    declared = _declared(given, labs)
+    declared = _declared(args, labs)
+
     problems: list[str] = []
-    for id, lab in zip(ids, labs, strict=True):
-        problems += _build_lab(given, lab, id, declared)
-    if not given.check:
-        _write_pages(given.root)
+    for target, lab in zip(targets, labs, strict=True):
+        problems += _build_lab(args, lab, target, declared)
+    if not args.check:
+        _write_pages(args.root)
+
     for problem in problems:
         print(problem)
-    return int(bool(problems))
+    return 1 if problems else 0
 
 
-def _build_lab(given: argparse.Namespace, lab: CourseLab, id: str, declared: dict[str, Change]) -> list[str]:
-    """Build or verify the lab or notebook `id`, and return the problems."""
-    only = _notebook(lab, id) if _is_notebook(id) else ""
-    problems = list(record(lab)) if given.record else []
-    if given.check:
-        return [*problems, *stale(lab), *both_ways(lab, only)]
+def _lab_of(target: str, args: argparse.Namespace) -> CourseLab:
+    """Open a lab such as "09". With --check, the target may also be one of its notebooks, such as "09b"."""
+    if args.check and _is_notebook(target):
+        return open_lab(target[:2], args.root)
+    return open_lab(target, args.root)
+
+
+def _build_lab(
+    args: argparse.Namespace, lab: CourseLab, target: str, declared: dict[str, Change]
+) -> list[str]:
+    """Build or verify the lab or notebook `target`, and return the problems."""
+    notebook = _notebook(lab, target) if _is_notebook(target) else ""
+    problems = list(record(lab)) if args.record else []
+    if args.check:
+        return [*problems, *stale(lab), *both_ways(lab, notebook)]
     for path in build(lab, declared):
-        print(path.relative_to(given.root))
+        print(path.relative_to(args.root))
     return problems
 
 
 def _write_pages(root: Path) -> None:
+    """Regenerate the documentation that is derived from the labs and the kit."""
     write_map(root)
     write_counts(root)
     if root == ROOT:
         (ROOT / "docs" / "kit.md").write_text(reference(), encoding="utf-8")
 
 
-def _declared(given: argparse.Namespace, labs: Sequence[CourseLab]) -> dict[str, Change]:
+def _declared(args: argparse.Namespace, labs: Sequence[CourseLab]) -> dict[str, Change]:
     """Return the kind of edit declared for each exercise with --reworded, --relaxed or --changed."""
-    stated = [(id, Change(kind)) for kind in (REWORDED, RELAXED) for id in getattr(given, kind, ())]
-    stated += [(id, Change(CHANGED, (note,))) for id, note in getattr(given, CHANGED, ())]
-    if stated and given.check:
+    edits = []
+    for kind in (REWORDED, RELAXED):
+        for exercise in getattr(args, kind, ()):
+            edits.append((exercise, Change(kind)))
+    for exercise, note in getattr(args, CHANGED, ()):
+        edits.append((exercise, Change(CHANGED, (note,))))
+
+    if edits and args.check:
         raise CourseError("--check writes nothing. Build with --reworded, --relaxed or --changed first.")
-    return declarations(labs, stated)
+    return declarations(labs, edits)
 
 
-def _is_notebook(id: str) -> bool:
-    return bool(re.fullmatch(r"\d\d[a-z]", id))
+def _is_notebook(target: str) -> bool:
+    return bool(re.fullmatch(r"\d\d[a-z]", target))
 
 
 def _notebook(lab: CourseLab, prefix: str) -> str:
@@ -137,43 +158,48 @@ def _notebook(lab: CourseLab, prefix: str) -> str:
     raise CourseError(f"lab {lab.id} has no notebook {prefix}; it has {', '.join(names)}")
 
 
-def _new(given: argparse.Namespace) -> int:
-    for path in write_skeleton(given.name, given.root):
-        print(path.relative_to(given.root))
-    return _build(argparse.Namespace(root=given.root, labs=[given.name[:2]], record=False, check=False))
+def _new(args: argparse.Namespace) -> int:
+    for path in write_skeleton(args.name, args.root):
+        print(path.relative_to(args.root))
+    return _build(argparse.Namespace(root=args.root, labs=[args.name[:2]], record=False, check=False))
 
 
-def _try(given: argparse.Namespace) -> int:
-    lab = open_lab(given.lab, given.root)
-    tried = []
-    for one in try_answers(lab, given.answers, host=given.host, seed=given.seed, budget=given.budget):
-        tried.append(one)
-        if not given.json:
-            print(as_line(one), flush=True)
-    if given.json:
-        print(as_json(tried))
-    return int(not all(one.ok for one in tried))
+def _try(args: argparse.Namespace) -> int:
+    """Run the checks on a file of right or wrong answers."""
+    lab = open_lab(args.lab, args.root)
+    results = []
+    for result in try_answers(lab, args.answers, host=args.host, seed=args.seed, budget=args.budget):
+        results.append(result)
+        if not args.json:
+            print(as_line(result), flush=True)
+    if args.json:
+        print(as_json(results))
+    return 0 if all(result.ok for result in results) else 1
 
 
-def _matrix(given: argparse.Namespace) -> int:
-    lab = open_lab(given.lab, given.root)
-    _require_exercises(lab, given.exercises)
-    rejected = kills(lab, given.budget, given.exercises)
-    print("\n".join([matrix(lab, rejected, given.exercises), *late(lab, rejected)]))
+def _matrix(args: argparse.Namespace) -> int:
+    """Show which check rejects which wrong answer."""
+    lab = open_lab(args.lab, args.root)
+    _require_exercises(lab, args.exercises)
+    rejected = kills(lab, args.budget, args.exercises)
+    print("\n".join([matrix(lab, rejected, args.exercises), *late(lab, rejected)]))
     return 0
 
 
-def _mutants(given: argparse.Namespace) -> int:
-    lab = open_lab(given.lab, given.root)
+def _mutants(args: argparse.Namespace) -> int:
+    """List the mutations of the solutions that no check rejects."""
+    lab = open_lab(args.lab, args.root)
     if is_project(lab):
         raise CourseError(
             f"lab {lab.id} is a project, and running its checks on every mutant of a whole program would "
             f"take hours. Plant bugs in its wrong.py, and run: python -m grading project bugs {lab.id}"
         )
-    _require_exercises(lab, given.exercises)
-    for exercise in given.exercises or lab.exercises:
-        for one in survivors(lab, exercise, given.host, given.budget):
-            print(f"{exercise}, line {one.line}: {one.before!r} -> {one.after!r} survives", flush=True)
+    _require_exercises(lab, args.exercises)
+    for exercise in args.exercises or lab.exercises:
+        for mutant in survivors(lab, exercise, args.host, args.budget):
+            print(
+                f"{exercise}, line {mutant.line}: {mutant.before!r} -> {mutant.after!r} survives", flush=True
+            )
     return 0
 
 
@@ -183,15 +209,21 @@ def _require_exercises(lab: CourseLab, exercises: Sequence[str]) -> None:
             raise CourseError(f"lab {lab.id} has no exercise {exercise!r}; it has {', '.join(lab.exercises)}")
 
 
-def _soak(given: argparse.Namespace) -> int:
-    if is_project(open_unbuilt(given.lab, given.root)):
-        lab, seeds = open_project(given.lab, given.root), SEEDS if given.seeds is None else given.seeds
-        return int(bool(soak_project(lab, seeds, given.budget or "public", given.jobs)))
-    lab, seeds = open_lab(given.lab, given.root), 200 if given.seeds is None else given.seeds
-    if given.jobs > 1:
+def _soak(args: argparse.Namespace) -> int:
+    """Run the right answers under many seeds, to find checks that sometimes reject them."""
+    if is_project(open_unbuilt(args.lab, args.root)):
+        project = open_project(args.lab, args.root)
+        seeds = SEEDS if args.seeds is None else args.seeds
+        failures = soak_project(project, seeds, args.budget or "public", args.jobs)
+        return 1 if failures else 0
+
+    lab = open_lab(args.lab, args.root)
+    if args.jobs > 1:
         raise CourseError(f"--jobs is only for projects, and lab {lab.id} is not one")
-    found = soaked(lab, seeds, given.budget or "soak")
-    return int(bool(found + soak_variants(lab, seeds, given.budget or "public")))
+    seeds = LAB_SEEDS if args.seeds is None else args.seeds
+    failures = soaked(lab, seeds, args.budget or "soak")
+    failures += soak_variants(lab, seeds, args.budget or "public")
+    return 1 if failures else 0
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -217,7 +249,7 @@ def _parser() -> argparse.ArgumentParser:
     return parser
 
 
-def _add_build_commands(commands: Any) -> None:
+def _add_build_commands(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
     parser = commands.add_parser("build", help="generate the notebooks from their sources")
     parser.add_argument("labs", nargs="*", metavar="LAB", help="two digits; all labs if none is given")
     parser.add_argument(
@@ -249,7 +281,7 @@ def _add_build_commands(commands: Any) -> None:
     parser.set_defaults(run=_new)
 
 
-def _add_test_commands(commands: Any) -> None:
+def _add_test_commands(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
     parser = commands.add_parser("try", help="run the checks on a file of right or wrong answers")
     parser.add_argument("lab", metavar="LAB", help=LAB_HELP)
     parser.add_argument(
@@ -285,13 +317,13 @@ def _add_test_commands(commands: Any) -> None:
     parser.set_defaults(run=_mutants)
 
 
-def _add_soak_command(commands: Any) -> None:
+def _add_soak_command(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
     parser = commands.add_parser("soak", help="run the right answers under many seeds; resumable")
     parser.add_argument("lab", metavar="LAB", help=LAB_HELP)
     parser.add_argument(
         "--seeds",
         type=int,
-        help=f"the number of base seeds (default: 200, or {SEEDS} for a project); "
+        help=f"the number of base seeds (default: {LAB_SEEDS}, or {SEEDS} for a project); "
         "a project's alternative solutions run under a fifth of them",
     )
     parser.add_argument(

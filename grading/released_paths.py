@@ -13,11 +13,14 @@ _KEPT_THEIR_NAME = {
     "authoring": "answers attempt build claims execute misleading mutants new reference soak",
     "classroom": "grade report settings submissions",
 }
-MOVED = {
+"""For each subpackage, the modules that moved into it from the top level under the same name."""
+_INTO_SUBPACKAGES = {
     f"grading.{module}": f"grading.{package}.{module}"
     for package, modules in _KEPT_THEIR_NAME.items()
     for module in modules.split()
-} | {
+}
+MOVED = {
+    **_INTO_SUBPACKAGES,
     "grading.classroom.nbval_leg": "grading.classroom.nbval_cross_check",
     "grading.lms.tables": "grading.classroom.tables",
     "grading.nbval_leg": "grading.classroom.nbval_cross_check",
@@ -27,6 +30,7 @@ MOVED = {
     "grading.untrusted.remains": "grading.untrusted.leftover_state",
     "grading.untrusted.served": "grading.untrusted.request_loop",
 }
+"""Maps each old import path to the current one."""
 
 
 class _Aliases:

@@ -14,9 +14,10 @@ CGROUP_DELEGATION.md. This file runs as root, and imports only the standard libr
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
+from typing import NamedTuple
 
 CONTROLLERS = ("memory", "cpu", "pids")
 UNIFIED = ""
@@ -33,51 +34,60 @@ class CgroupError(Exception):
     """The hub cannot use cgroups. The message says why."""
 
 
+class _CgroupMount(NamedTuple):
+    """A mount of a cgroup hierarchy. A container may see only a `subtree` of the hierarchy."""
+
+    hierarchy: str
+    """A controller's name, or UNIFIED."""
+    subtree: str
+    mount_point: str
+
+
 def current(root: Path = Path("/")) -> dict[str, Path]:
     """Return this process's cgroup in each mounted hierarchy.
 
     Raises CgroupError if systemd manages the machine and has not delegated the cgroup to this process.
     """
-    paths: dict[str, Path] = {}
-    for line in (root / "proc/self/cgroup").read_text().splitlines():
-        _, controllers, path = line.split(":", 2)
-        paths |= dict.fromkeys(controllers.split(","), Path(path))
-    found = {}
-    for line in (root / "proc/self/mountinfo").read_text(errors="replace").splitlines():
-        mount, _, source = (part.split(" ") for part in line.partition(" - "))
-        names = {"cgroup2": [UNIFIED], "cgroup": source[2].split(",")}.get(source[0], [])
-        for name in names:
-            # A container may see only a subtree, whose path is the mount's fourth field.
-            if name in paths and paths[name].is_relative_to(mount[3]) and ".." not in paths[name].parts:
-                folder = root / mount[4].lstrip("/") / paths[name].relative_to(mount[3])
-                if (folder / "cgroup.procs").exists():
-                    found[name] = folder
-    if (root / "run/systemd/system").is_dir() and not (UNIFIED in found and _is_delegated(found[UNIFIED])):
+    paths = _paths_in_hierarchies(root)
+    folders = {}
+    for mount in _mounts(root):
+        path = paths.get(mount.hierarchy)
+        if path is None or not path.is_relative_to(mount.subtree) or ".." in path.parts:
+            continue
+        folder = root / mount.mount_point.lstrip("/") / path.relative_to(mount.subtree)
+        if (folder / "cgroup.procs").exists():
+            folders[mount.hierarchy] = folder
+
+    has_systemd = (root / "run/systemd/system").is_dir()
+    if has_systemd and not (UNIFIED in folders and _is_delegated(folders[UNIFIED])):
         raise CgroupError("systemd has not delegated a cgroup to the hub")
-    return found
+    return folders
 
 
 def create_parent(name: str, root: Path = Path("/")) -> dict[str, Path]:
     """Create the parent of all students' cgroups, for the controllers that this machine has."""
     parent: dict[str, Path] = {}
     try:
-        own = current(root)
-        in_v2 = (own[UNIFIED] / "cgroup.controllers").read_text().split() if UNIFIED in own else []
-        in_v2 = [controller for controller in CONTROLLERS if controller in in_v2]
-        parent = {
-            one: own[UNIFIED if one in in_v2 else one] / name for one in CONTROLLERS if one in [*in_v2, *own]
-        }
+        hub = current(root)
+        v2_controllers = _v2_controllers(hub)
+        for controller in CONTROLLERS:
+            if controller in v2_controllers:
+                parent[controller] = hub[UNIFIED] / name
+            elif controller in hub:
+                parent[controller] = hub[controller] / name
         if not parent:
             raise CgroupError("no cgroup controller is available")
-        if in_v2:
-            _move_to_leaf(own[UNIFIED])
-            _enable(own[UNIFIED], in_v2)
+
+        if v2_controllers:
+            _move_to_leaf(hub[UNIFIED])
+            _enable(hub[UNIFIED], v2_controllers)
         _create(parent)
-        if in_v2:
-            _enable(own[UNIFIED] / name, in_v2)
+        if v2_controllers:
+            _enable(hub[UNIFIED] / name, v2_controllers)
     except OSError as error:
         remove(parent)
-        raise CgroupError(f"{error.filename or 'cgroups'}: {error.strerror}") from error
+        subject = error.filename or "cgroups"
+        raise CgroupError(f"{subject}: {error.strerror}") from error
     return parent
 
 
@@ -117,6 +127,36 @@ def remove(group: Cgroups) -> None:
                 os.rmdir(folder)
 
 
+def _paths_in_hierarchies(root: Path) -> dict[str, Path]:
+    """Return the path of this process's cgroup within each hierarchy."""
+    paths: dict[str, Path] = {}
+    for line in (root / "proc/self/cgroup").read_text().splitlines():
+        _, controllers, path = line.split(":", 2)
+        paths |= dict.fromkeys(controllers.split(","), Path(path))
+    return paths
+
+
+def _mounts(root: Path) -> Iterator[_CgroupMount]:
+    for line in (root / "proc/self/mountinfo").read_text(errors="replace").splitlines():
+        # The format is: ID PARENT DEVICE SUBTREE MOUNT_POINT ... - TYPE SOURCE OPTIONS
+        mount_fields, _, filesystem_fields = line.partition(" - ")
+        subtree, mount_point = mount_fields.split(" ")[3:5]
+        filesystem, _, options = filesystem_fields.split(" ")[:3]
+        if filesystem == "cgroup2":
+            yield _CgroupMount(UNIFIED, subtree, mount_point)
+        elif filesystem == "cgroup":  # v1 lists the controllers among the options
+            for option in options.split(","):
+                yield _CgroupMount(option, subtree, mount_point)
+
+
+def _v2_controllers(group: Cgroups) -> list[str]:
+    """Return those of CONTROLLERS that the cgroup v2 hierarchy offers."""
+    if UNIFIED not in group:
+        return []
+    available = (group[UNIFIED] / "cgroup.controllers").read_text().split()
+    return [controller for controller in CONTROLLERS if controller in available]
+
+
 def _create(group: Cgroups) -> None:
     remove(group)  # a cgroup left over from a killed hub would still have its old limits
     for folder in dict.fromkeys(group.values()):
@@ -124,16 +164,16 @@ def _create(group: Cgroups) -> None:
         folder.chmod(0o755)  # override the umask: the student's server must read the OOM counter
 
 
-def _move_to_leaf(own: Path) -> None:
-    """Move this process from the cgroup `own` into a child cgroup.
+def _move_to_leaf(folder: Path) -> None:
+    """Move this process from the cgroup `folder` into a child cgroup.
 
     With v2, a non-root cgroup must contain no processes before it can enable controllers for its children.
     """
-    is_root = not (own / "cgroup.type").exists()
-    if not is_root and set((own / "cgroup.procs").read_text().split()) != {str(os.getpid())}:
-        raise CgroupError(f"the hub shares the cgroup {own} with other processes")
-    (own / "labkit-hub").mkdir(exist_ok=True)
-    join({UNIFIED: own / "labkit-hub"})
+    is_root = not (folder / "cgroup.type").exists()
+    if not is_root and set((folder / "cgroup.procs").read_text().split()) != {str(os.getpid())}:
+        raise CgroupError(f"the hub shares the cgroup {folder} with other processes")
+    (folder / "labkit-hub").mkdir(exist_ok=True)
+    join({UNIFIED: folder / "labkit-hub"})
 
 
 def _enable(folder: Path, controllers: Iterable[str]) -> None:
@@ -143,12 +183,16 @@ def _enable(folder: Path, controllers: Iterable[str]) -> None:
 def _limit_memory(folder: Path, limit: int) -> None:
     """Set the memory limit and a swap limit, so that a runaway process cannot fill the swap space."""
     if _is_v2(folder):
-        memory, swap, swap_limit = "memory.max", "memory.swap.max", 0
+        memory_file = "memory.max"
+        swap_file = "memory.swap.max"
+        swap_limit = 0
     else:  # memsw counts memory and swap together, and must be set second
-        memory, swap, swap_limit = "memory.limit_in_bytes", "memory.memsw.limit_in_bytes", limit
-    (folder / memory).write_text(str(limit))
-    if (folder / swap).exists():  # this file exists only if swap accounting is enabled
-        (folder / swap).write_text(str(swap_limit))
+        memory_file = "memory.limit_in_bytes"
+        swap_file = "memory.memsw.limit_in_bytes"
+        swap_limit = limit
+    (folder / memory_file).write_text(str(limit))
+    if (folder / swap_file).exists():  # this file exists only if swap accounting is enabled
+        (folder / swap_file).write_text(str(swap_limit))
 
 
 def _limit_cpu(folder: Path, cores: float) -> None:

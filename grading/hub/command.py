@@ -14,7 +14,6 @@ import ssl
 import subprocess
 import sys
 from pathlib import Path
-from typing import Any
 
 from grading.classroom.adaptation import Adaptation
 from grading.classroom.hint_policy import HintPolicy
@@ -29,88 +28,101 @@ from labkit.notebook.course.lab import CourseError
 PREFIX = Path("/srv/labkit")
 INTERNAL_PORTS = (8001, 8081)
 """The default ports of the proxy's API and of JupyterHub's API. Both listen on loopback."""
-MEMORY_DEFAULT, MEMORY_MIN, MEMORY_MAX = "3G", 512 * 2**20, 1024 * 2**30
+MEMORY_DEFAULT = "3G"
+MEMORY_MIN = 512 * 2**20
+MEMORY_MAX = 1024 * 2**30
+_UNIT_BYTES = {"M": 2**20, "G": 2**30}
 
 
-def add_to(commands: Any) -> None:
+def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
     """Add ``hub`` to the grader's commands."""
     hub = commands.add_parser("hub", help="run a JupyterHub for a class (as root)")
     actions = hub.add_subparsers(required=True)
 
-    one = actions.add_parser("start", help="install or upgrade the hub if necessary, and run it")
-    one.add_argument("--prefix", type=Path, default=PREFIX, help=f"where to install (default: {PREFIX})")
-    one.add_argument(
+    start = actions.add_parser("start", help="install or upgrade the hub if necessary, and run it")
+    start.add_argument("--prefix", type=Path, default=PREFIX, help=f"where to install (default: {PREFIX})")
+    start.add_argument(
         "--labs", nargs="+", default=[], help="labs to release, as in 01-05; a new hub has only 00"
     )
-    one.add_argument("--settings", type=Path, metavar="FILE", help="the course.toml to use")
-    one.add_argument("--ip", default="127.0.0.1", help="the address to listen on (default: loopback)")
-    one.add_argument("--port", type=int, default=8000, help="default: 8000")
-    one.add_argument("--ssl-cert", type=Path, metavar="FILE", help="the TLS certificate chain (PEM)")
-    one.add_argument("--ssl-key", type=Path, metavar="FILE", help="its private key (PEM)")
-    one.add_argument(
+    start.add_argument("--settings", type=Path, metavar="FILE", help="the course.toml to use")
+    start.add_argument("--ip", default="127.0.0.1", help="the address to listen on (default: loopback)")
+    start.add_argument("--port", type=int, default=8000, help="default: 8000")
+    start.add_argument("--ssl-cert", type=Path, metavar="FILE", help="the TLS certificate chain (PEM)")
+    start.add_argument("--ssl-key", type=Path, metavar="FILE", help="its private key (PEM)")
+    start.add_argument(
         "--allow-http", action="store_true", help="allow plain HTTP beyond loopback, behind a TLS proxy"
     )
-    one.add_argument(
+    start.add_argument(
         "--launcher",
         choices=("either", "ray", "subprocess"),
         default="either",
         help="how students' clusters start; subprocess needs less memory (default: Ray if it is available)",
     )
-    one.add_argument(
+    start.add_argument(
         "--idle-minutes",
         type=int,
         default=60,
         metavar="N",
         help="stop idle kernels and servers (default: 60)",
     )
-    one.add_argument(
+    start.add_argument(
         "--memory-limit",
         default=MEMORY_DEFAULT,
         metavar="SIZE",
         help=f"memory for each student, as in 1500M or 2G, or none (default: {MEMORY_DEFAULT})",
     )
-    one.add_argument("--python", help="the Python for a new environment (default: this one, or the system's)")
-    one.add_argument("--install-only", action="store_true", help="install, but do not start")
-    one.set_defaults(run=_start)
+    start.add_argument(
+        "--python", help="the Python for a new environment (default: this one, or the system's)"
+    )
+    start.add_argument("--install-only", action="store_true", help="install, but do not start")
+    start.set_defaults(run=_start)
 
-    one = actions.add_parser(
+    add_users = actions.add_parser(
         "add-users", help="give new or existing accounts access, and print new passwords as CSV"
     )
-    one.add_argument("names", nargs="+", metavar="NAME")
-    one.set_defaults(run=_add_users)
+    add_users.add_argument("names", nargs="+", metavar="NAME")
+    add_users.set_defaults(run=_add_users)
 
 
 def listening_options(given: argparse.Namespace) -> dict[str, str]:
     """Return JupyterHub's URL and TLS files. Raises CourseError if passwords would travel unencrypted."""
-    try:
-        address = ipaddress.ip_address(given.ip)
-    except ValueError:
-        raise CourseError(
-            f"--ip {given.ip!r} is not an IP address. Use 0.0.0.0 for all interfaces."
-        ) from None
+    address = _ip_address(given.ip)
     if not 0 < given.port < 65536 or given.port in INTERNAL_PORTS:
         raise CourseError("--port must be from 1 to 65535, and not 8001 or 8081, which the hub uses itself.")
     if bool(given.ssl_cert) != bool(given.ssl_key):
         raise CourseError("TLS needs both --ssl-cert and --ssl-key.")
+    host = f"[{address}]" if address.version == 6 else address
+
     if given.ssl_cert:
-        try:
-            ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(given.ssl_cert, given.ssl_key, "")
-        except OSError as error:
-            raise CourseError(
-                f"{given.ssl_cert} and {given.ssl_key} are not a PEM certificate "
-                f"and its unencrypted key: {error}"
-            ) from error
-    elif not (address.is_loopback or given.allow_http):
+        _require_certificate(given.ssl_cert, given.ssl_key)
+        return {
+            "url": f"https://{host}:{given.port}/",
+            "ssl_cert": str(given.ssl_cert.absolute()),
+            "ssl_key": str(given.ssl_key.absolute()),
+        }
+
+    if not (address.is_loopback or given.allow_http):
         raise CourseError(
             f"On {address}, passwords would cross the network unencrypted. Add --ssl-cert and --ssl-key, "
             "or --allow-http if a proxy in front of the hub provides TLS."
         )
-    host = f"[{address}]" if address.version == 6 else address
-    files = {
-        name: str(path.absolute()) if (path := getattr(given, name)) else ""
-        for name in ("ssl_cert", "ssl_key")
-    }
-    return {"url": f"{'https' if given.ssl_cert else 'http'}://{host}:{given.port}/", **files}
+    return {"url": f"http://{host}:{given.port}/", "ssl_cert": "", "ssl_key": ""}
+
+
+def _ip_address(text: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
+    try:
+        return ipaddress.ip_address(text)
+    except ValueError:
+        raise CourseError(f"--ip {text!r} is not an IP address. Use 0.0.0.0 for all interfaces.") from None
+
+
+def _require_certificate(certificate: Path, key: Path) -> None:
+    try:
+        ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(certificate, key, password="")
+    except OSError as error:
+        raise CourseError(
+            f"{certificate} and {key} are not a PEM certificate and its unencrypted key: {error}"
+        ) from error
 
 
 def memory_limit(size: str) -> int:
@@ -121,8 +133,9 @@ def memory_limit(size: str) -> int:
     """
     if size.lower() == "none":
         return 0
-    if found := re.fullmatch(r"([0-9]{1,9}(?:\.[0-9]+)?) ?([MG])(?:I?B)?", size.upper()):
-        limit = int(float(found[1]) * {"M": 2**20, "G": 2**30}[found[2]])
+    if match := re.fullmatch(r"([0-9]{1,9}(?:\.[0-9]+)?) ?([MG])(?:I?B)?", size.upper()):
+        number, unit = match.groups()
+        limit = int(float(number) * _UNIT_BYTES[unit])
         if MEMORY_MIN <= limit <= MEMORY_MAX:
             return limit
     raise CourseError(f"--memory-limit must be a size from 512M to 1024G, such as 2G, or none; got {size!r}.")
@@ -133,9 +146,12 @@ def set_up_cgroups(prefix: Path, root: Path = Path("/")) -> dict[str, str]:
     # Derive the cgroup's name from the installation path, so that two hubs on one machine do not collide.
     name = f"labkit-{hashlib.sha256(os.fsencode(prefix)).hexdigest()[:8]}"
     try:
-        parent, reason = cgroups.create_parent(name, root), "a cgroup controller is missing"
+        parent = cgroups.create_parent(name, root)
+        reason = "a cgroup controller is missing"
     except cgroups.CgroupError as error:
-        parent, reason = {}, str(error)
+        parent = {}
+        reason = str(error)
+
     consequences = {
         "memory": "Memory is limited only by polling, so a fast allocation can briefly exceed the limit.",
         "cpu": "CPU is not shared fairly: a student with many busy processes can slow down the others.",
@@ -166,15 +182,16 @@ def release_labs(
         print(f"Warning: the hub keeps its current labs and hints. {conflict}", file=sys.stderr, flush=True)
 
 
-def _start(given: argparse.Namespace) -> int:
+def _start(args: argparse.Namespace) -> int:
     options: dict[str, object] = {
-        **listening_options(given),
-        "memory_limit": memory_limit(given.memory_limit),
+        **listening_options(args),
+        "memory_limit": memory_limit(args.memory_limit),
     }
-    if given.idle_minutes < 1:
+    if args.idle_minutes < 1:
         raise CourseError("--idle-minutes must be at least 1.")
-    adaptation = read_adaptation(ROOT, given.settings)
-    hints = read_hint_policy(ROOT, given.settings)
+    adaptation = read_adaptation(ROOT, args.settings)
+    hints = read_hint_policy(ROOT, args.settings)
+
     _require_root()
     # Import these modules late: they depend on Unix-only modules, and the other commands must run on Windows.
     from grading.hub import accounts, install
@@ -183,26 +200,32 @@ def _start(given: argparse.Namespace) -> int:
     os.umask(0o022)
     accounts.create_group()
     install.require_private_grader()
-    if given.ssl_key and accounts.students_can("-r", given.ssl_key.absolute()):
-        raise CourseError(f"Students could read the TLS key. Run: chmod 600 {given.ssl_key}")
-    layout = install.Layout(given.prefix.resolve())
+    if args.ssl_key and accounts.students_can("-r", args.ssl_key.absolute()):
+        raise CourseError(f"Students could read the TLS key. Run: chmod 600 {args.ssl_key}")
+
+    layout = install.Layout(args.prefix.resolve())
     try:
         install.create_folders(layout)
         _lock(layout.state)
-        if not given.install_only:
-            _require_free_port(given.ip, given.port)
-        release_labs(layout.course, given.labs, hints, adaptation)
+        if not args.install_only:
+            _require_free_port(args.ip, args.port)
+        release_labs(layout.course, args.labs, hints, adaptation)
         install.check_private_course(stored_policy(layout.course))
         proxy = install.install_proxy(layout)
-        install.install_packages(layout, given.python)
-        more = {"proxy": proxy, "group": accounts.GROUP, "launcher": given.launcher, "pid": os.getpid()}
-        options["cgroups"] = {} if given.install_only else set_up_cgroups(layout.prefix)
-        (layout.state / "options.json").write_text(
-            json.dumps({**options, **more, "idle_minutes": given.idle_minutes})
-        )
+        install.install_packages(layout, args.python)
+        options |= {
+            "cgroups": {} if args.install_only else set_up_cgroups(layout.prefix),
+            "proxy": proxy,
+            "group": accounts.GROUP,
+            "launcher": args.launcher,
+            "pid": os.getpid(),
+            "idle_minutes": args.idle_minutes,
+        }
+        (layout.state / "options.json").write_text(json.dumps(options))  # for jupyterhub_config.py
     except OSError as error:
         raise CourseError(f"The hub could not be installed in {layout.prefix}: {error}") from error
-    if given.install_only:
+
+    if args.install_only:
         print(f"The hub is installed in {layout.prefix}")
         return 0
     print(f"Starting the hub at {options['url']} (stop it with Ctrl+C)", flush=True)
@@ -215,11 +238,11 @@ def _become_hub(python: Path, state: Path) -> int:
     os.execv(python, [str(python), "-I", "-m", "jupyterhub", "--config", str(state / "jupyterhub_config.py")])
 
 
-def _add_users(given: argparse.Namespace) -> int:
+def _add_users(args: argparse.Namespace) -> int:
     _require_root()
     from grading.hub import accounts
 
-    for name, password in accounts.add_users(given.names):
+    for name, password in accounts.add_users(args.names):
         print(f"{name},{password}", flush=True)
     return 0
 

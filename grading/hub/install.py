@@ -1,10 +1,15 @@
-"""Install the hub under one folder, the prefix. Every step is safe to repeat after an interruption."""
+"""Install the hub under one folder, the prefix. Every step is safe to repeat after an interruption.
+
+ROOT is the course's folder. It equals PACKED, the copy of the labs inside labkit, if the grader was installed
+as a package. Otherwise it is a Git clone.
+"""
 
 from __future__ import annotations
 
 import hashlib
 import os
 import shutil
+import stat
 import subprocess
 import sys
 import tempfile
@@ -20,7 +25,9 @@ from labkit.notebook.course.lab import PACKED, CourseError
 
 HERE = Path(__file__).parent
 PACKAGES = ("jupyterhub", "jupyterhub-idle-culler")
-PROXY, PROXY_VERSION, NODE_MIN = "configurable-http-proxy", "5.3.0", 20
+PROXY = "configurable-http-proxy"
+PROXY_VERSION = "5.3.0"
+NODE_MIN = 20
 COPIED = ("jupyterhub_config.py", "namespaces.py", "limits.py", "cgroups.py")
 """The files copied into the installation: JupyterHub's configuration file, then its helper modules."""
 EXTRAS = "[databases]"
@@ -69,7 +76,8 @@ def check_private_course(hints: HintPolicy) -> None:
     """
     if students_can("-x", ROOT):
         problem = f"Students could read every lab and hint in {ROOT}. Run: chmod 700 {ROOT}"
-        if {hints.course, *hints.labs.values()} - {None, "none"}:
+        withholds_hints = any(policy not in (None, "none") for policy in (hints.course, *hints.labs.values()))
+        if withholds_hints:
             raise CourseError(problem)
         print(f"Warning: {problem}", file=sys.stderr, flush=True)
 
@@ -82,7 +90,8 @@ def create_folders(layout: Layout) -> None:
             f"Students get their own temporary folders, so they cannot see {prefix}. Use another --prefix."
         )
     for folder in filter(Path.exists, [prefix, *prefix.parents]):
-        if folder.stat().st_uid != 0 or folder.stat().st_mode & 0o022:
+        status = folder.stat()
+        if status.st_uid != 0 or status.st_mode & (stat.S_IWGRP | stat.S_IWOTH):
             raise CourseError(
                 f"The hub runs as root, but other users can change {folder}. Use another --prefix."
             )
@@ -98,35 +107,28 @@ def install_packages(layout: Layout, python: str | None) -> None:
     """Set up the shared packages. If they are up to date, neither pip nor the network is used."""
     copy_configuration(layout.state)
     constraints = (HERE if ROOT == PACKED else ROOT) / "constraints.txt"
-    stamp = layout.environment / "labkit-installed"
+    stamp = layout.environment / "labkit-installed"  # the digest of the last complete installation
     with tempfile.TemporaryDirectory() as folder:
         wheel = write_wheel(Path(folder))
         inputs = [path.read_bytes() for path in (wheel, constraints, HERE / "oom_notice.py")]
         digest = hashlib.sha256(b"".join([*inputs, EXTRAS.encode()])).hexdigest()
         if stamp.exists() and stamp.read_text() == digest:
             return
+
         print(f"Installing labkit and JupyterHub in {layout.environment} ...", flush=True)
         if not (layout.environment / "bin" / "pip").exists():
             advice = "On Debian and Ubuntu: apt install python3-venv"
             _run([_shared_python(python), "-I", "-m", "venv", "--clear", layout.environment], advice)
         stamp.unlink(missing_ok=True)
-        pip: list[str | Path] = [
-            layout.python,
-            "-I",
-            "-m",
-            "pip",
-            "install",
-            "--quiet",
-            "--disable-pip-version-check",
-        ]
-        advice = "Fix the cause that pip reports above, then run this command again."
         # Force the reinstall: edits in a Git clone do not change the version, so pip would skip the wheel.
-        _run([*pip, "--no-deps", "--force-reinstall", wheel], advice)
-        _run([*pip, "--constraint", constraints, f"{wheel}{EXTRAS}", *PACKAGES], advice)
+        _pip_install(layout, "--no-deps", "--force-reinstall", wheel)
+        _pip_install(layout, "--constraint", constraints, f"{wheel}{EXTRAS}", *PACKAGES)
+
     (package,) = layout.environment.glob("lib/python*/site-packages/labkit")
-    (package / PACKED.name).unlink(missing_ok=True)
     # Point labkit's bundled course at the released labs, so that ``labkit lab`` copies only those.
-    (package / PACKED.name).symlink_to(layout.course)
+    bundled_course = package / PACKED.name
+    bundled_course.unlink(missing_ok=True)
+    bundled_course.symlink_to(layout.course)
     shutil.copyfile(HERE / "oom_notice.py", package.parent / "labkit_oom_notice.py")
     stamp.write_text(digest)
 
@@ -144,13 +146,12 @@ def copy_configuration(state: Path) -> None:
 
 def install_proxy(layout: Layout) -> str:
     """Return the path of JupyterHub's HTTP proxy. If the system has none, install it with npm first."""
-    if found := shutil.which(PROXY):
-        return found
+    if system_proxy := shutil.which(PROXY):
+        return system_proxy
     folder = layout.state / f"proxy-{PROXY_VERSION}"
     if not folder.exists():
         advice = f"On Debian and Ubuntu: apt install node-{PROXY}"
-        is_new = ["node", "-e", f"process.exit(+(parseInt(process.versions.node) < {NODE_MIN}))"]
-        if not (shutil.which("npm") and shutil.which("node")) or subprocess.run(is_new).returncode:
+        if not (shutil.which("npm") and _has_recent_node()):
             raise CourseError(
                 f"The hub needs {PROXY}, or npm with Node.js {NODE_MIN} to install it. {advice}"
             )
@@ -169,16 +170,30 @@ def _shared_python(named: str | None) -> str:
     """
     choices = [shutil.which(named) or named] if named else [sys.executable, "/usr/bin/python3"]
     for python in map(os.path.realpath, choices):
-        is_new = [python, "-I", "-c", "import sys; sys.exit(sys.version_info < (3, 11))"]
-        if (
-            students_can("-x", Path(python))
-            and os.path.isfile(python)
-            and not subprocess.run(is_new).returncode
-        ):
+        if students_can("-x", Path(python)) and os.path.isfile(python) and _is_recent_python(python):
             return python
     raise CourseError(
         f"The hub needs a Python 3.11 or newer that every user can run; it tried {', '.join(choices)}. "
         "Name one with --python."
+    )
+
+
+def _is_recent_python(python: str) -> bool:
+    version_test = "import sys; sys.exit(sys.version_info < (3, 11))"
+    return subprocess.run([python, "-I", "-c", version_test]).returncode == 0
+
+
+def _has_recent_node() -> bool:
+    if not shutil.which("node"):
+        return False
+    version_test = f"process.exit(+(parseInt(process.versions.node) < {NODE_MIN}))"
+    return subprocess.run(["node", "-e", version_test]).returncode == 0
+
+
+def _pip_install(layout: Layout, *arguments: str | Path) -> None:
+    _run(
+        [layout.python, "-I", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", *arguments],
+        advice="Fix the cause that pip reports above, then run this command again.",
     )
 
 

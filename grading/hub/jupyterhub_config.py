@@ -27,7 +27,7 @@ sys.path.append(str(HERE))
 from grading.hub import cgroups  # noqa: E402
 
 
-class NamespaceSpawner(LocalProcessSpawner):
+class NamespaceSpawner(LocalProcessSpawner):  # type: ignore[misc]  # JupyterHub has no type hints
     """Start each server through namespaces.py, and append the server's output to logs/USER.log."""
 
     async def start(self) -> Any:
@@ -91,7 +91,7 @@ c.PAMAuthenticator.allow_existing_users = False  # removal from the group revoke
 c.PAMAuthenticator.delete_invalid_users = True  # forget deleted accounts
 
 idle_s = OPTIONS["idle_minutes"] * 60
-activity_s = min(300, idle_s // 6)
+activity_s = min(300, idle_s // 6)  # how often activity is reported and checked
 c.JupyterHub.spawner_class = NamespaceSpawner
 c.Spawner.cmd = [str(BIN / "labkit-singleuser")]
 # Use Unix sockets. Over TCP, any local user could subscribe to a kernel's IOPub port and read its code and
@@ -131,8 +131,13 @@ c.JupyterHub.services = [
     {
         "name": "idle-culler",
         "command": [
-            *(*WITH_THE_HUB, sys.executable, "-I", "-m", "jupyterhub_idle_culler"),
-            *(f"--timeout={idle_s}", f"--cull-every={activity_s}"),
+            *WITH_THE_HUB,
+            sys.executable,
+            "-I",
+            "-m",
+            "jupyterhub_idle_culler",
+            f"--timeout={idle_s}",
+            f"--cull-every={activity_s}",
             # Also limit a server's age: a server may never become idle if a student leaves a cluster running.
             f"--max-age={max(idle_s, 24 * 3600)}",
         ],

@@ -17,7 +17,8 @@ from pathlib import Path
 from grading.hub import cgroups
 
 POLL_S = 0.25
-SERVER_OOM_SCORE, CHILD_OOM_SCORE = 500, 1000
+SERVER_OOM_SCORE = 500
+CHILD_OOM_SCORE = 1000
 """The ``oom_score_adj`` values of a student's server and of the processes that it starts.
 
 The out-of-memory (OOM) killer picks the process with the highest score. A process's score is its memory use
@@ -40,9 +41,9 @@ class Limits:
     def __init__(self, name: str, tasks: int, environment: Mapping[str, str]) -> None:
         self.memory = int(environment.get("MEM_LIMIT", 0))
         cores = float(environment.get("CPU_LIMIT", 0))
-        parent = {
-            key: Path(path) for key, path in json.loads(environment.get("LABKIT_CGROUPS", "{}")).items()
-        }
+        folders = json.loads(environment.get("LABKIT_CGROUPS", "{}"))
+        parent = {controller: Path(folder) for controller, folder in folders.items()}
+
         self.group: cgroups.Cgroups = {}
         try:
             self.group = cgroups.create_student(parent, name, memory=self.memory, cores=cores, tasks=tasks)
@@ -50,7 +51,8 @@ class Limits:
             _log(f"Warning: this server has no cgroup ({error}). Its memory is limited by polling.")
         self._polls_memory = bool(self.memory) and "memory" not in self.group
         self._children: set[int] = set()
-        self._victim = self._kills = 0
+        self._victim = 0  # the PID of the process that was killed last
+        self._kills = 0
 
     def prepare(self) -> None:
         """Set LABKIT_OOM_COUNTER to the file that counts out-of-memory kills.
@@ -95,20 +97,19 @@ class Limits:
 
     def _enforce_memory(self, server: int) -> None:
         """If memory use exceeds the limit, kill the process that a cgroup's OOM killer would choose."""
-        sizes = {
-            pid: _size(pid, "status", b"RssAnon", b"RssShmem", b"VmSwap") for pid in [server, *self._children]
-        }
+        sizes = {pid: _resident_size(pid) for pid in [server, *self._children]}
         if sum(sizes.values()) <= self.memory:
             return
         # The resident set size (RSS) counts a shared page once per process. Confirm the excess with the
         # proportional set size (PSS), which counts each page only once but is slower to read.
-        total = sum(
-            min(size, _size(pid, "smaps_rollup", b"Pss", b"SwapPss") or size) for pid, size in sizes.items()
-        )
+        total = sum(_proportional_size(pid, resident) for pid, resident in sizes.items())
+
+        # Give the server the advantage that its lower OOM score would give it.
         sizes[server] -= self.memory * (CHILD_OOM_SCORE - SERVER_OOM_SCORE) // 1000
         victim = max(sizes, key=sizes.__getitem__)
         if total <= self.memory or victim == self._victim:  # the last victim may still be exiting
             return
+
         self._victim = victim
         self._kills += 1
         # Update the counter before the kill, so that the server can tell the student why their kernel died.
@@ -126,12 +127,23 @@ class Limits:
             counter.write(f"oom_kill {self._kills}\n")
 
 
+def _resident_size(pid: int) -> int:
+    return _size(pid, "status", b"RssAnon", b"RssShmem", b"VmSwap")
+
+
+def _proportional_size(pid: int, resident: int) -> int:
+    """Return a process's PSS, or its `resident` size if that is smaller or the PSS cannot be read."""
+    proportional = _size(pid, "smaps_rollup", b"Pss", b"SwapPss")
+    return min(resident, proportional) if proportional else resident
+
+
 def _size(pid: int, file: str, *fields: bytes) -> int:
     """Return the sum of `fields` in /proc/PID/FILE, in bytes, or 0 if the process has exited."""
     try:
         lines = Path(f"/proc/{pid}/{file}").read_bytes().split(b"\n")
     except OSError:
         return 0
+    # A line looks like "RssAnon:  1234 kB".
     return 1024 * sum(int(line.split()[1]) for line in lines if line.partition(b":")[0] in fields)
 
 

@@ -28,9 +28,17 @@ if __name__ == "__main__":  # python -I leaves the script's folder off the path
 
 from grading.hub.limits import POLL_S, Limits
 
-CLONE_NEWNS, CLONE_NEWIPC, CLONE_NEWPID = 0x20000, 0x8000000, 0x20000000
-MS_NOSUID, MS_NODEV, MS_NOEXEC, MS_REC, MS_SLAVE = 2, 4, 8, 0x4000, 0x80000
+# Linux's constants for unshare(2), mount(2) and prctl(2).
+CLONE_NEWNS = 0x20000
+CLONE_NEWIPC = 0x8000000
+CLONE_NEWPID = 0x20000000
+MS_NOSUID = 2
+MS_NODEV = 4
+MS_NOEXEC = 8
+MS_REC = 0x4000
+MS_SLAVE = 0x80000
 PR_SET_PDEATHSIG = 1
+
 PRIVATE_FOLDERS = ("/tmp", "/var/tmp", "/dev/shm", "/run/lock")
 TMPFS_OPTIONS = b"mode=1777,size=1g"
 TASKS_MAX = 4096
@@ -53,6 +61,7 @@ def main(name: str, command: Sequence[str]) -> int:
 
 
 def _init(user: pwd.struct_passwd, command: Sequence[str], limits: Limits) -> int:
+    """As PID 1 of the new namespaces, mount the private folders, then start and monitor the server."""
     _die_with_parent()
     # Later mounts on the host, such as automounted home directories, still propagate into this namespace.
     # Mounts made in this namespace do not propagate to the host.
@@ -66,9 +75,10 @@ def _init(user: pwd.struct_passwd, command: Sequence[str], limits: Limits) -> in
 
 
 def _become(user: pwd.struct_passwd, command: Sequence[str], limits: Limits) -> NoReturn:
+    """Apply the limits, drop root, and replace this process with `command`."""
     limits.apply()
-    hard = resource.getrlimit(resource.RLIMIT_NPROC)[1]
-    tasks = TASKS_MAX if hard == resource.RLIM_INFINITY else min(hard, TASKS_MAX)
+    _, hard_limit = resource.getrlimit(resource.RLIMIT_NPROC)
+    tasks = TASKS_MAX if hard_limit == resource.RLIM_INFINITY else min(hard_limit, TASKS_MAX)
     resource.setrlimit(resource.RLIMIT_NPROC, (tasks, tasks))
     os.initgroups(user.pw_name, user.pw_gid)
     os.setgid(user.pw_gid)
@@ -105,7 +115,7 @@ def _supervise(run: Callable[[], int], poll: Callable[[int], None] | None = None
         pid, status = os.waitpid(-1, os.WNOHANG if poll else 0)
         if pid == child:
             code = os.waitstatus_to_exitcode(status)
-            return code if code >= 0 else 128 - code
+            return code if code >= 0 else 128 - code  # as in a shell, signal N gives 128 + N
         if poll and pid == 0:
             poll(child)
             time.sleep(POLL_S)

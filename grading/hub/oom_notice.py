@@ -34,10 +34,10 @@ The dictionary is global because reloading the page creates a new Connection.
 def count_kills() -> int:
     """Return the number of this student's processes that were killed for lack of memory."""
     try:
-        found = re.search(r"(?m)^oom_kill (\d+)$", Path(os.environ["LABKIT_OOM_COUNTER"]).read_text())
+        match = re.search(r"(?m)^oom_kill (\d+)$", Path(os.environ["LABKIT_OOM_COUNTER"]).read_text())
     except (KeyError, OSError):
         return 0
-    return int(found[1]) if found else 0
+    return int(match[1]) if match else 0
 
 
 class Connection(ZMQChannelsWebsocketConnection):
@@ -57,11 +57,13 @@ class Connection(ZMQChannelsWebsocketConnection):
     def handle_incoming_message(self, incoming_msg: Any) -> None:
         super().handle_incoming_message(incoming_msg)
         if self.subprotocol == BINARY_PROTOCOL:
-            _, parts = deserialize_msg_from_ws_v1(incoming_msg)
-            header, metadata = json.loads(parts[0]), json.loads(parts[2])
+            _, parts = deserialize_msg_from_ws_v1(incoming_msg)  # header, parent header, metadata, ...
+            header = json.loads(parts[0])
+            metadata = json.loads(parts[2])
         elif isinstance(incoming_msg, str):
             message = json.loads(incoming_msg)
-            header, metadata = message["header"], message.get("metadata", {})
+            header = message["header"]
+            metadata = message.get("metadata", {})
         else:  # a widget message with binary buffers
             return
         # Track only requests from cells. A notice sent in reply to an extension's request would be invisible.
@@ -71,17 +73,21 @@ class Connection(ZMQChannelsWebsocketConnection):
     def handle_outgoing_message(self, stream: Any, outgoing_msg: list[Any]) -> None:
         if self._running and getattr(stream, "channel", stream) == "shell":
             _, (_signature, _header, parent, *_) = self.session.feed_identities(outgoing_msg)
-            if request := self._running.pop(json.loads(cast(bytes, parent)).get("msg_id"), None):
+            request_id = json.loads(cast(bytes, parent)).get("msg_id")
+            if request := self._running.pop(request_id, None):
                 self._report(request)
         super().handle_outgoing_message(stream, outgoing_msg)
 
     def on_kernel_restarted(self) -> None:
         if self._running:
-            self._report(next(iter(self._running.values())))
+            oldest_request = next(iter(self._running.values()))
+            self._report(oldest_request)
             self._running.clear()
-        super().on_kernel_restarted()
+        super().on_kernel_restarted()  # type: ignore[no-untyped-call]
 
     def _report(self, request: dict[str, Any]) -> None:
-        if (kills := count_kills()) > _reported[self.kernel_id]:
-            self.write_stderr(NOTICE.format(gigabytes=int(os.environ["MEM_LIMIT"]) / 2**30), request)
+        kills = count_kills()
+        if kills > _reported[self.kernel_id]:
+            notice = NOTICE.format(gigabytes=int(os.environ["MEM_LIMIT"]) / 2**30)
+            self.write_stderr(notice, request)  # type: ignore[no-untyped-call]
             _reported[self.kernel_id] = kills

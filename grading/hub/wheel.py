@@ -23,23 +23,32 @@ def write_wheel(folder: Path) -> Path:
         kit = metadata.distribution("labkit")
     except metadata.PackageNotFoundError as error:
         raise CourseError("labkit is not installed. In a clone, run: make hub") from error
-    info, package = f"labkit-{kit.version}.dist-info", PACKED.parent
-    contents = {
-        path.relative_to(package.parent).as_posix(): path.read_bytes()
-        for path in sorted(package.rglob("*"))
-        if path.is_file() and not path.is_relative_to(PACKED) and path.parent.name != "__pycache__"
-    }
-    contents |= {
-        f"{info}/{name}": (kit.read_text(name) or "").encode() for name in ("METADATA", "entry_points.txt")
-    }
-    contents[f"{info}/WHEEL"] = WHEEL
+
+    contents = _package_files()
+    dist_info = f"labkit-{kit.version}.dist-info"
+    for name in ("METADATA", "entry_points.txt"):
+        contents[f"{dist_info}/{name}"] = (kit.read_text(name) or "").encode()
+    contents[f"{dist_info}/WHEEL"] = WHEEL
+
     record = [f"{name},sha256={_digest(content)},{len(content)}\n" for name, content in contents.items()]
-    contents[f"{info}/RECORD"] = "".join([*record, f"{info}/RECORD,,\n"]).encode()
+    record.append(f"{dist_info}/RECORD,,\n")
+    contents[f"{dist_info}/RECORD"] = "".join(record).encode()
+
     target = folder / f"labkit-{kit.version}-py3-none-any.whl"
     with zipfile.ZipFile(target, "w") as wheel:
         for name, content in contents.items():
             wheel.writestr(zipfile.ZipInfo(name), content)
     return target
+
+
+def _package_files() -> dict[str, bytes]:
+    """Return labkit's files by their path in the wheel, without PACKED, its bundled copy of the labs."""
+    package = PACKED.parent
+    return {
+        path.relative_to(package.parent).as_posix(): path.read_bytes()
+        for path in sorted(package.rglob("*"))
+        if path.is_file() and not path.is_relative_to(PACKED) and path.parent.name != "__pycache__"
+    }
 
 
 def _digest(content: bytes) -> str:
