@@ -31,7 +31,10 @@ from labkit.notebook.program.project_file import is_embedded
 
 SOURCE_CHARS_MAX = 300_000
 """The maximum number of characters of code in a notebook. Solved notebooks contain under a tenth as many."""
+TEXT_CELL_CHARS_MAX = SOURCE_CHARS_MAX // 10
+"""The length of the longest Markdown or raw cell that is searched for answers."""
 FENCE = re.compile(r"(?m)^\s*```\w*\s*$")
+"""Matches a line that opens or closes a code block in Markdown."""
 
 
 class Answer(NamedTuple):
@@ -39,6 +42,11 @@ class Answer(NamedTuple):
 
     exercise: str
     function: Definition
+
+    @property
+    def key(self) -> tuple[str, str]:
+        """The pair (exercise, function name), which all versions of this answer share."""
+        return self.exercise, self.function.name
 
     @property
     def is_stub(self) -> bool:
@@ -58,16 +66,21 @@ class Repaired:
     @property
     def written(self) -> dict[tuple[str, str], str]:
         """The AST dump of each answer that is not a stub, keyed by (exercise, function name)."""
-        return {
-            (one.exercise, one.function.name): ast.dump(one.function)
-            for one in _answers(self.cells)
-            if not one.is_stub
-        } | {(milestone, "program"): text for milestone, text in self.program}
+        written = {
+            answer.key: ast.dump(answer.function) for answer in _answers(self.cells) if not answer.is_stub
+        }
+        for milestone, source in self.program:
+            written[milestone, "program"] = source
+        return written
 
 
 def answers_in(source: str) -> list[Answer]:
     """Return the answers in a cell, in order. A cell that is not valid Python has none."""
-    return [Answer(marked_exercise(one), one) for use in parsed(source).every for one in answers_within(use)]
+    answers = []
+    for statement in parsed(source).every:
+        for function in answers_within(statement):
+            answers.append(Answer(marked_exercise(function), function))
+    return answers
 
 
 def repaired(lab: CourseLab, cells: Iterable[Cell]) -> Repaired:
@@ -76,17 +89,25 @@ def repaired(lab: CourseLab, cells: Iterable[Cell]) -> Repaired:
     size = sum(len(cell.source) for cell in result if cell.cell_type == "code" or answered_in(cell.source))
     if size > SOURCE_CHARS_MAX:
         raise ValueError(f"it has {size:,} characters of code; the limit is {SOURCE_CHARS_MAX:,}")
-    flags = [*_restore_cell_types(result), *(() if lab.project else _restore_decorators(lab, result))]
-    flags += [*syntax_errors(result), *_repeated_answers(result), *_unknown_exercises(lab, result)]
+
+    flags = list(_restore_cell_types(result))
+    if not lab.project:
+        flags += _restore_decorators(lab, result)
+    flags += syntax_errors(result)
+    flags += _repeated_answers(result)
+    flags += _unknown_exercises(lab, result)
     return Repaired(tuple(result), tuple(dict.fromkeys(flags)))
 
 
 def _answers(cells: Iterable[Cell]) -> Iterator[Answer]:
-    return (one for cell in cells if cell.cell_type == "code" for one in answers_in(cell.source))
+    for cell in cells:
+        if cell.cell_type == "code":
+            yield from answers_in(cell.source)
 
 
 def _written(cells: Iterable[Cell]) -> set[tuple[str, str]]:
-    return {(one.exercise, one.function.name) for one in _answers(cells) if not one.is_stub}
+    """Return the keys of the answers that are not stubs."""
+    return {answer.key for answer in _answers(cells) if not answer.is_stub}
 
 
 def _with_released_id(lab: CourseLab, cell: Cell) -> Cell:
@@ -97,15 +118,21 @@ def _with_released_id(lab: CourseLab, cell: Cell) -> Cell:
 
 
 def _restore_cell_types(cells: list[Cell]) -> Iterator[str]:
+    """Turn each text cell that has an otherwise missing answer into code, and yield a flag for it."""
     written = _written(cells)
     for number, cell in enumerate(cells):
-        is_own_text = cell.cell_type != "code" and kind_of(cell.id) != "text" and not is_embedded(cell)
-        if is_own_text and "exercise" in cell.source:
-            code = replace(cell, cell_type="code", source=FENCE.sub("", cell.source))
-            if len(code.source) <= SOURCE_CHARS_MAX // 10 and (found := _written([code]) - written):
-                cells[number] = code
-                kind = "Markdown" if cell.cell_type == "markdown" else "raw"
-                yield f"exercise {min(found)[0]} is in a {kind} cell; it was graded as code"
+        is_student_text = cell.cell_type != "code" and kind_of(cell.id) != "text" and not is_embedded(cell)
+        if not is_student_text or "exercise" not in cell.source:
+            continue
+        code = replace(cell, cell_type="code", source=FENCE.sub("", cell.source))
+        if len(code.source) > TEXT_CELL_CHARS_MAX:
+            continue
+
+        if recovered := _written([code]) - written:
+            cells[number] = code
+            exercise, _ = min(recovered)
+            kind = "Markdown" if cell.cell_type == "markdown" else "raw"
+            yield f"exercise {exercise} is in a {kind} cell; it was graded as code"
 
 
 def _restore_decorators(lab: CourseLab, cells: list[Cell]) -> Iterator[str]:
@@ -118,15 +145,16 @@ def _restore_decorators(lab: CourseLab, cells: list[Cell]) -> Iterator[str]:
     for number, cell in enumerate(cells):
         if cell.cell_type != "code" or kind_of(cell.id) not in PROGRAM_KINDS:
             continue
+
         functions = [use.statement for use in uses(cell.source) if isinstance(use.statement, Definition)]
         lines = parsed(cell.source).text.split("\n")
-        for function in reversed(functions):
-            id = "" if marked_exercise(function) else _exercise_with(lab, function, cell)
-            if id and (id, function.name) not in written:
-                original = exercise_functions(lab.exercises[id])[function.name]
+        for function in reversed(functions):  # bottom up, so that the other line numbers stay valid
+            exercise = "" if marked_exercise(function) else _exercise_with(lab, function, cell)
+            if exercise and (exercise, function.name) not in written:
+                original = exercise_functions(lab.exercises[exercise])[function.name]
                 lines.insert(first_line(function) - 1, f"@{ast.unparse(original.decorator_list[0])}")
                 cells[number] = replace(cell, source="\n".join(lines))
-                yield f"exercise {id} lost its @exercise line; it was graded with that line restored"
+                yield f"exercise {exercise} lost its @exercise line; it was graded with that line restored"
 
 
 def _exercise_with(lab: CourseLab, function: Definition, cell: Cell) -> str:
@@ -136,8 +164,9 @@ def _exercise_with(lab: CourseLab, function: Definition, cell: Cell) -> str:
     Otherwise, exactly one exercise must define such a function, and the parameters must match.
     """
     candidates = lab.exercises_by_function.get(function.name, [])
-    if (own := exercise_of(cell.id)) in candidates:
-        return str(own)
+    cell_exercise = exercise_of(cell.id)
+    if cell_exercise in candidates:
+        return str(cell_exercise)
     if len(candidates) != 1:
         return ""
     original = exercise_functions(lab.exercises[candidates[0]])[function.name]
@@ -148,32 +177,54 @@ def _exercise_with(lab: CourseLab, function: Definition, cell: Cell) -> str:
 def syntax_errors(cells: Sequence[Cell]) -> Iterator[str]:
     """Yield a flag for each exercise's cell that is not valid Python."""
     for cell in cells:
-        named = [*answered_in(cell.source), *filter(None, [exercise_of(cell.id) if "ex-" in cell.id else ""])]
-        if cell.cell_type == "code" and named and not parsed(cell.source).every:
-            try:
-                compile(statements(cell.source), "cell", "exec", dont_inherit=True)
-            except SyntaxError as error:
-                yield f"the cell of exercise {named[0]} has a syntax error, line {error.lineno}: {error.msg}"
-            except (ValueError, RecursionError, MemoryError):
-                yield f"the cell of exercise {named[0]} cannot be compiled"
-            else:
-                if cell.source.lstrip().startswith("%%"):
-                    yield f"the cell of exercise {named[0]} begins with a cell magic, so it is not Python"
+        exercises = list(answered_in(cell.source))
+        if "ex-" in cell.id and (exercise := exercise_of(cell.id)):
+            exercises.append(exercise)
+        if cell.cell_type != "code" or not exercises:
+            continue
+        if problem := _syntax_problem(cell.source):
+            yield f"the cell of exercise {exercises[0]} {problem}"
+
+
+def _syntax_problem(source: str) -> str:
+    """Return why a cell is not valid Python, as the end of a sentence, or ""."""
+    has_statements = bool(parsed(source).every)
+    if has_statements:
+        return ""
+    try:
+        compile(statements(source), "cell", "exec", dont_inherit=True)
+    except SyntaxError as error:
+        return f"has a syntax error, line {error.lineno}: {error.msg}"
+    except (ValueError, RecursionError, MemoryError):
+        return "cannot be compiled"
+    if source.lstrip().startswith("%%"):
+        return "begins with a cell magic, so it is not Python"
+    return ""
 
 
 def _repeated_answers(cells: Sequence[Cell]) -> Iterator[str]:
+    """Yield a flag for each answer that the notebook has in several versions."""
     versions: dict[tuple[str, str], set[str]] = {}
-    for use in (use for cell in cells if cell.cell_type == "code" for use in parsed(cell.source).every):
-        found = {(marked_exercise(one), one.name): one for one in answers_within(use) if not is_stub(one)}
-        # Definitions in different branches of one ``if`` statement count as a single answer.
-        for key, function in found.items():
-            versions.setdefault(key, set()).add(ast.dump(function))
+    for cell in cells:
+        if cell.cell_type != "code":
+            continue
+        for statement in parsed(cell.source).every:
+            # Definitions in different branches of one ``if`` statement count as a single answer.
+            last_definitions = {
+                (marked_exercise(function), function.name): function
+                for function in answers_within(statement)
+                if not is_stub(function)
+            }
+            for key, function in last_definitions.items():
+                versions.setdefault(key, set()).add(ast.dump(function))
+
     for (exercise, _), texts in versions.items():
         if len(texts) > 1:
             yield f"exercise {exercise} has {len(texts)} different answers; the last one was graded"
 
 
 def _unknown_exercises(lab: CourseLab, cells: Sequence[Cell]) -> Iterator[str]:
-    if unknown := sorted({one.exercise for one in _answers(cells)} - lab.exercises.keys()):
-        listed = ", ".join(id[:10] for id in unknown[:5])
+    answered = {answer.exercise for answer in _answers(cells)}
+    if unknown := sorted(answered - lab.exercises.keys()):
+        listed = ", ".join(exercise[:10] for exercise in unknown[:5])  # the student controls their length
         yield f"exercise {listed} is not in this grader's lab {lab.id}; is the notebook from a newer release?"

@@ -1,5 +1,8 @@
 """Flag questions that fail in the grader although they passed, or may have passed, on the student's machine.
 
+A flag asks the instructor to review a grade. *Local results* are the statuses of the checks on the student's
+machine, which are handed in with the notebook. An *obstacle* is a line that the grader's Python cannot run.
+
 A hidden check that finds a protocol bug is no disagreement, because the student could not run it.
 """
 
@@ -36,46 +39,93 @@ def disagreement(
     verdicts: Sequence[Verdict], local: LocalResults, program: Callable[[], Bundle]
 ) -> Disagreement | None:
     """Compare one question's verdicts with its `local` results. `program` returns the graded code."""
-    results = local.results.get(verdicts[0].check.exercise, {})
-    theirs = int(local.python.split(".")[1]) if local.python else None
-    failed = [verdict for verdict in verdicts if not verdict.passed]
-    errors = list(filter(_may_depend_on_version, failed))
-    obstacle = _obstacle(program(), theirs) if errors else ""
-    has_passed, has_other_python = set(results.values()) == {"passed"}, theirs not in (None, RUNNING)
-    suspects = errors if obstacle or (has_other_python and (has_passed or not results)) else []
-    contradicted = [verdict for verdict in failed if results.get(verdict.check.name) == "passed"]
-    if has_passed:
-        suspects += [one for one in failed if cause_of(one) or OF_SANDBOX.search(one.what)] + contradicted
-    else:
-        # The program has a known bug, which the grader's seeds may reveal in more of the checks.
-        is_total = len(contradicted) > 1 and len(failed) == len(verdicts)
-        suspects += [one for one in contradicted if is_total or cause_of(one) or _may_depend_on_version(one)]
+    comparison = _LocalComparison(verdicts, local, program)
+    suspects = comparison.version_suspects() + comparison.result_suspects()
     if not suspects:
         return None
 
     verdict = suspects[0]
-    what = verdict.what.partition("\n")[0][:FLAG_CHARS_MAX]
-    cause = f"{obstacle} ({what})" if obstacle else cause_of(verdict) or f"{verdict.check.title}: {what}"
-    is_explained = obstacle or cause_of(verdict) or OF_SANDBOX.search(verdict.what)
-    if verdict in contradicted and not is_explained:
-        cause = f"{cause.rstrip('.')}; the grader's runs may have found a rare bug, or {EDITED_GIVEN}"
-    student = f"Python {local.python}" + f", labkit {local.labkit}" * bool(local.labkit)
-    grader = f"the grader (Python {platform.python_version()})"
-    if has_passed or verdict in contradicted:
-        subject = "passed" if has_passed else "a check passed"
-        where = f"{subject} on the student's machine ({student}), but not in {grader}"
-    else:
-        where = f"fails in {grader}" + f", and was written with {student}" * bool(local.python)
-    return Disagreement(f"{where}: {cause}", cause_of(verdict))
+    text = f"{comparison.where_it_fails(verdict)}: {comparison.likely_cause(verdict)}"
+    return Disagreement(text, replaces=cause_of(verdict))
+
+
+class _LocalComparison:
+    """One question's verdicts and its local results. A *suspect* is a failure that deserves a flag."""
+
+    def __init__(
+        self, verdicts: Sequence[Verdict], local: LocalResults, program: Callable[[], Bundle]
+    ) -> None:
+        self._local = local
+        self._local_statuses = local.results.get(verdicts[0].check.exercise, {})
+        self._all_passed_locally = set(self._local_statuses.values()) == {"passed"}
+        self._student_minor = int(local.python.split(".")[1]) if local.python else None
+        """The minor version of the student's Python, such as 12. ``RUNNING`` is the grader's."""
+
+        self._failures = [verdict for verdict in verdicts if not verdict.passed]
+        self._all_failed = len(self._failures) == len(verdicts)
+        self._version_errors = list(filter(_may_depend_on_version, self._failures))
+        self._obstacle = _obstacle(program(), self._student_minor) if self._version_errors else ""
+
+    def version_suspects(self) -> list[Verdict]:
+        """Return the failures that the grader's version of Python may have caused."""
+        has_other_python = self._student_minor not in (None, RUNNING)
+        may_have_passed = self._all_passed_locally or not self._local_statuses
+        if self._obstacle or (has_other_python and may_have_passed):
+            return self._version_errors
+        return []
+
+    def result_suspects(self) -> list[Verdict]:
+        """Return the failures that are surprising, given the local results."""
+        contradicted = list(filter(self._passed_locally, self._failures))
+        if self._all_passed_locally:
+            return list(filter(_has_known_cause, self._failures)) + contradicted
+        if self._all_failed and len(contradicted) > 1:
+            return contradicted
+        # The program has a known bug, which the grader's seeds may reveal in more of the checks.
+        return [verdict for verdict in contradicted if cause_of(verdict) or _may_depend_on_version(verdict)]
+
+    def where_it_fails(self, verdict: Verdict) -> str:
+        """Return the first half of the flag, which names the versions on both machines."""
+        grader = f"the grader (Python {platform.python_version()})"
+        student = f"Python {self._local.python}"
+        if self._local.labkit:
+            student += f", labkit {self._local.labkit}"
+
+        if self._all_passed_locally:
+            return f"passed on the student's machine ({student}), but not in {grader}"
+        if self._passed_locally(verdict):
+            return f"a check passed on the student's machine ({student}), but not in {grader}"
+        if self._local.python:
+            return f"fails in {grader}, and was written with {student}"
+        return f"fails in {grader}"
+
+    def likely_cause(self, verdict: Verdict) -> str:
+        """Return the second half of the flag, which explains the failure."""
+        message = verdict.what.partition("\n")[0][:FLAG_CHARS_MAX]
+        if self._obstacle:
+            return f"{self._obstacle} ({message})"
+
+        cause = cause_of(verdict) or f"{verdict.check.title}: {message}"
+        if self._passed_locally(verdict) and not _has_known_cause(verdict):
+            return f"{cause.rstrip('.')}; the grader's runs may have found a rare bug, or {EDITED_GIVEN}"
+        return cause
+
+    def _passed_locally(self, verdict: Verdict) -> bool:
+        return self._local_statuses.get(verdict.check.name) == "passed"
+
+
+def _has_known_cause(verdict: Verdict) -> bool:
+    """Whether the failure needs review in any case, or may come from the sandbox."""
+    return bool(cause_of(verdict) or OF_SANDBOX.search(verdict.what))
 
 
 def _may_depend_on_version(verdict: Verdict) -> bool:
     return not LOAD_FAILURES.isdisjoint(verdict.causes) or bool(OF_VERSION.search(verdict.what))
 
 
-def _obstacle(program: Bundle, theirs: int | None) -> str:
+def _obstacle(program: Bundle, student_minor: int | None) -> str:
     """Describe the first line that this Python cannot run, but that the student's Python may have run."""
-    for one in obstacles_in(program):
-        if RUNNING not in one.versions and (theirs is None or theirs in one.versions):
-            return str(one)
+    for obstacle in obstacles_in(program):
+        if RUNNING not in obstacle.versions and (student_minor is None or student_minor in obstacle.versions):
+            return str(obstacle)
     return ""

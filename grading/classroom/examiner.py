@@ -24,12 +24,16 @@ NO_CREDIT = "passed, but earns no points: an answer that does nothing passes the
 
 @dataclass
 class Examiner:
-    """Runs checks. One instance serves all submissions, so that it can cache facts about each check."""
+    """Runs checks. One instance serves all submissions, so that it can cache facts about each check.
+
+    `host` says where student code runs, `budget` selects how many runs a check makes, and `seed` returns a
+    check's random seed.
+    """
 
     host: str
     budget: str
     seed: Seed
-    _needs: dict[Check, frozenset[str]] = field(default_factory=dict)
+    _needed_solutions: dict[Check, frozenset[str]] = field(default_factory=dict)
     _passes_when_empty: dict[Check, bool] = field(default_factory=dict)
 
     def verdicts(self, judge: LabJudge, work: Work, checks: Sequence[Check]) -> list[Verdict]:
@@ -38,27 +42,59 @@ class Examiner:
         Problems with the notebook's cell order are appended to `work.flags`.
         """
         question = checks[0].exercise
-        run, order = partial(self._verdicts, judge, work.lab, checks), work.order(question)
-        whole = partial(work.program, question, whole=True)
-        verdicts, counted = run(partial(work.program, question)), ""
-        if not _all_pass(verdicts) and (message := work.relies_on_later_change(question)):
-            others = run(whole)  # the student may have run the cells in another order
-            if _points(others) > _points(verdicts):
-                verdicts, counted = others, message
-        if not _all_pass(verdicts) and (found := without_scratch_code(whole())):
-            others = run(lambda solved: (without_scratch_code(whole(solved)) or found)[0])
-            if _all_pass(others):
-                verdicts, counted = others, found[1]
-        if counted:
-            work.flags.append(f"{question}: {counted} It was counted.")
-        if counted or _all_pass(verdicts):
+        verdicts, retry_reason = self._run_with_retries(judge, work, checks)
+        if retry_reason:
+            work.flags.append(f"{question}: {retry_reason} It was counted.")
+        if retry_reason or _all_pass(verdicts):
             return verdicts
-        work.flags += [f"{question}: {message}" for message in order.replaced_helpers(question)]
-        if omissions := [*order.misplaced(), *(work.code.omissions if work.code else ())]:
-            return [v if v.passed else _with_omission(v, omissions[0]) for v in verdicts]
-        return verdicts
 
-    def _verdicts(
+        order = work.order(question)
+        work.flags += [f"{question}: {message}" for message in order.replaced_helpers(question)]
+        omissions = list(order.misplaced())
+        if work.code:
+            omissions += work.code.omissions
+        if not omissions:
+            return verdicts
+        return [verdict if verdict.passed else _with_omission(verdict, omissions[0]) for verdict in verdicts]
+
+    def _run_with_retries(
+        self, judge: LabJudge, work: Work, checks: Sequence[Check]
+    ) -> tuple[list[Verdict], str]:
+        """Return the verdicts that count, and the reason for the retry that gave them, or ""."""
+        question = checks[0].exercise
+        run = partial(self._run_checks, judge, work.lab, checks)
+        whole_program = partial(work.program, question, whole=True)
+
+        verdicts = run(partial(work.program, question))
+        retry_reason = ""
+        if _all_pass(verdicts):
+            return verdicts, retry_reason
+
+        # The student may have run the cells in another order.
+        if order_warning := work.relies_on_later_change(question):
+            retried = run(whole_program)
+            if _points(retried) > _points(verdicts):
+                verdicts = retried
+                retry_reason = order_warning
+        if _all_pass(verdicts):
+            return verdicts, retry_reason
+
+        # Scratch code may have broken a correct answer.
+        cleaned = without_scratch_code(whole_program())
+        if not cleaned:
+            return verdicts, retry_reason
+        _, scratch_warning = cleaned
+
+        def cleaned_program(solved: Collection[str]) -> Bundle:
+            program, _ = without_scratch_code(whole_program(solved)) or cleaned
+            return program
+
+        retried = run(cleaned_program)
+        if _all_pass(retried):
+            return retried, scratch_warning
+        return verdicts, retry_reason
+
+    def _run_checks(
         self,
         judge: LabJudge,
         lab: CourseLab,
@@ -72,9 +108,9 @@ class Examiner:
         reference solution.
         """
         verdicts = judge.verdicts(program(()), {check.name for check in checks}, self.seed, self.budget)
-        for place, (check, verdict) in enumerate(zip(checks, verdicts, strict=True)):
+        for index, (check, verdict) in enumerate(zip(checks, verdicts, strict=True)):
             if verdict.awaits and (needed := self._later_solutions(lab, check)):
-                (verdicts[place],) = judge.verdicts(program(needed), {check.name}, self.seed, self.budget)
+                (verdicts[index],) = judge.verdicts(program(needed), {check.name}, self.seed, self.budget)
         return verdicts
 
     def is_no_better_than_nothing(self, lab: CourseLab, verdicts: Sequence[Verdict]) -> bool:
@@ -84,8 +120,11 @@ class Examiner:
         """
         names = {verdict.check.name for verdict in verdicts if verdict.passed}
         passed = [check for check in lab.checks if check.name in names]
-        if len(passed) in (0, len(verdicts)) or False in map(self._passes_when_empty.get, passed):
+        if not passed or len(passed) == len(verdicts):
             return False
+        if any(self._passes_when_empty.get(check) is False for check in passed):
+            return False
+
         # The result is cached for all students, so compute it in processes that have run no student code.
         with judging(lab, self.host) as judge:
             for check in passed:
@@ -97,16 +136,20 @@ class Examiner:
 
     def _later_solutions(self, lab: CourseLab, check: Check) -> frozenset[str]:
         """Return the later exercises that this check needs, found by running it on the reference solution."""
-        if check not in self._needs:
-            needed, work = frozenset[str](), reference_work(lab)
-            while True:
-                program = work.program(check.exercise, needed)
-                (verdict,) = LabJudge(lab, None).verdicts(program, {check.name}, self.seed, self.budget)
-                if verdict.awaits in ("", *needed):
-                    break
-                needed |= {verdict.awaits}
-            self._needs[check] = needed
-        return self._needs[check]
+        if check in self._needed_solutions:
+            return self._needed_solutions[check]
+
+        needed: frozenset[str] = frozenset()
+        work = reference_work(lab)
+        while True:
+            program = work.program(check.exercise, needed)
+            (verdict,) = LabJudge(lab, None).verdicts(program, {check.name}, self.seed, self.budget)
+            missing_exercise = verdict.awaits
+            if not missing_exercise or missing_exercise in needed:
+                break
+            needed |= {missing_exercise}
+        self._needed_solutions[check] = needed
+        return needed
 
 
 def _with_omission(verdict: Verdict, omission: str) -> Verdict:

@@ -1,4 +1,8 @@
-"""Prepare a record for student feedback: decode its counterexamples and remove private details."""
+"""Prepare a record for student feedback: decode its counterexamples and remove private details.
+
+A record is one student's result for one lab, as JSON. A counterexample is the sequence of steps that made a
+check fail. A flag is a message that asks the instructor to review the record.
+"""
 
 from __future__ import annotations
 
@@ -25,9 +29,14 @@ def for_student(record: Record) -> Record:
     """Return a copy of `record` without grader errors, instructor-only flags or local directory names."""
     flags = [GRADER_FAILED] if record.get("failed") else without_policy(record)["flags"]
     # Remove the warnings from ``collect``, because they may name other students.
-    if doubts := "; ".join(Origin(**record.get("origin", {})).doubts):
-        flags = [rest for flag in flags if (rest := flag.removeprefix(doubts).removeprefix("; "))]
-    return record | {"flags": _without_paths(flags), "questions": _without_paths(record["questions"])}
+    if warnings := "; ".join(Origin(**record.get("origin", {})).doubts):
+        shortened = [flag.removeprefix(warnings).removeprefix("; ") for flag in flags]
+        flags = [flag for flag in shortened if flag]
+
+    result = record.copy()
+    result["flags"] = _without_paths(flags)
+    result["questions"] = _without_paths(record["questions"])
+    return result
 
 
 def counterexample_of(check: CheckResult) -> Counterexample | None:
@@ -39,34 +48,52 @@ def counterexample_of(check: CheckResult) -> Counterexample | None:
     """
     if "counterexample" not in check:
         return None
-    shapes: dict[str, Any] = {}
-    for kind, name, members in _classes_in(check["counterexample"]["steps"]):
-        known = shapes.get(name, [kind, []])[1]
-        shapes[name] = [kind, [*known, *(member for member in members if member not in known)]]
+    shapes = _class_shapes(check["counterexample"]["steps"])
     try:
         classes = read_classes(shapes, {})
         example = Counterexample.from_encoded(check["counterexample"], classes)
     except ValueError:
         return None
-    texts = dict(zip(messages_of(example), check.get("messages", ()), strict=False))
+    texts: dict[Any, str] = dict(zip(messages_of(example), check.get("messages", ()), strict=False))
 
     def short_form(message: Any) -> str:
+        if text := texts.get(message):
+            return text
         values = [getattr(message, name) for name in message.__message_fields__]
-        return texts.get(message) or f"{type(message).__name__}({readable(values, MESSAGE_MAX)[1:-1]})"
+        without_brackets = readable(values, MESSAGE_MAX)[1:-1]
+        return f"{type(message).__name__}({without_brackets})"
 
-    for name in (name for name, (kind, _) in shapes.items() if kind == "message"):
-        classes[name].short_form = short_form  # type: ignore[attr-defined]
-        setattr(classes[name], UNNAMED, True)
+    for name, (kind, _) in shapes.items():
+        if kind == "message":
+            classes[name].short_form = short_form  # type: ignore[attr-defined]
+            setattr(classes[name], UNNAMED, True)
     return example
 
 
 def messages_of(example: Counterexample) -> list[Any]:
     """Return the distinct messages that a counterexample's steps deliver or pass to an operation."""
-    given = (step.data if step.kind == "invoke" else [step.data] for step in example.schedule)
-    return list(dict.fromkeys(value for values in given for value in values if is_message(value)))
+    messages: list[Any] = []
+    for step in example.schedule:
+        values = step.data if step.kind == "invoke" else [step.data]
+        messages.extend(filter(is_message, values))
+    return list(dict.fromkeys(messages))
+
+
+def _class_shapes(steps: Any) -> dict[str, Any]:
+    """Describe the classes in encoded steps as ``read_classes`` expects: {name: [kind, members]}."""
+    shapes: dict[str, Any] = {}
+    for kind, name, members in _classes_in(steps):
+        _, known_members = shapes.get(name, [kind, []])
+        new_members = [member for member in members if member not in known_members]
+        shapes[name] = [kind, known_members + new_members]
+    return shapes
 
 
 def _classes_in(value: Any) -> Iterator[tuple[str, str, list[Any]]]:
+    """Yield (kind, class name, members) for each enum value and message in encoded data, at any depth.
+
+    An enum's member is a [name, value] pair. A message's members are invented names for its fields.
+    """
     if isinstance(value, dict):
         if "enum" in value:
             name, member = value["enum"]
@@ -75,8 +102,9 @@ def _classes_in(value: Any) -> Iterator[tuple[str, str, list[Any]]]:
             name, *fields = value["message"]
             yield "message", name, [f"field{number}" for number in range(len(fields))]
         value = list(value.values())
-    for item in value if isinstance(value, list) else ():
-        yield from _classes_in(item)
+    if isinstance(value, list):
+        for item in value:
+            yield from _classes_in(item)
 
 
 def _without_paths(value: Any) -> Any:
@@ -84,7 +112,9 @@ def _without_paths(value: Any) -> Any:
         return _local_folders().sub("", value) if "/" in value else value
     if isinstance(value, dict):
         return {key: _without_paths(item) for key, item in value.items()}
-    return [_without_paths(item) for item in value] if isinstance(value, list) else value
+    if isinstance(value, list):
+        return [_without_paths(item) for item in value]
+    return value
 
 
 @cache
@@ -95,7 +125,11 @@ def _local_folders() -> re.Pattern[str]:
     with slashes, such as the key "/a/b" of a key-value store, do not match.
     """
     places = (Path(labkit.__file__).parents[1], sys.prefix, sys.base_prefix, Path.home(), Path.cwd())
-    known = sorted({str(place) for place in (*places, tempfile.gettempdir())} - {"/"}, key=len, reverse=True)
+    roots = {str(place) for place in (*places, tempfile.gettempdir())} - {"/"}
+    any_root = "|".join(re.escape(root) for root in sorted(roots, key=len, reverse=True))
+
+    path_start = r"(?<![\w./])"
     folders = r"(?:[^\s/'\"]+/)*"
-    local = rf"(?:{'|'.join(map(re.escape, known))})(?:/{folders}|(?![\w-]))"
-    return re.compile(rf"(?<![\w./])(?:{local}|/{folders}(?=[\w.-]+\.pyc?\b))")
+    below_root = rf"(?:{any_root})(?:/{folders}|(?![\w-]))"
+    before_python_file = rf"/{folders}(?=[\w.-]+\.pyc?\b)"
+    return re.compile(f"{path_start}(?:{below_root}|{before_python_file})")

@@ -1,9 +1,15 @@
-"""Derive flags from verdicts. A flag asks the instructor to review a grade before releasing it."""
+"""Derive flags from verdicts.
+
+A verdict is the result of one check, and ``verdict.what`` is its message. A flag asks the instructor to
+review a grade before releasing it. An ordinary wrong answer gets no flag. A failure gets one if it may have
+another cause, such as a deleted cell or an edit to the *given code*, the code that the lab provides.
+"""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable
+from typing import NamedTuple
 
 from grading.classroom.leaks import WithheldVerdict
 from labkit.judging.evidence import Cause
@@ -18,32 +24,42 @@ EDITED_GIVEN = (
     "the student may have edited the given code, such as an import in given.py, which is not handed in"
 )
 
-CAUSES = (
+
+class ErrorPattern(NamedTuple):
+    """An exception in the student's code that deserves a flag."""
+
+    regex: str
+    """Finds the exception in a verdict's message."""
+    flag: str
+    """The flag's text. The first group of `regex` replaces its ``{}``."""
+
+
+CAUSES: tuple[Cause | ErrorPattern, ...] = (
     Cause.OMISSION,
-    (
+    ErrorPattern(
         r"No module named '([\w.]+)'",
         "imports {}, which the grader does not have; only code in the notebook is graded",
     ),
-    (
+    ErrorPattern(
         r"NameError: name '(\w+)' is not defined",
         "uses {}, which no code cell defines; was its cell deleted, or changed to Markdown? Or "
         + EDITED_GIVEN,
     ),
-    (
+    ErrorPattern(
         r"ImportError: cannot import name '(\w+)' from 'given\w*'",
         "imports {}, which the given code does not define; " + EDITED_GIVEN,
     ),
-    (
+    ErrorPattern(
         r"AttributeError: module 'given\w*' has no attribute '(\w+)'",
         "uses {}, which the given code does not define; " + EDITED_GIVEN,
     ),
-    (
+    ErrorPattern(
         r"FileNotFoundError: \[Errno 2\] No such file or directory: '([^'\n]+)'",
         "opens {}, which the grader does not have; data files are not handed in",
     ),
-    (BLOCKED_CALL, "calls {}, which blocks"),
+    ErrorPattern(BLOCKED_CALL, "calls {}, which blocks"),
     Cause.TIME_LIMIT,
-    (r"\b(MemoryError)\b", "exceeded the memory limit ({})"),
+    ErrorPattern(r"\b(MemoryError)\b", "exceeded the memory limit ({})"),
     Cause.PROCESS_ENDED,
     Cause.NOT_LOADED,
     Cause.REDEFINED_CLASS,
@@ -52,7 +68,7 @@ CAUSES = (
 )
 """The failures that may indicate a saving or execution problem rather than a bug, in order of priority.
 
-Each is a key of ``Verdict.causes``, or (regex, flag template) for an exception in the student's code.
+A ``Cause`` is a key of ``Verdict.causes``, which maps the causes that the check detected to descriptions.
 """
 LOOPING_NODE = re.compile(r"(?<=^time limit: )\S+'s (?=\w+ does not return)")
 """Matches the node's name, which would give one endless loop a flag for each node that runs it."""
@@ -72,23 +88,39 @@ def flags_for(verdicts: Iterable[Verdict]) -> list[str]:
 
 def grouped(causes: Iterable[tuple[str, str]]) -> list[str]:
     """Turn (question, cause) pairs into one flag for each cause that is not empty."""
-    questions: dict[str, dict[str, None]] = {}
+    questions_by_cause: dict[str, list[str]] = {}
     for question, cause in causes:
-        if cause:
-            questions.setdefault(cause, {})[question] = None
-    return [f"{', '.join(affected)}: {cause}" for cause, affected in questions.items()]
+        if not cause:
+            continue
+        questions = questions_by_cause.setdefault(cause, [])
+        if question not in questions:
+            questions.append(question)
+    return [f"{', '.join(questions)}: {cause}" for cause, questions in questions_by_cause.items()]
 
 
 def cause_of(verdict: Verdict) -> str:
     """Return the reason why a verdict needs review, or "" if it does not."""
     if isinstance(verdict, WithheldVerdict):
-        return verdict.what
-    for cause in () if verdict.passed else CAUSES:
-        if isinstance(cause, Cause):
-            if cause in verdict.causes:
-                text = verdict.causes[cause].partition("\n")[0][:FLAG_CHARS_MAX]
-                text = LOOPING_NODE.sub("", text)
-                return f"{text} Or {EDITED_GIVEN}" if UNDEFINED in text else text
-        elif found := re.search(cause[0], verdict.what):
-            return cause[1].format(found[1][:FLAG_CHARS_MAX])
-    return f"{verdict.check.title}: {verdict.what}" if verdict.status in REVIEW else ""
+        return verdict.what  # the notice that says why the details are hidden from the student
+    if verdict.passed:
+        return ""
+
+    for cause in CAUSES:
+        if isinstance(cause, ErrorPattern):
+            if match := re.search(cause.regex, verdict.what):
+                return cause.flag.format(match[1][:FLAG_CHARS_MAX])
+        elif cause in verdict.causes:
+            return _flag_text(verdict.causes[cause])
+
+    if verdict.status in REVIEW:
+        return f"{verdict.check.title}: {verdict.what}"
+    return ""
+
+
+def _flag_text(description: str) -> str:
+    """Shorten the description of a ``Cause`` to one line, and add advice if a name is undefined."""
+    first_line = description.partition("\n")[0]
+    text = LOOPING_NODE.sub("", first_line[:FLAG_CHARS_MAX])
+    if UNDEFINED in text:
+        return f"{text} Or {EDITED_GIVEN}"
+    return text

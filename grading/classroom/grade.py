@@ -2,6 +2,7 @@
 
 A record is plain JSON. The ``report`` module derives the output tables from the records. Points are awarded
 per question: either an exercise (1.2) or a part (1.A), which tests all the answers of a notebook together.
+Each of a question's checks gives a verdict. A flag asks the instructor to review the record.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ from grading.classroom.weights import DIGITS
 from grading.classroom.work import Work
 from grading.content.course import CourseLab
 from grading.untrusted.channel import HostFailed
-from grading.untrusted.judge import judging
+from grading.untrusted.judge import LabJudge, judging
 from grading.untrusted.limits import NOT_LOADED
 from labkit.command.update.cells import cell_digest
 from labkit.judging.explanation import fix_first, look_at, problem, reference, safety_first
@@ -69,13 +70,15 @@ class Grading:
         The late penalty is provisional: ``Policy.apply`` recomputes it with the student's extensions and slip
         days (penalty-free late days).
         """
-        record = self._empty(submission)
-        if "weights" in record and not record["max_score"] and not self.public_only:
+        record = self._empty_record(submission)
+        is_lab_waived = "weights" in record and not record["max_score"]  # the settings leave it no points
+        if is_lab_waived and not self.public_only:
             return record | {"digest": answers_digest(submission)}  # nbval still reports each verdict
         if submission.lab is None or submission.problem:
             return record | {"flags": [*filter(None, [submission.problem, submission.doubt])]}
+
         try:
-            record = self._judged(record, submission, submission.lab)
+            record = self._graded_record(record, submission, submission.lab)
             save_counterexamples(record, self.out)
         except (Exception, HostFailed):  # report the grader error, and continue with the next submission
             traceback.print_exc(file=sys.stderr)
@@ -84,7 +87,7 @@ class Grading:
             record["failed"] = True
         return record
 
-    def _empty(self, submission: Submission) -> Record:
+    def _empty_record(self, submission: Submission) -> Record:
         lab = submission.lab
         record: Record = {
             "student": submission.student,
@@ -100,6 +103,7 @@ class Grading:
             "questions": {},
             "flags": [],
         }
+
         if lab and (weights := self.settings.weights(lab.id)):
             record["weights"] = weights.encoded()
         if origin := submission.origin.encoded():
@@ -115,33 +119,24 @@ class Grading:
     def _examiner(self) -> Examiner:
         return Examiner(self.host, self.budget, self._seed)
 
-    def _judged(self, record: Record, submission: Submission, lab: CourseLab) -> Record:
+    def _graded_record(self, record: Record, submission: Submission, lab: CourseLab) -> Record:
+        """Run the checks, and return a copy of the empty `record` with their results."""
         work = work_of(submission, lab)
         verdicts = self._verdicts(lab, work)
-        questions: dict[str, QuestionResult] = {}
-        credited: set[str] = set()
-        # Score the exercises first, because a part earns points only if one of its exercises does.
-        for question in sorted(verdicts, key=lambda id: id not in lab.exercises):
-            earns = self._earns_points(lab, question, verdicts[question], credited)
-            questions[question] = self._question(lab, verdicts[question], earns)
-            if earns and any(verdict.passed for verdict in verdicts[question]):
-                credited.add(question)
-        questions = {question: questions[question] for question in verdicts}
+        questions = self._score_questions(lab, verdicts)
         if work.code and work.code.problem:
-            for result in (result for one in questions.values() for result in one["checks"]):
-                result["problem"] = NOT_LOADED
+            _mark_not_loaded(questions.values())
+
+        local = {notebook.number: read_local_results(notebook.path) for notebook in submission.notebooks}
         flags = [submission.doubt] if submission.doubt else []
-        local = {one.number: read_local_results(one.path) for one in submission.notebooks}
-        flags += _failure_flags(work, verdicts, local) + work.flags
-        if python := next((one.python for one in local.values() if one.python), ""):
-            record = record | {"student_python": python}
-        document = Document(_own_prose(submission, lab))
-        if document.prose:
-            record = record | {"prose": document.prose}
-        if document.figures:
-            record = record | {"figures": document.figures}
+        flags += _failure_flags(work, verdicts, local)
+        flags += work.flags
+
+        record = _with_student_python(record, local.values())
+        record = _with_document(record, Document(_own_prose(submission, lab)))
         if self.nbval:
             flags += run_nbval(submission, lab, questions, self.out, self.settings.weights(lab.id))
+
         score = self._total(lab, [question["points"] for question in questions.values()])
         return record | {
             "digest": _digest(work),
@@ -153,32 +148,52 @@ class Grading:
         }
 
     def _verdicts(self, lab: CourseLab, work: Work) -> dict[str, list[Verdict]]:
-        found: dict[str, list[Verdict]] = {}
+        """Run the checks of every graded question, and return their verdicts by question."""
+        verdicts: dict[str, list[Verdict]] = {}
         leaks = LeakFilter(lab, [*work.sections, *work.modules])
         with judging(lab, self.host, self.settings.limits) as judge:
             for question in self._points(lab):
-                checks = [check for check in lab.checks if check.exercise == question]
-                if self.public_only:
-                    checks = [check for check in checks if check.name in lab.public]
-                if work.is_blank(question):
-                    found[question] = [Verdict(check, "unwritten", NOT_WRITTEN) for check in checks]
-                    continue
-                if work.code and work.code.problem:
-                    found[question] = [
-                        Verdict(replace(c, look_at=""), "failed", work.code.problem) for c in checks
-                    ]
-                    continue
-                verdicts = self._examiner.verdicts(judge, work, checks)
-                if not all(verdict.passed for verdict in verdicts):
-                    # The leak filter must see all code that may have run, including cells below the check.
-                    program = work.program(question, whole=True)
-                    verdicts = [leaks.filtered(verdict, program) for verdict in verdicts]
-                found[question] = verdicts
-        return {question: _with_blame(lab, question, found) for question in found}
+                verdicts[question] = self._run_question(judge, work, question, leaks)
+        return {question: _with_blame(lab, question, verdicts) for question in verdicts}
+
+    def _run_question(self, judge: LabJudge, work: Work, question: str, leaks: LeakFilter) -> list[Verdict]:
+        """Return one question's verdicts. `leaks` removes details that could reveal a reference solution."""
+        checks = self._graded_checks(work.lab, question)
+        if work.is_blank(question):
+            return [Verdict(check, "unwritten", NOT_WRITTEN) for check in checks]
+        if work.code and work.code.problem:
+            return [Verdict(replace(check, look_at=""), "failed", work.code.problem) for check in checks]
+
+        verdicts = self._examiner.verdicts(judge, work, checks)
+        if all(verdict.passed for verdict in verdicts):
+            return verdicts
+        # The leak filter must see all code that may have run, including cells below the check.
+        program = work.program(question, whole=True)
+        return [leaks.filtered(verdict, program) for verdict in verdicts]
+
+    def _graded_checks(self, lab: CourseLab, question: str) -> list[Check]:
+        checks = [check for check in lab.checks if check.exercise == question]
+        if self.public_only:
+            return [check for check in checks if check.name in lab.public]
+        return checks
 
     def _seed(self, check: Check) -> str:
         """Return the check's seed. All students share it, so identical answers get identical grades."""
         return self.settings.seed(check.exercise, check.name)
+
+    def _score_questions(
+        self, lab: CourseLab, verdicts: Mapping[str, list[Verdict]]
+    ) -> dict[str, QuestionResult]:
+        """Return the result of each question, in the order of `verdicts`."""
+        results: dict[str, QuestionResult] = {}
+        credited: set[str] = set()
+        # Score the exercises first, because a part earns points only if one of its exercises does.
+        for question in sorted(verdicts, key=lambda question: question not in lab.exercises):
+            earns_points = self._earns_points(lab, question, verdicts[question], credited)
+            results[question] = self._question_result(lab, verdicts[question], earns_points)
+            if earns_points and any(verdict.passed for verdict in verdicts[question]):
+                credited.add(question)
+        return {question: results[question] for question in verdicts}
 
     def _earns_points(
         self, lab: CourseLab, question: str, verdicts: list[Verdict], credited: set[str]
@@ -192,70 +207,122 @@ class Grading:
             return False
         return not self._examiner.is_no_better_than_nothing(lab, verdicts)
 
-    def _question(self, lab: CourseLab, verdicts: Iterable[Verdict], earns_points: bool) -> QuestionResult:
+    def _question_result(
+        self, lab: CourseLab, verdicts: Iterable[Verdict], earns_points: bool
+    ) -> QuestionResult:
         checks = [
-            self._check(lab, verdict, rank) for rank, verdict in enumerate(safety_first(list(verdicts)))
+            self._check_result(lab, verdict, rank)
+            for rank, verdict in enumerate(safety_first(list(verdicts)))
         ]
         checks.sort(key=lambda check: lab.column_order.index(check["name"]))
         for check in checks:
             if check["status"] == "passed" and not earns_points:
                 check.update({"points": 0.0, "what": NO_CREDIT})
-        points = self._total(lab, [check["points"] for check in checks])
-        most = self._total(lab, [check["max"] for check in checks])
-        return {"points": points, "max": most, "checks": checks}
 
-    def _check(self, lab: CourseLab, verdict: Verdict, rank: int) -> CheckResult:
+        points = self._total(lab, [check["points"] for check in checks])
+        maximum = self._total(lab, [check["max"] for check in checks])
+        return {"points": points, "max": maximum, "checks": checks}
+
+    def _check_result(self, lab: CourseLab, verdict: Verdict, rank: int) -> CheckResult:
+        """Convert a verdict to its stored form. Feedback shows the failure with the lowest `rank` first."""
         check = next(check for check in lab.checks if check.name == verdict.check.name)
-        most = self.settings.weights(lab.id).check_points(lab, self.settings.scale(lab.id))[check.name]
-        made: CheckResult = {
-            "name": check.name, "title": check.title, "public": check.name in lab.public,
-            "status": verdict.status, "what": verdict.what, "source": check.source,
-            "points": most if verdict.passed else 0.0, "max": most,
+        maximum = self.settings.weights(lab.id).check_points(lab, self.settings.scale(lab.id))[check.name]
+        result: CheckResult = {
+            "name": check.name,
+            "title": check.title,
+            "public": check.name in lab.public,
+            "status": verdict.status,
+            "what": verdict.what,
+            "source": check.source,
+            "points": maximum if verdict.passed else 0.0,
+            "max": maximum,
             "column": lab.column(check),
-        }  # fmt: skip
+        }
+
         if verdict.status == "failed":
-            made["rank"] = rank
-        if verdict.status == "failed" and not isinstance(verdict, WithheldVerdict):
-            made["source"] = reference(verdict)
-            if problem(verdict):
-                made["problem"] = problem(verdict)
-            elif verdict.check.title != check.title:
-                made["rule"] = verdict.check.title
-            if look_at(verdict):
-                made["look_at"] = look_at(verdict)
+            result["rank"] = rank
+            if not isinstance(verdict, WithheldVerdict):
+                _add_explanation(result, verdict)
         if verdict.counterexample is not None:
-            made["counterexample"] = verdict.counterexample.encoded()
-            made["messages"] = [brief(one) for one in messages_of(verdict.counterexample)]
-            made["file"] = f"{verdict.counterexample.name}.json"
-            made["replay"] = f'replay("{check.exercise}", file="{made["file"]}")'
-        return made
+            file = f"{verdict.counterexample.name}.json"
+            result["counterexample"] = verdict.counterexample.encoded()
+            result["messages"] = [brief(message) for message in messages_of(verdict.counterexample)]
+            result["file"] = file
+            result["replay"] = f'replay("{check.exercise}", file="{file}")'
+        return result
 
     def _total(self, lab: CourseLab, points: Sequence[float]) -> float:
         """Add up points. Reweighted checks have fractions, whose sum must be exactly the points set."""
         return round(sum(points), DIGITS) if self.settings.weights(lab.id) else sum(points)
 
 
+def _add_explanation(result: CheckResult, verdict: Verdict) -> None:
+    """Add a failure's explanation and advice to `result`. ``CheckResult`` describes the keys."""
+    result["source"] = reference(verdict)
+    if problem(verdict):
+        result["problem"] = problem(verdict)
+    elif verdict.check.title != result["title"]:
+        result["rule"] = verdict.check.title
+    if look_at(verdict):
+        result["look_at"] = look_at(verdict)
+
+
+def _mark_not_loaded(questions: Iterable[QuestionResult]) -> None:
+    """Note in every check that the project's program could not be loaded."""
+    for question in questions:
+        for check in question["checks"]:
+            check["problem"] = NOT_LOADED
+
+
+def _with_student_python(record: Record, local: Iterable[LocalResults]) -> Record:
+    """Add the Python version of the first notebook that names one."""
+    for results in local:
+        if results.python:
+            return record | {"student_python": results.python}
+    return record
+
+
+def _with_document(record: Record, document: Document) -> Record:
+    if document.prose:
+        record = record | {"prose": document.prose}
+    if document.figures:
+        record = record | {"figures": document.figures}
+    return record
+
+
 def _with_blame(lab: CourseLab, question: str, verdicts: Mapping[str, list[Verdict]]) -> list[Verdict]:
-    """Return a question's verdicts. If a part's exercise fails too, the part's advice is that exercise."""
+    """Return a question's verdicts. A failed part advises the student to fix its first failing exercise."""
     if question in lab.exercises:
         return verdicts[question]
-    exercises = lab.part_of(question).exercises
-    failing = [id for id in exercises if any(one.status == "failed" for one in verdicts.get(id, ()))]
-    blame = fix_first(failing[0]) if failing else ""
-    return [replace(one, blame=blame) if one.status == "failed" else one for one in verdicts[question]]
+
+    blame = ""
+    for exercise in lab.part_of(question).exercises:
+        if any(verdict.status == "failed" for verdict in verdicts.get(exercise, ())):
+            blame = fix_first(exercise)
+            break
+    return [
+        replace(verdict, blame=blame) if verdict.status == "failed" else verdict
+        for verdict in verdicts[question]
+    ]
 
 
 def _failure_flags(
     work: Work, verdicts: Mapping[str, Sequence[Verdict]], local: Mapping[int, LocalResults]
 ) -> list[str]:
-    """Return the flags for failed checks. `local` maps each notebook's index to its local results."""
-    lab, disagreements, others = work.lab, [], list[Verdict]()
-    for question, own in verdicts.items():
-        results = local.get(lab.parts.index(lab.part_of(question)), LocalResults("", "", {}))
-        found = disagreement(own, results, partial(work.program, question, whole=True))
-        disagreements += [(question, found.text)] if found else []
-        others += (verdict for verdict in own if not found or cause_of(verdict) != found.replaces)
-    return grouped(disagreements) + flags_for(others)
+    """Return the flags for failed checks. `local` has each notebook's results on the student's machine."""
+    lab = work.lab
+    disagreements = []
+    unflagged: list[Verdict] = []
+    for question, question_verdicts in verdicts.items():
+        notebook = lab.parts.index(lab.part_of(question))
+        results = local.get(notebook, LocalResults("", "", {}))
+        flag = disagreement(question_verdicts, results, partial(work.program, question, whole=True))
+        if flag:
+            disagreements.append((question, flag.text))
+            unflagged += [verdict for verdict in question_verdicts if cause_of(verdict) != flag.replaces]
+        else:
+            unflagged += question_verdicts
+    return grouped(disagreements) + flags_for(unflagged)
 
 
 def save_counterexamples(record: Record, out: Path) -> None:
@@ -270,40 +337,49 @@ def save_counterexamples(record: Record, out: Path) -> None:
 
 def answers_digest(submission: Submission) -> str:
     """Return a digest of the student's own code, ignoring outputs and provided cells."""
-    return _digest(work_of(submission, submission.lab)) if submission.lab and not submission.problem else ""
+    if not submission.lab or submission.problem:
+        return ""
+    return _digest(work_of(submission, submission.lab))
 
 
 def _own_code(submission: Submission, lab: CourseLab) -> Iterator[CodeCell]:
     """Yield a project's files, if any, then the code cells that the student added or changed."""
-    if lab.project and (text := embedded_in(submission.cells)):
-        yield {"exercises": [], "source": text, "title": lab.project.file}
-    for name, text in embedded_modules(submission.cells if lab.project else ()).items():
-        yield {"exercises": [], "source": text, "title": name}
-    released = {source.strip() for source in lab.released.values()}
-    for cell in submission.cells:
-        # Skip unedited cells, including those from earlier releases of the notebook.
-        if cell_digest(cell.source) in lab.ids_by_digest:
-            continue
-        if cell.cell_type == "code" and cell.source.strip() and cell.source.strip() not in released:
-            own = [str(exercise_of(cell.id))] if kind_of(cell.id) == "ex" else []
-            yield {"exercises": sorted(answered_in(cell.source)) or own, "source": cell.source}
+    if lab.project:
+        if program := embedded_in(submission.cells):
+            yield {"exercises": [], "source": program, "title": lab.project.file}
+        for name, source in embedded_modules(submission.cells).items():
+            yield {"exercises": [], "source": source, "title": name}
+
+    for cell in _edited(submission.cells, lab):
+        if cell.cell_type == "code" and cell.source.strip():
+            exercises = sorted(answered_in(cell.source))
+            if not exercises and kind_of(cell.id) == "ex":
+                exercises = [str(exercise_of(cell.id))]
+            yield {"exercises": exercises, "source": cell.source}
 
 
 def _own_prose(submission: Submission, lab: CourseLab) -> Iterator[Cell]:
     """Yield the Markdown and raw cells that the student added or changed."""
+    text_cells = (cell for cell in submission.cells if cell.cell_type != "code" and not is_embedded(cell))
+    for cell in _edited(text_cells, lab):
+        if not is_settings_note(cell.source):
+            yield cell
+
+
+def _edited(cells: Iterable[Cell], lab: CourseLab) -> Iterator[Cell]:
+    """Yield the cells whose text is in neither the current release of the lab nor an earlier one."""
     released = {source.strip() for source in lab.released.values()}
-    for cell in (cell for cell in submission.cells if cell.cell_type != "code" and not is_embedded(cell)):
-        is_released = cell.source.strip() in released or cell_digest(cell.source) in lab.ids_by_digest
-        if not (is_released or is_settings_note(cell.source)):
+    for cell in cells:
+        if cell.source.strip() not in released and cell_digest(cell.source) not in lab.ids_by_digest:
             yield cell
 
 
 def work_of(submission: Submission, lab: CourseLab) -> Work:
     """Return the student's code in a submission."""
-    notebooks = {one.number: one.content.cells for one in submission.notebooks}
+    notebooks = {notebook.number: notebook.content.cells for notebook in submission.notebooks}
     return Work(lab, notebooks or {0: submission.cells})
 
 
 def _digest(work: Work) -> str:
-    sources = [[one.name, one.source] for one in (*work.sections, *work.modules)]
+    sources = [[section.name, section.source] for section in (*work.sections, *work.modules)]
     return hashlib.sha256(canonical(sources).encode()).hexdigest()

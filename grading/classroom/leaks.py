@@ -40,18 +40,27 @@ class LeakFilter:
     """Withholds the details of one submission's failures if they might reveal a reference solution."""
 
     def __init__(self, lab: CourseLab, own: Iterable[Section]) -> None:
-        self._lab, self._own = lab, list(own)
+        """`own` is the student's code, which a failure may always quote."""
+        self._lab = lab
+        self._student_code = list(own)
 
     def filtered(self, verdict: Verdict, program: Bundle) -> Verdict:
         """Return the verdict, with its details replaced by a notice if they could leak a solution."""
-        if verdict.passed or not (reason := self._reason(verdict, program)):
+        if verdict.passed:
+            return verdict
+        reason = self._reason(verdict, program)
+        if not reason:
             return verdict
         return WithheldVerdict(verdict.check, verdict.status, WITHHELD + reason)
 
     def _reason(self, verdict: Verdict, program: Bundle) -> str:
-        own = [one for one in pruned(program).sections if not one.name.startswith(REFERENCE)]
-        if used := sorted(set(_introspection([*own, *program.modules]))):
+        """Return why a failure's details must be withheld, or "" if they may be shown."""
+        student_code = [
+            section for section in pruned(program).sections if not section.name.startswith(REFERENCE)
+        ]
+        if used := sorted(set(_introspection([*student_code, *program.modules]))):
             return f"the submission inspects the running program ({', '.join(used)})"
+
         example = canonical(verdict.counterexample.encoded()) if verdict.counterexample else ""
         text = _squeezed(verdict.what + example)
         if any(line in text for line in self._secret_lines):
@@ -61,32 +70,49 @@ class LeakFilter:
     @cached_property
     def _secret_lines(self) -> list[str]:
         """The reference solution lines that are absent from the handout, the checks and the submission."""
+        solutions = [self._lab.solution(exercise) for exercise in self._lab.exercises]
+        for _, earlier_lab in self._lab.bases:
+            solutions += earlier_lab.sections
+
+        lines = {_squeezed(line) for solution in solutions for line in solution.source.splitlines()}
+        quotable = _squeezed("\n".join(self._quotable_sources()))
+        return [line for line in sorted(lines) if len(line) >= LINE_CHARS_MIN and line not in quotable]
+
+    def _quotable_sources(self) -> Iterator[str]:
         lab = self._lab
-        solutions = [*map(lab.solution, lab.exercises), *(s for _, base in lab.bases for s in base.sections)]
-        shown = [*lab.released.values(), lab.lab.given_source, *(base.given for _, base in lab.bases)]
-        shown += [
-            path.read_text(encoding="utf-8") for path in (*lab.lab.files("checks"), *lab.files("hidden"))
-        ]
-        known = _squeezed("\n".join([*shown, *(one.source for one in self._own)]))
-        lines = {_squeezed(line) for one in solutions for line in one.source.splitlines()}
-        return [line for line in sorted(lines) if len(line) >= LINE_CHARS_MIN and line not in known]
+        yield from lab.released.values()
+        yield lab.lab.given_source
+        for _, earlier_lab in lab.bases:
+            yield earlier_lab.given
+        for path in (*lab.lab.files("checks"), *lab.files("hidden")):
+            yield path.read_text(encoding="utf-8")
+        for section in self._student_code:
+            yield section.source
 
 
 def _introspection(sections: Iterable[Section]) -> Iterator[str]:
-    statements = (use.statement for one in sections for use in parsed(one.source).every)
-    for node in (node for statement in statements for node in ast.walk(statement)):
-        if isinstance(node, ast.Attribute) and node.attr in ATTRIBUTES:
-            yield node.attr
-        elif isinstance(node, ast.Constant) and node.value in ATTRIBUTES:
-            yield str(node.value)
-        elif isinstance(node, ast.Call | ast.Subscript) and re.match(BY_NAME, ast.unparse(node)):
-            yield from (
-                str(n.value) for n in ast.walk(node) if isinstance(n, ast.Constant) and n.value in MODULES
-            )
-        elif isinstance(node, ast.ImportFrom) and node.module in MODULES:
-            yield str(node.module)
-        elif isinstance(node, ast.Import):
-            yield from (one.name for one in node.names if one.name in MODULES)
+    """Yield the members of ``ATTRIBUTES`` and ``MODULES`` that the code uses."""
+    for section in sections:
+        for use in parsed(section.source).every:
+            for node in ast.walk(use.statement):
+                if isinstance(node, ast.Attribute) and node.attr in ATTRIBUTES:
+                    yield node.attr
+                elif isinstance(node, ast.Constant) and node.value in ATTRIBUTES:  # as in a call of getattr
+                    yield str(node.value)
+                else:
+                    yield from MODULES.intersection(_imported_modules(node))
+
+
+def _imported_modules(node: ast.AST) -> list[str]:
+    """Return the names of the modules that a statement or an expression may import."""
+    if isinstance(node, ast.Import):
+        return [alias.name for alias in node.names]
+    if isinstance(node, ast.ImportFrom):
+        return [node.module or ""]
+    if isinstance(node, ast.Call | ast.Subscript) and re.match(BY_NAME, ast.unparse(node)):
+        constants = [child.value for child in ast.walk(node) if isinstance(child, ast.Constant)]
+        return [value for value in constants if isinstance(value, str)]
+    return []
 
 
 def _squeezed(text: str) -> str:

@@ -24,12 +24,12 @@ MANIFESTS_MAX = 100
 
 def manifests_in(folder: Path) -> dict[Path, bytes]:
     """Return a folder's manifests by path, except those of earlier releases, which have no local results."""
-    found = {}
+    manifests = {}
     for path in sorted(folder.glob(f"*{MANIFEST}"))[:MANIFESTS_MAX]:
         with suppress(OSError):
             if path.is_file() and not path.is_symlink() and path.stat().st_size <= MANIFEST_BYTES_MAX:
-                found[path] = path.read_bytes()
-    return {path: manifest for path, manifest in found.items() if local_results(manifest)}
+                manifests[path] = path.read_bytes()
+    return {path: manifest for path, manifest in manifests.items() if local_results(manifest)}
 
 
 def save_manifest(manifests: Iterable[bytes], notebook: Path) -> None:
@@ -38,7 +38,8 @@ def save_manifest(manifests: Iterable[bytes], notebook: Path) -> None:
     An existing manifest is replaced only by one with other results. So handing in the same work again,
     even with another version of Python or labkit, leaves the submission unchanged.
     """
-    data, path = notebook.read_bytes(), _manifest_path(notebook)
+    data = notebook.read_bytes()
+    path = _manifest_path(notebook)
     old = local_results(manifests_in(notebook.parent).get(path, b""), data)
     for manifest in manifests:
         if new := local_results(manifest, data):
@@ -50,12 +51,15 @@ def save_manifest(manifests: Iterable[bytes], notebook: Path) -> None:
 
 def read_local_results(notebook: Path) -> LocalResults:
     """Return a notebook's local results. Without a manifest, at most its kernel's Python version is known."""
-    data, manifests = notebook.read_bytes(), manifests_in(notebook.parent)
+    data = notebook.read_bytes()
+    manifests = manifests_in(notebook.parent)
     for manifest in (manifests.get(_manifest_path(notebook), b""), *manifests.values()):
-        if found := local_results(manifest, data):
-            return found
+        if results := local_results(manifest, data):
+            return results
+
     try:
-        return LocalResults(python_version(json.loads(data)["metadata"]["language_info"]["version"]), "", {})
+        kernel_version = json.loads(data)["metadata"]["language_info"]["version"]
+        return LocalResults(python_version(kernel_version), "", {})
     except (ValueError, LookupError, TypeError, RecursionError):
         return LocalResults("", "", {})
 

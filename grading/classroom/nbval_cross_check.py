@@ -13,21 +13,22 @@ import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 from xml.etree import ElementTree
 
+from grading.classroom.record import QuestionResult
 from grading.classroom.submissions import Submission
 from grading.classroom.weights import Weights
 from grading.content.course import CourseLab
 
 CELL_TIMEOUT_S = 30
 WHOLE_TIMEOUT_S = 1800
+OUTPUT_CHARS_SHOWN = 300
 
 
 def run_nbval(
     submission: Submission,
     lab: CourseLab,
-    questions: dict[str, Any],
+    questions: dict[str, QuestionResult],
     out: Path,
     weights: Weights | None = None,
 ) -> list[str]:
@@ -39,6 +40,7 @@ def run_nbval(
     reports = table.with_suffix(".xml")
     settings = table.with_suffix(".toml")
     settings.write_text(_settings_text(weights or Weights()), encoding="utf-8")
+
     notebooks = [notebook.path.resolve() for notebook in submission.notebooks]
     command = [
         *(sys.executable, "-m", "pytest", "-q", "-p", "grading.nbval_plugin", "--nbval-lax"),
@@ -48,7 +50,7 @@ def run_nbval(
         *("--course", str(lab.lab.root.resolve()), *map(str, notebooks)),
     ]
     try:
-        ran = subprocess.run(
+        process = subprocess.run(
             command,
             cwd=Path(__file__).resolve().parents[2],
             env=os.environ | {"TMPDIR": tempfile.gettempdir()},  # the run's scratch folder, deleted after it
@@ -59,8 +61,10 @@ def run_nbval(
         return [f"nbval did not finish within {WHOLE_TIMEOUT_S} s"]
     finally:
         settings.unlink(missing_ok=True)
+
     if not table.exists():
-        return [f"nbval did not run: {(ran.stdout + ran.stderr).decode(errors='replace')[-300:]}"]
+        output = (process.stdout + process.stderr).decode(errors="replace")
+        return [f"nbval did not run: {output[-OUTPUT_CHARS_SHOWN:]}"]
     with table.open(encoding="utf-8", newline="") as file:
         passed = {row["question"]: row["outcome"] == "passed" for row in csv.DictReader(file)}
     return list(_differences(passed, questions, _failing_prerequisites(reports)))
@@ -74,19 +78,31 @@ def _settings_text(weights: Weights) -> str:
 
 def _failing_prerequisites(reports: Path) -> dict[str, str]:
     """Read from a JUnit file which failing exercises each question uses."""
-    return {
-        case.attrib["name"].removeprefix("check "): used.attrib["value"]
-        for case in ElementTree.parse(reports).iter("testcase")
-        for used in case.findall("properties/property[@name='uses_failing']")
-    }
+    prerequisites = {}
+    for case in ElementTree.parse(reports).iter("testcase"):
+        for element in case.findall("properties/property[@name='uses_failing']"):
+            question = case.attrib["name"].removeprefix("check ")
+            prerequisites[question] = element.attrib["value"]
+    return prerequisites
 
 
-def _differences(passed: dict[str, bool], questions: dict[str, Any], used: dict[str, str]) -> Iterator[str]:
-    for question, about in questions.items():
-        public = [check["status"] == "passed" for check in about["checks"] if check["public"]]
-        if public and question in passed and passed[question] != all(public):
-            kernel, judge = ("passes" if ok else "does not pass" for ok in (passed[question], all(public)))
-            cause = (
-                f"; in the notebook it uses {used[question]}, which also failed" if question in used else ""
-            )
-            yield f"{question} {kernel} in the notebook, but {judge} in the grader{cause}"
+def _differences(
+    passed_in_kernel: dict[str, bool],
+    questions: dict[str, QuestionResult],
+    failing_prerequisites: dict[str, str],
+) -> Iterator[str]:
+    for question, result in questions.items():
+        public_checks = [check for check in result["checks"] if check["public"]]
+        if not public_checks or question not in passed_in_kernel:
+            continue
+        passed_in_grader = all(check["status"] == "passed" for check in public_checks)
+        if passed_in_kernel[question] == passed_in_grader:
+            continue
+
+        if passed_in_grader:
+            flag = f"{question} does not pass in the notebook, but passes in the grader"
+        else:
+            flag = f"{question} passes in the notebook, but does not pass in the grader"
+        if question in failing_prerequisites:
+            flag += f"; in the notebook it uses {failing_prerequisites[question]}, which also failed"
+        yield flag

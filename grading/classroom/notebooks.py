@@ -63,18 +63,21 @@ def read(lab: CourseLab, path: Path) -> Notebook:
     if not stat.S_ISREG(path.lstat().st_mode):
         raise ValueError(f"{path.name} is not a regular file; hand in the notebook itself")
     cells = read_notebook(path)
-    if (other := lab_in(cells)) not in (lab.id, None):
-        raise ValueError(f"{path.name} is a notebook of lab {other}, not of lab {lab.id}")
+    lab_id = lab_in(cells)
+    if lab_id not in (lab.id, None):
+        raise ValueError(f"{path.name} is a notebook of lab {lab_id}, not of lab {lab.id}")
+
     try:
         content = repaired(lab, cells)
     except (ValueError, RecursionError) as error:
         raise ValueError(f"{path.name} was not graded: {error}") from error
-    number = _number(lab, content)
+    number = _notebook_number(lab, content)
     if number is None:
         raise ValueError(f"{path.name} has none of the cells or exercises of lab {lab.id}")
-    changed = _changed_checks(lab, path, number, content.cells)
-    flags = [f"check cells were edited or deleted ({', '.join(changed)}); the originals were used"]
-    content = Repaired(content.cells, (*content.flags, *flags[: bool(changed)]))
+
+    if changed := _changed_checks(lab, path, number, content.cells):
+        flag = f"check cells were edited or deleted ({', '.join(changed)}); the originals were used"
+        content = Repaired(content.cells, (*content.flags, flag))
     if lab.project:
         content = with_project_file(lab.project, content, path.parent, lab.lab.folder)
     return Notebook(path, number, content)
@@ -84,12 +87,36 @@ def choose(lab: CourseLab, folder: Path, uncollected: str = "") -> tuple[list[No
     """Select one submitted file for each of the lab's notebooks, and return (notebooks, flags).
 
     If there are several copies of a notebook, the one with the most answers is graded. Raises ValueError if
-    the folder contains no usable notebook. Its message then includes `uncollected`, from the ``Origin``.
+    the folder contains no usable notebook. Its message then includes `uncollected`, which is the reason
+    why the ``collect`` command found no file.
     """
+    copies, flags = _read_copies(lab, folder)
+    if not copies:
+        if uncollected:
+            flags.append(uncollected)
+        flags += _other_formats(lab, folder)
+        raise ValueError("; ".join(flags) or f"nothing handed in: there is no notebook in {folder.name}")
+
+    chosen = []
+    for number in sorted(copies):
+        best = _best_copy(copies[number], _released_name(lab, number))
+        chosen.append(best)
+        flags += _notebook_flags(lab, best, copies[number])
+
+    if not lab.project:  # ``with_project_file`` flags a project that has only the starter code
+        if not any(notebook.content.written for notebook in chosen):
+            flags += _other_formats(lab, folder, only_scripts=True)  # the answers may be in an export
+        flags += _unanswered(lab, chosen)
+    return chosen, flags
+
+
+def _read_copies(lab: CourseLab, folder: Path) -> tuple[dict[int, list[Notebook]], list[str]]:
+    """Return the submitted copies of each notebook by its index, and flags for the unusable files."""
     paths = gradable_files(folder)
-    flags = [f"only the first {NOTEBOOKS_MAX} of {len(paths)} notebooks were read"] * (
-        len(paths) > NOTEBOOKS_MAX
-    )
+    flags = []
+    if len(paths) > NOTEBOOKS_MAX:
+        flags.append(f"only the first {NOTEBOOKS_MAX} of {len(paths)} notebooks were read")
+
     copies: dict[int, list[Notebook]] = {}
     for path, storage in _unpacked(paths[:NOTEBOOKS_MAX], flags):
         try:
@@ -99,19 +126,17 @@ def choose(lab: CourseLab, folder: Path, uncollected: str = "") -> tuple[list[No
             copies.setdefault(notebook.number, []).append(notebook)
         except ValueError as error:
             flags.append(str(error))
-    if not copies:
-        flags += filter(None, [uncollected, *_other_formats(lab, folder)])
-        raise ValueError("; ".join(flags) or f"nothing handed in: there is no notebook in {folder.name}")
-    names, chosen = list(lab.cells_by_notebook), []
-    for _, found in sorted(copies.items()):
-        best = max(found, key=lambda one: (len(one.content.written), one.path.name == names[one.number]))
-        chosen.append(best)
-        flags += _notebook_flags(lab, best, found)
-    if not lab.project and not any(one.content.written for one in chosen):
-        flags += _other_formats(lab, folder, only_scripts=True)  # the answers may be in an export
-    if not lab.project:  # ``with_project_file`` flags a project that has only the starter code
-        flags += _unanswered(lab, chosen)
-    return chosen, flags
+    return copies, flags
+
+
+def _released_name(lab: CourseLab, number: int) -> str:
+    """Return the file name under which a notebook was handed out."""
+    return list(lab.cells_by_notebook)[number]
+
+
+def _best_copy(copies: Sequence[Notebook], released_name: str) -> Notebook:
+    """Return the copy with the most answers. In a tie, prefer the one that was not renamed."""
+    return max(copies, key=lambda copy: (len(copy.content.written), copy.path.name == released_name))
 
 
 def _notebook_flags(lab: CourseLab, best: Notebook, copies: Sequence[Notebook]) -> Iterator[str]:
@@ -119,24 +144,46 @@ def _notebook_flags(lab: CourseLab, best: Notebook, copies: Sequence[Notebook]) 
     if all(is_ungraded(lab, copy.number, copy.content.cells) for copy in copies):
         return
     yield from best.content.flags
-    name = list(lab.cells_by_notebook)[best.number]
     for other in copies:
-        if (
-            not other.content.written.items() <= best.content.written.items()
-            or (other.content.written and not own_work(lab, other) <= own_work(lab, best))
-            or (other.path.name == name and _is_displaced(other, best))
-        ):
+        if _may_be_intended(lab, other, best):
             difference = f"{other.path.name} is the same notebook with different answers"
             yield f"{best.path.name} was graded; {difference}"
+
+
+def _may_be_intended(lab: CourseLab, other: Notebook, best: Notebook) -> bool:
+    """Whether the student may have meant the `other` copy to be graded, rather than `best`."""
+    answers = other.content.written
+    if not answers:
+        return False
+    best_answers = best.content.written
+    has_other_answers = not answers.items() <= best_answers.items()
+    if has_other_answers or not own_work(lab, other).issubset(own_work(lab, best)):
+        return True
+    has_released_name = other.path.name == _released_name(lab, best.number)
+    return has_released_name and len(answers) < len(best_answers)
+
+
+def _is_edited(lab: CourseLab, cell: Cell) -> bool:
+    """Whether the cell's text is in no release of the lab."""
+    return cell_digest(cell.source) not in lab.ids_by_digest
+
+
+def _answered_exercises(lab: CourseLab, notebooks: Iterable[Notebook]) -> set[str]:
+    answered: set[str] = set()
+    for notebook in notebooks:
+        for cell in notebook.content.cells:
+            if _is_edited(lab, cell):
+                answered.update(written_in(cell))
+    return answered
 
 
 def _unanswered(lab: CourseLab, chosen: Sequence[Notebook]) -> Iterator[str]:
     """Yield flags that name the notebooks with points that are missing, or that have no answers."""
     submitted = {notebook.number: notebook for notebook in chosen}
-    cells = (cell for notebook in chosen for cell in notebook.content.cells)
-    edited = (cell for cell in cells if cell_digest(cell.source) not in lab.ids_by_digest)
-    answered = {exercise for cell in edited for exercise in written_in(cell)}
-    missing, blank = [], []
+    answered = _answered_exercises(lab, chosen)
+
+    missing = []
+    blank = []
     for number, name in enumerate(lab.cells_by_notebook):
         exercises = lab.parts[number].exercises
         is_answered = not answered.isdisjoint(exercises)  # perhaps in another notebook
@@ -147,6 +194,7 @@ def _unanswered(lab: CourseLab, chosen: Sequence[Notebook]) -> Iterator[str]:
             missing.append(name)
         elif not any(syntax_errors(submitted[number].content.cells)):
             blank.append(submitted[number].path.name)
+
     if missing:
         yield f"missing from the submission: {', '.join(missing)}"
     if blank:
@@ -158,11 +206,16 @@ def _other_formats(lab: CourseLab, folder: Path, *, only_scripts: bool = False) 
     programs = [path.name for path in python_files(folder)] if lab.project else []
     if programs:
         yield f"{programs[0]} was not graded; add the lab's notebook to its folder"
-    flagged = {*programs, *(path.name for path in unread_files(folder))}  # ``unread_flag`` names the latter
+
+    def is_lab_file(name: str) -> bool:
+        return (lab.lab.folder / name).exists()
+
+    flagged = {path.name for path in unread_files(folder)}  # by ``unread_flag``
+    flagged.update(programs)
     names = [name for name in other_files(folder) if name not in flagged]
-    names.sort(key=lambda name: (lab.lab.folder / name).exists())  # the student's own files come first
+    names.sort(key=is_lab_file)  # the student's own files come first
     if only_scripts:
-        names = [name for name in names if name.endswith(".py") and not (lab.lab.folder / name).exists()]
+        names = [name for name in names if name.endswith(".py") and not is_lab_file(name)]
     if names:
         verb = "was" if len(names) == 1 else "were"
         yield f"{', '.join(names[:NAMES_SHOWN])} {verb} not read: {wrong_format(len(names))}"
@@ -170,23 +223,22 @@ def _other_formats(lab: CourseLab, folder: Path, *, only_scripts: bool = False) 
 
 def own_work(lab: CourseLab, notebook: Notebook) -> set[str]:
     """Return a notebook's answers, its documents, and the other code cells that the student changed."""
-    cells = (cell.source for cell in notebook.content.cells if cell.cell_type == "code")
-    own = {source.strip() for source in cells if cell_digest(source) not in lab.ids_by_digest}
-    return {*own, *own_documents(lab, notebook), *map(repr, notebook.content.written)} - {""}
+    code_cells = (cell for cell in notebook.content.cells if cell.cell_type == "code")
+    work = {cell.source.strip() for cell in code_cells if _is_edited(lab, cell)}
+    work.update(own_documents(lab, notebook))
+    work.update(repr(answer_key) for answer_key in notebook.content.written)
+    return work - {""}
 
 
 def own_documents(lab: CourseLab, notebook: Notebook) -> set[str]:
     """Return the text and pasted pictures of the student's Markdown cells: a project's design document."""
-    cells = (cell for cell in notebook.content.cells if lab.project and cell.cell_type == "markdown")
-    own = [cell for cell in cells if cell_digest(cell.source) not in lab.ids_by_digest]
-    pictures = {data for cell in own for _, data in cell.attachments}
-    texts = {without_links(cell.source) for cell in own if not is_settings_note(cell.source)}
+    if not lab.project:
+        return set()
+    markdown_cells = (cell for cell in notebook.content.cells if cell.cell_type == "markdown")
+    edited = [cell for cell in markdown_cells if _is_edited(lab, cell)]
+    pictures = {data for cell in edited for _, data in cell.attachments}
+    texts = {without_links(cell.source) for cell in edited if not is_settings_note(cell.source)}
     return (texts - {""}) | pictures
-
-
-def _is_displaced(notebook: Notebook, best: Notebook) -> bool:
-    """Return True if a notebook has answers, but lost to a copy that has more."""
-    return 0 < len(notebook.content.written) < len(best.content.written)
 
 
 def notebook_files(folder: Path, suffixes: Container[str] = (".ipynb",)) -> list[Path]:
@@ -217,7 +269,8 @@ def _unpacked(paths: Iterable[Path], problems: list[str]) -> Iterator[tuple[Path
             continue
         for name, data in notebooks.items():
             storage = _Storage(path)
-            copy = storage.folder / re.sub(r"[^\w.-]", "_", f"{path.stem[:60]}-{name[-80:]}", flags=re.ASCII)
+            safe_name = re.sub(r"[^\w.-]", "_", f"{path.stem[:60]}-{name[-80:]}", flags=re.ASCII)
+            copy = storage.folder / safe_name
             copy.write_bytes(data)
             save_manifest([manifest], copy)
             yield copy, storage
@@ -225,23 +278,32 @@ def _unpacked(paths: Iterable[Path], problems: list[str]) -> Iterator[tuple[Path
 
 def lab_of_folder(folder: Path) -> str | None:
     """Return the id of the lab that a folder's notebooks belong to, or None if there is no unique lab."""
+    if not folder.is_dir() or folder.is_symlink():
+        return None
+
     labs = set()
-    paths = gradable_files(folder)[:NOTEBOOKS_MAX] if folder.is_dir() and not folder.is_symlink() else ()
-    for path, _storage in _unpacked(paths, []):
+    for path, _storage in _unpacked(gradable_files(folder)[:NOTEBOOKS_MAX], problems=[]):
         try:
-            labs.add(lab_in(read_notebook(path)) if stat.S_ISREG(path.lstat().st_mode) else None)
+            if stat.S_ISREG(path.lstat().st_mode):
+                labs.add(lab_in(read_notebook(path)))
         except ValueError:
             continue
     labs.discard(None)
     return labs.pop() if len(labs) == 1 else None
 
 
-def _number(lab: CourseLab, content: Repaired) -> int | None:
+def _notebook_number(lab: CourseLab, content: Repaired) -> int | None:
     """Return the index of the lab notebook that shares the most cells and answers with `content`."""
-    ids = [cell.id for cell in content.cells]
-    ids += [f"ex-{lab.id}-{exercise.partition('.')[2]}" for exercise, _ in content.written]
-    votes = Counter(lab.notebook_numbers[id] for id in ids if id in lab.notebook_numbers)
-    return votes.most_common(1)[0][0] if votes else None
+    cell_ids = [cell.id for cell in content.cells]
+    for exercise, _ in content.written:
+        exercise_number = exercise.partition(".")[2]
+        cell_ids.append(f"ex-{lab.id}-{exercise_number}")  # the cell in which this answer belongs
+
+    votes = Counter(lab.notebook_numbers[cell_id] for cell_id in cell_ids if cell_id in lab.notebook_numbers)
+    if not votes:
+        return None
+    number, _count = votes.most_common(1)[0]
+    return number
 
 
 def _changed_checks(lab: CourseLab, path: Path, number: int, cells: Sequence[Cell]) -> list[str]:
@@ -250,14 +312,24 @@ def _changed_checks(lab: CourseLab, path: Path, number: int, cells: Sequence[Cel
     A missing cell counts as deleted only if it was in the notebook's first release. A cell that was added
     later may never have been in the student's copy.
     """
-    history = lab.history.get(list(lab.cells_by_notebook)[number])
-    intact = {
-        c.id for c in cells if c.cell_type == "code" and lab.ids_by_digest.get(cell_digest(c.source)) == c.id
-    }
-    expected: Iterable[str] = dict.fromkeys([*(history.first_ids if history else ()), *(c.id for c in cells)])
-    checks = [id for id in expected if kind_of(id) == "check" and id in lab.released]
-    tampered = set(_with_changed_metadata(path))
-    return [str(exercise_of(id)) for id in checks if id not in intact or id in tampered]
+    history = lab.history.get(_released_name(lab, number))
+    expected_ids = list(history.first_ids) if history else []
+    expected_ids += [cell.id for cell in cells]
+
+    intact_ids = {cell.id for cell in cells if _is_original_code(lab, cell)}
+    intact_ids -= set(_with_changed_metadata(path))
+
+    changed = []
+    for cell_id in dict.fromkeys(expected_ids):
+        is_current_check = kind_of(cell_id) == "check" and cell_id in lab.released
+        if is_current_check and cell_id not in intact_ids:
+            changed.append(str(exercise_of(cell_id)))
+    return changed
+
+
+def _is_original_code(lab: CourseLab, cell: Cell) -> bool:
+    """Whether this is a code cell that was released with the same text and id."""
+    return cell.cell_type == "code" and lab.ids_by_digest.get(cell_digest(cell.source)) == cell.id
 
 
 def _with_changed_metadata(path: Path) -> Iterator[str]:

@@ -28,6 +28,7 @@ def ignored_notebooks(lab: CourseLab, notebooks: Mapping[int, Sequence[Cell]]) -
     ignored: set[int] = set()
     if not lab.optional:
         return ignored
+
     used: set[str] = set()
     for number in sorted(notebooks, reverse=True):
         cells = notebooks[number]

@@ -9,12 +9,13 @@ precedence over a file of the same name.
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
 
 from grading.classroom.answer_cells import Repaired, syntax_errors
-from labkit.notebook.course.cells import is_in_program
+from labkit.notebook.course.cells import Cell, is_in_program
 from labkit.notebook.program.project import Code, Project
 from labkit.notebook.program.project_file import (
     CANDIDATES_MAX,
@@ -30,6 +31,13 @@ from labkit.notebook.program.project_file import (
 )
 
 
+class _SubmittedProgram(NamedTuple):
+    """A file that may be the project's program."""
+
+    name: str
+    source: str
+
+
 def with_project_file(
     project: Project, content: Repaired, folder: Path, lab_folder: Path | None = None
 ) -> Repaired:
@@ -38,52 +46,91 @@ def with_project_file(
     The order of precedence is: the notebook's cells, the copy that ``hand_in()`` embedded, a file in
     `folder`. The selected files replace any embedded copies. `lab_folder` holds the lab's own files.
     """
-    flags, text = list(content.flags), embedded_in(content.cells)
-    if len(text) > FILE_BYTES_MAX:
-        flags.append(f"the embedded {project.file} was not read: it has over {FILE_BYTES_MAX:,} characters")
-    text, name = text if len(text) <= FILE_BYTES_MAX and project.is_started(text) else "", "the embedded copy"
+    flags = list(content.flags)
+    embedded = _embedded_program(project, content.cells, flags)
     files = ModuleFiles(folder, lab_folder or folder, embedded_modules(content.cells), prefers_embedded=True)
+
     # A module may define a required class. It must not be taken for a competing program.
-    main = text or next((source for _, source in _files(project, folder, [], named_only=True)), "")
-    modules = {one.name for one in project.code(content.cells, main, files.read).modules}
-    for path, other in _files(project, folder, flags):
-        if path.name in modules:
-            continue
-        if not text:
-            text, name = other, path.name
-            flags += [f"{name} was read as {project.file}"] * (name != project.file)
-        elif other.strip() != text.strip():
-            flags.append(f"{path.name} was not graded: it differs from {name}, which takes precedence")
-    if project.is_in_both(content.cells, text):
+    main_source = embedded or _named_program(project, folder)
+    modules = {module.name for module in project.code(content.cells, main_source, files.read).modules}
+    candidates = (file for file in _program_files(project, folder, flags) if file.name not in modules)
+    file_source = _choose_file(project, embedded, candidates, flags)
+    if project.is_in_both(content.cells, file_source):
         flags.append(
             f"the notebook's cells and {project.file} have different programs; the cells were graded"
         )
-        text = ""
+        file_source = ""
+
     cells = [replace(cell, source="") if is_embedded(cell) else cell for cell in content.cells]
-    code = project.code(cells, text, files.read)
+    code = project.code(cells, file_source, files.read)
+    _flag_code_problems(project, code, flags)
+    flags += _ungraded_modules(code, files)
+
+    program = _source_by_milestone(project, code)
+    return Repaired((*cells, *embedded_cells(project, file_source, code.modules)), tuple(flags), program)
+
+
+def _embedded_program(project: Project, cells: Sequence[Cell], flags: list[str]) -> str:
+    """Return the embedded program, or "" if it is missing, only the starter code, or flagged as too long."""
+    source = embedded_in(cells)
+    if len(source) > FILE_BYTES_MAX:
+        flags.append(f"the embedded {project.file} was not read: it has over {FILE_BYTES_MAX:,} characters")
+        return ""
+    return source if project.is_started(source) else ""
+
+
+def _named_program(project: Project, folder: Path) -> str:
+    """Return the program in the file named ``project.file``, or "" if there is none."""
+    file = next(_program_files(project, folder, flags=[], named_only=True), None)
+    return file.source if file else ""
+
+
+def _choose_file(
+    project: Project, embedded: str, candidates: Iterable[_SubmittedProgram], flags: list[str]
+) -> str:
+    """Return the `embedded` source, or else the first candidate's. Flag each file that differs from it."""
+    chosen = _SubmittedProgram("the embedded copy", embedded)
+    for file in candidates:
+        if not chosen.source:
+            chosen = file
+            if file.name != project.file:
+                flags.append(f"{file.name} was read as {project.file}")
+        elif file.source.strip() != chosen.source.strip():
+            flags.append(f"{file.name} was not graded: it differs from {chosen.name}, which takes precedence")
+    return chosen.source
+
+
+def _flag_code_problems(project: Project, code: Code, flags: list[str]) -> None:
+    """Append to `flags` if the chosen program is unwritten or ambiguous, or cannot be loaded."""
     if code.unwritten:
         flags.append(
             f"there is no program: the notebook has only the starter code. If the student worked in "
             f"{project.file}, ask for that file"
         )
-    flags += [
-        f"class {name} has different definitions in the notebook; check that the intended one was graded"
-        for name in project.redefined(code.cells)
-    ]
-    flags += [error.rstrip(".") for error in code.import_errors]
-    is_explained = any(flag in flags for flag in syntax_errors(code.cells))
-    if code.problem and not is_explained:
+    for name in project.redefined(code.cells):
+        flags.append(
+            f"class {name} has different definitions in the notebook; check that the intended one was graded"
+        )
+    flags.extend(error.rstrip(".") for error in code.import_errors)
+
+    is_already_flagged = any(flag in flags for flag in syntax_errors(code.cells))
+    if code.problem and not is_already_flagged:
         flags.append(code.problem.rstrip("."))
-    flags += _ungraded_modules(code, files)
+
+
+def _source_by_milestone(project: Project, code: Code) -> tuple[tuple[str, str], ...]:
+    """Return (milestone id, source) pairs. The whole program is the answer to every milestone."""
+    if code.unwritten:
+        return ()
     sources = [cell.source for cell in code.cells if is_in_program(cell)]
-    source = "\n".join([*sources, *(module.source for module in code.modules)])
-    program = () if code.unwritten else tuple((milestone, source) for milestone in project.milestones)
-    return Repaired((*cells, *embedded_cells(project, text, code.modules)), tuple(flags), program)
+    sources += [module.source for module in code.modules]
+    whole_program = "\n".join(sources)
+    return tuple((milestone, whole_program) for milestone in project.milestones)
 
 
 def _ungraded_modules(code: Code, files: ModuleFiles) -> Iterator[str]:
     """Yield a flag for each embedded module that is unused, or that differs from a file of the same name."""
-    graded = {one.name for one in code.modules}
+    graded = {module.name for module in code.modules}
     for name in files.embedded:
         if name not in graded:
             yield f"the embedded {name[:80]} was not graded: it is not a module of the program"
@@ -107,17 +154,21 @@ def copy_python_files(folder: Path, target: Path) -> None:
                 (target / path.name).write_bytes(file.read(FILE_BYTES_MAX + 1))
 
 
-def _files(
+def _program_files(
     project: Project, folder: Path, flags: list[str], *, named_only: bool = False
-) -> Iterator[tuple[Path, str]]:
-    """Yield (path, source) for each program in a folder, starting with the file named ``project.file``."""
+) -> Iterator[_SubmittedProgram]:
+    """Yield each program in a folder, starting with the file named ``project.file``. Flag unreadable ones."""
     named = folder / project.file
-    others = () if named_only else programs_in(project, folder)
-    for path in dict.fromkeys([*[named] * os.path.lexists(named), *others]):
+    paths = [named] if os.path.lexists(named) else []
+    if not named_only:
+        paths += programs_in(project, folder)
+
+    for path in dict.fromkeys(paths):
         try:
             if path.is_symlink():
                 raise ValueError(f"{path.name} is not a regular file")
-            if project.is_started(text := read_file(path)):
-                yield path, text
+            source = read_file(path)
+            if project.is_started(source):
+                yield _SubmittedProgram(path.name, source)
         except ValueError as error:
             flags.append(f"{error}, so it was not graded")

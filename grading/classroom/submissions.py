@@ -58,7 +58,8 @@ def find_submissions(folder: Path, labs: Iterable[CourseLab], only: str = "") ->
     With `only` (a lab number), return that lab's submission for every student, even if it is missing.
     """
     by_id = {lab.id: lab for lab in labs}
-    return [read_submission(one, by_id.get(one.lab)) for one in locate(folder, by_id.values(), only)]
+    locations = locate(folder, by_id.values(), only)
+    return [read_submission(location, by_id.get(location.lab)) for location in locations]
 
 
 def locate(folder: Path, labs: Iterable[CourseLab], only: str = "") -> list[Location]:
@@ -68,33 +69,52 @@ def locate(folder: Path, labs: Iterable[CourseLab], only: str = "") -> list[Loca
         raise CourseError(f"there are no submissions: {folder} is not a folder")
     by_name = {lab.name: lab for lab in labs if not only or lab.id == only}
     students = sorted(path for path in folder.iterdir() if not path.name.startswith("."))
-    return [s for student in students for s in _of_student(student, by_name, only)]
+    return [location for student in students for location in _of_student(student, by_name, only)]
 
 
 def _of_student(student: Path, labs: dict[str, CourseLab], only: str) -> Iterator[Location]:
+    """Yield the submissions in one student's folder. `labs` is keyed by the name of a lab's folder."""
     if student.is_symlink() or not student.is_dir():
-        what = "is not a folder: submissions are submitted/<student>/<lab>/<notebook>.ipynb"
-        yield Location(student.name, "", "", student, f"{student.name} {what}")
+        problem = "is not a folder: submissions are submitted/<student>/<lab>/<notebook>.ipynb"
+        yield Location(student.name, "", "", student, f"{student.name} {problem}")
         return
     try:
         names = sorted(path.name for path in student.iterdir() if not path.name.startswith("."))
     except OSError as error:
         yield Location(student.name, "", "", student, f"it cannot be read: {error.strerror}")
         return
-    folders = {name: student / name for name in (labs if only else names)}
-    for name in names:  # a folder with the wrong name is identified by its notebooks
-        id = None if name in labs else lab_of_folder(student / name)
-        lab = next((lab for lab in labs.values() if lab.id == id and lab.name not in names), None)
-        if lab and not folders.get(lab.name, student / lab.name).exists():
-            folders.pop(name, None)
-            folders[lab.name] = student / name
-    for name, folder in sorted(folders.items()):
+
+    for name, folder in sorted(_assignment_folders(student, names, labs, only).items()):
         if name not in labs:
             yield Location(student.name, name, "", folder, f"no lab of this course is called {name}")
         elif folder.is_symlink() or not folder.is_dir():
             yield missing_submission(student, name, labs[name].id)
         else:
             yield Location(student.name, name, labs[name].id, folder)
+
+
+def _assignment_folders(
+    student: Path, names: list[str], labs: dict[str, CourseLab], only: str
+) -> dict[str, Path]:
+    """Map each assignment to its folder, which may not exist. `names` lists the entries of `student`.
+
+    A folder with the wrong name is identified by its notebooks, unless their lab already has a folder.
+    """
+    assignments = list(labs) if only else names
+    folders = {name: student / name for name in assignments}
+    missing_labs = [lab for lab in labs.values() if lab.name not in names]
+    for name in names:
+        if name in labs:
+            continue
+        lab_id = lab_of_folder(student / name)
+        lab = next((lab for lab in missing_labs if lab.id == lab_id), None)
+        if lab is None:
+            continue
+        current_folder = folders.get(lab.name, student / lab.name)
+        if not current_folder.exists():
+            folders.pop(name, None)
+            folders[lab.name] = student / name
+    return folders
 
 
 def missing_submission(student: Path, assignment: str, lab: str) -> Location:
@@ -108,16 +128,21 @@ def missing_submission(student: Path, assignment: str, lab: str) -> Location:
 
 def read_submission(location: Location, lab: CourseLab | None, zone: tzinfo | None = None) -> Submission:
     """Read a submission. A timestamp without a time zone is interpreted in `zone`, or else in UTC."""
-    student, name, folder = location.student, location.assignment, location.folder
+    student = location.student
+    name = location.assignment
+    folder = location.folder
     if lab is None or location.problem:
         return Submission(student, name, lab, folder, problem=location.problem)
-    origin, (handed_in, doubt) = read_origin(folder), submission_time(folder, zone)
-    doubt = "; ".join(filter(None, [*origin.doubts, doubt, unread_flag(folder)]))
-    submission = Submission(student, name, lab, folder, (), "", handed_in, doubt, (), origin)
+
+    origin = read_origin(folder)
+    handed_in, time_warning = submission_time(folder, zone)
+    doubt = "; ".join(filter(None, [*origin.doubts, time_warning, unread_flag(folder)]))
+    submission = Submission(student, name, lab, folder, handed_in=handed_in, doubt=doubt, origin=origin)
     try:
         notebooks, flags = choose(lab, folder, origin.uncollected)
     except (ValueError, OSError) as error:
         return replace(submission, problem=str(error))
+
     if folder.name != name:
         flags.insert(0, f"the folder {folder.name} has notebooks of {name}, and was graded as that lab")
     cells = tuple(cell for notebook in notebooks for cell in notebook.content.cells)

@@ -23,8 +23,9 @@ import ast
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
+from typing import NamedTuple
 
-from grading.classroom.answer_cells import answers_in
+from grading.classroom.answer_cells import Answer, answers_in
 from grading.classroom.optional import ignored_notebooks
 from grading.content.course import CourseLab
 from grading.content.roles import roles_in
@@ -37,30 +38,40 @@ from labkit.notebook.program.project_file import embedded_code
 from labkit.notebook.program.run_order import RunOrder
 
 IDLE_NODE = "def on_message(self, *_): pass\ndef on_invoke(self, *_): pass"
+"""The body of a node class that ignores all messages and operations."""
+
+
+class _ExerciseFunction(NamedTuple):
+    """A function that an exercise asks for. `owner` is its class, or None if it is not a method."""
+
+    owner: type | None
+    name: str
 
 
 class Work:
     """A student's code for one lab. `notebooks` maps each notebook's zero-based index to its cells."""
 
     def __init__(self, lab: CourseLab, notebooks: Mapping[int, Sequence[Cell]]) -> None:
-        self.lab, first = lab, notebooks.get(0, ())
-        self.code = embedded_code(lab.project, first) if lab.project else None
-        """The student's program if the lab is a project, or else None."""
-        self.modules = self.code.modules if self.code else ()
-        notebooks = {0: self.code.ordered(vars(lab.given))} if self.code else notebooks
-        self._own = {number: self._sections(number, cells) for number, cells in notebooks.items()}
-        self._ignored = ignored_notebooks(lab, notebooks)
-        milestones = lab.project.milestones if lab.project else ()
-        self._orders = {n: RunOrder(cells, vars(lab.given), milestones) for n, cells in notebooks.items()}
+        self.lab = lab
         self.flags: list[str] = []
         """Warnings from the ``Examiner``. For example, an answer may depend on the cell execution order."""
-        self.sections = [section for sections in self._own.values() for section in sections]
-        self._written = {
-            (one.exercise, one.function.name)
-            for section in self.sections
-            for one in answers_in(section.source)
-            if not one.is_stub
+        self.code = embedded_code(lab.project, notebooks.get(0, ())) if lab.project else None
+        """The student's program if the lab is a project, or else None."""
+        self.modules = self.code.modules if self.code else ()
+        if self.code:
+            notebooks = {0: self.code.ordered(vars(lab.given))}
+
+        self._sections_by_notebook = {
+            number: self._sections(number, cells) for number, cells in notebooks.items()
         }
+        self._ignored = ignored_notebooks(lab, notebooks)
+        milestones = lab.project.milestones if lab.project else ()
+        self._orders = {
+            number: RunOrder(cells, vars(lab.given), milestones) for number, cells in notebooks.items()
+        }
+
+        self.sections = [section for sections in self._sections_by_notebook.values() for section in sections]
+        self._written = {answer.key for answer in _answers(self.sections) if not answer.is_stub}
 
     def is_blank(self, question: str) -> bool:
         """Return True if the student attempted none of the exercises that `question` grades."""
@@ -70,32 +81,27 @@ class Work:
 
     def order(self, question: str) -> RunOrder:
         """Return the cell-order analysis of the question's notebook. A missing notebook counts as empty."""
-        return self._orders.get(self.lab.parts.index(self.lab.part_of(question))) or RunOrder((), ())
+        return self._orders.get(self._notebook_of(question)) or RunOrder((), ())
 
     def program(self, question: str, also_solved: Collection[str] = (), *, whole: bool = False) -> Bundle:
         """Build the program for a question's checks, adding the reference solutions of `also_solved`.
 
         Unless `whole` is set, cells below the check cell cannot change the names that the check uses.
         """
-        lab, mine = self.lab, self.lab.exercises_of(question)
-        number = lab.parts.index(lab.part_of(question))
-        wanted = set() if lab.are_classes(mine) else {*_solved_for(lab, question), *also_solved} - mine
-        solved = [id for id in lab.exercises if id in wanted]
-        setup = [Section("setup", c.released) for part in lab.parts for c in _setup(part.cells)]
-        # A project that was submitted as a file has its own imports, so it needs no setup cells.
-        setup = [] if self.code and self.code.file_text else setup
-        notebooks = dict(self._own)
-        for n, checked in () if whole else self._changed_after_check(question):
-            notebooks[n] = self._sections(n, self._orders[n].as_checked(checked))
-        own = self._visible(notebooks, number, mine)
-        kept = mine | self._called(own, mine, lab.parts[number].of_kind("exercise").keys() - set(solved))
-        own = [self._only(section, kept) for section in own]
-        solutions, early = list(map(lab.solution, solved)), _used_while_loading(own)
-        is_needed_early = any(a.function.name in early for one in solutions for a in answers_in(one.source))
-        sections = (*setup, *(solutions if is_needed_early else ()), *own, *solutions)
-        return Bundle(
-            lab.lab.given_source, tuple(one for one in sections if one.source), lab.bases, self.modules
-        )
+        lab = self.lab
+        solved = self._solved_exercises(question, also_solved)
+        student_code = self._student_sections(question, solved, whole=whole)
+        solutions = [lab.solution(exercise) for exercise in solved]
+
+        sections = self._setup_sections()
+        needed_early = _used_while_loading(student_code)
+        if any(answer.function.name in needed_early for answer in _answers(solutions)):
+            sections += solutions
+        sections += student_code
+        sections += solutions
+
+        non_empty = tuple(section for section in sections if section.source)
+        return Bundle(lab.lab.given_source, non_empty, lab.bases, self.modules)
 
     def relies_on_later_change(self, question: str) -> str:
         """Return a warning if a later cell changes a definition that the check uses. Otherwise, return "".
@@ -103,56 +109,113 @@ class Work:
         The caller reports the warning only if the program built with ``whole=True`` scores higher.
         """
         changed = self._changed_after_check(question)
-        return next((self._orders[n].relies_on_later_change(checked) for n, checked in changed), "")
+        if not changed:
+            return ""
+        number, checked = changed[0]
+        return self._orders[number].relies_on_later_change(checked)
+
+    def _notebook_of(self, question: str) -> int:
+        return self.lab.parts.index(self.lab.part_of(question))
+
+    def _solved_exercises(self, question: str, also_solved: Collection[str]) -> list[str]:
+        """Return the exercises whose reference solutions belong in the program, in the lab's order."""
+        graded = self.lab.exercises_of(question)
+        if self.lab.are_classes(graded):
+            return []
+        wanted = {*_solved_for(self.lab, question), *also_solved} - graded
+        return [exercise for exercise in self.lab.exercises if exercise in wanted]
+
+    def _setup_sections(self) -> list[Section]:
+        # A project that was submitted as a file has its own imports, so it needs no setup cells.
+        if self.code and self.code.file_text:
+            return []
+        return [
+            Section("setup", cell.released) for part in self.lab.parts for cell in _setup_cells(part.cells)
+        ]
+
+    def _student_sections(self, question: str, solved: Collection[str], *, whole: bool) -> list[Section]:
+        """Return the student's code, with only the graded answers and the later answers that it calls."""
+        notebooks = dict(self._sections_by_notebook)
+        if not whole:
+            for changed, checked in self._changed_after_check(question):
+                notebooks[changed] = self._sections(changed, self._orders[changed].as_checked(checked))
+
+        graded = self.lab.exercises_of(question)
+        number = self._notebook_of(question)
+        sections = self._visible_sections(notebooks, number, graded)
+        unsolved = self.lab.parts[number].of_kind("exercise").keys() - set(solved)
+        needed = graded | self._called_exercises(sections, graded, unsolved)
+        return [self._with_only_answers(section, needed) for section in sections]
 
     def _changed_after_check(self, question: str) -> list[tuple[int, str]]:
         """Return (notebook index, question) for each check that uses a definition changed by a later cell.
 
         This covers the check of `question` and the last check of each earlier notebook.
         """
-        number = self.lab.parts.index(self.lab.part_of(question))
-        earlier = [(n, order.last_question()) for n, order in self._orders.items() if n < number]
-        checks = [(number, question), *earlier]
-        return [(n, id) for n, id in checks if id and n in self._orders and self._orders[n].later_changes(id)]
+        current = self._notebook_of(question)
+        checks = [(current, question)]
+        for number, order in self._orders.items():
+            if number < current:
+                checks.append((number, order.last_question()))
+        return [
+            (number, checked)
+            for number, checked in checks
+            if checked and number in self._orders and self._orders[number].later_changes(checked)
+        ]
 
     def _sections(self, number: int, cells: Sequence[Cell]) -> list[Section]:
         """Return a notebook's program sections, omitting setup cells that match the current release."""
-        current = {cell.released for cell in _setup(self.lab.parts[number].cells)}
-        suffix = f" of {self.lab.id}{chr(97 + number)}" if len(self.lab.parts) > 1 else ""
-        return [
-            one if one.name.startswith("exercise") else Section(one.name + suffix, one.source)
-            for one in program_cells(cells)
-            if one.source not in current
-        ]
+        current = {cell.released for cell in _setup_cells(self.lab.parts[number].cells)}
+        letter = chr(ord("a") + number)
+        suffix = f" of {self.lab.id}{letter}" if len(self.lab.parts) > 1 else ""
 
-    def _visible(self, notebooks: Mapping[int, list[Section]], number: int, mine: set[str]) -> list[Section]:
-        """Return the student's sections to load when grading the exercises `mine` of notebook `number`.
+        sections = []
+        for section in program_cells(cells):
+            if section.source in current:
+                continue
+            if section.name.startswith("exercise"):
+                sections.append(section)
+            else:
+                sections.append(Section(section.name + suffix, section.source))
+        return sections
+
+    def _visible_sections(
+        self, notebooks: Mapping[int, list[Section]], number: int, graded: set[str]
+    ) -> list[Section]:
+        """Return the student's sections to load for the `graded` exercises of notebook `number`.
 
         The sections come from that notebook and earlier ones. Earlier notebooks are skipped if the answers
         are whole node classes. If the student moved an answer to some other notebook, all sections are
         returned.
         """
-        first = number if self.lab.are_classes(mine) else 0
-        earlier = [n for n in range(first, number) if n not in self._ignored]
-        sections = [section for n in (*earlier, number) for section in notebooks.get(n, ())]
-        return self.sections if (_attempted(self.sections) & mine) - _attempted(sections) else sections
+        first = number if self.lab.are_classes(graded) else 0
+        earlier = [index for index in range(first, number) if index not in self._ignored]
+        sections = [section for index in (*earlier, number) for section in notebooks.get(index, ())]
+        answered_elsewhere = (_attempted(self.sections) & graded) - _attempted(sections)
+        return self.sections if answered_elsewhere else sections
 
-    def _called(self, sections: Sequence[Section], mine: set[str], later: Collection[str]) -> set[str]:
+    def _called_exercises(
+        self, sections: Sequence[Section], graded: set[str], later: Collection[str]
+    ) -> set[str]:
         """Return the exercises in `later` whose answers the graded code calls, directly or indirectly."""
-        answers = [one for section in sections for one in answers_in(section.source)]
-        others = {one.function for one in answers if one.exercise not in mine}
-        code = [use.statement for one in sections for use in uses(one.source) if use.statement not in others]
-        # Add the graded answers explicitly, because they may be nested in another statement.
-        code += [one.function for one in answers if one.exercise in mine]
-        names = _used_while_loading(sections).union(*map(_names, code))
+        answers = list(_answers(sections))
+        names = _used_by_graded_code(sections, answers, graded)
+        candidates = set(later) - graded
         called: set[str] = set()
-        waiting = set(later) - mine
-        while found := [a for a in answers if a.exercise in waiting - called and a.function.name in names]:
-            called |= {one.exercise for one in found}
-            names = set().union(*(_names(one.function) for one in found))
-        return called
+        while True:
+            remaining = candidates - called
+            reached = [
+                answer for answer in answers if answer.exercise in remaining and answer.function.name in names
+            ]
+            if not reached:
+                return called
 
-    def _only(self, section: Section, exercises: set[str]) -> Section:
+            names = set()
+            for answer in reached:
+                called.add(answer.exercise)
+                names |= _names(answer.function)
+
+    def _with_only_answers(self, section: Section, exercises: set[str]) -> Section:
         """Return a copy of `section` that keeps only the answers to `exercises`.
 
         A stub is also removed if the student wrote that answer elsewhere.
@@ -160,14 +223,16 @@ class Work:
         # Keep a cell that does not parse, so that its syntax error is reported. Drop the cell only if it
         # belongs entirely to other exercises.
         if not parsed(section.source).every:
-            named = _named(section)
-            return section if named & exercises or not named else Section(section.name, "")
-        dropped = [
-            one.function
-            for one in answers_in(section.source)
-            if one.exercise not in exercises
-            or (one.is_stub and (one.exercise, one.function.name) in self._written)
-        ]
+            named = _mentioned_exercises(section)
+            if named and named.isdisjoint(exercises):
+                return Section(section.name, "")
+            return section
+
+        dropped = []
+        for answer in answers_in(section.source):
+            is_superseded = answer.is_stub and answer.key in self._written
+            if answer.exercise not in exercises or is_superseded:
+                dropped.append(answer.function)
         return Section(section.name, rewritten(section.source, dict.fromkeys(dropped, "pass")))
 
 
@@ -187,60 +252,101 @@ def do_nothing(lab: CourseLab) -> Work:
 
 def reference_work(lab: CourseLab) -> Work:
     """Return a submission that consists of the reference solutions."""
-    exercises = (part.of_kind("exercise").values() for part in lab.parts)
-    return Work(lab, {n: [Cell(lab.ids[c], c.solved) for c in cells] for n, cells in enumerate(exercises)})
+    notebooks = {}
+    for number, part in enumerate(lab.parts):
+        notebooks[number] = [Cell(lab.ids[cell], cell.solved) for cell in part.of_kind("exercise").values()]
+    return Work(lab, notebooks)
 
 
 def _solved_for(lab: CourseLab, question: str) -> list[str]:
     """Return the exercises whose reference solutions are loaded when `question` is graded."""
-    order, mine = list(lab.exercises), lab.exercises_of(question)
-    first = min(map(order.index, mine), default=0)
-    graded = [method for id in mine for method in _methods(lab, id)]
-    classes = roles_in((check for check in lab.checks if check.exercise == question), lab.given)
-    classes |= {cls for cls, _ in graded if cls}
+    graded = lab.exercises_of(question)
+    graded_names = set()
+    checks = (check for check in lab.checks if check.exercise == question)
+    tested_classes = roles_in(checks, lab.given)
+    for exercise in graded:
+        for function in _functions_of(lab, exercise):
+            graded_names.add(function.name)
+            if function.owner:
+                tested_classes |= {function.owner}
 
-    def is_another_method(owner: type | None, name: str) -> bool:
-        is_used = owner is not None and any(issubclass(cls, owner) for cls in classes)
-        return is_used and all(name != own for _, own in graded)
+    def is_another_method(function: _ExerciseFunction) -> bool:
+        """Whether a class under test has this method, and the question does not grade it."""
+        if function.owner is None or function.name in graded_names:
+            return False
+        return any(issubclass(cls, function.owner) for cls in tested_classes)
 
-    later = (id for id in order[first:] if id not in mine)
-    return [*order[:first], *(id for id in later if all(is_another_method(*m) for m in _methods(lab, id)))]
+    exercises = list(lab.exercises)
+    first_graded = min(map(exercises.index, graded), default=0)
+    solved = exercises[:first_graded]
+    for exercise in exercises[first_graded:]:
+        if exercise not in graded and all(map(is_another_method, _functions_of(lab, exercise))):
+            solved.append(exercise)
+    return solved
 
 
-def _methods(lab: CourseLab, exercise: str) -> Iterator[tuple[type | None, str]]:
-    """Yield (class, name) for each function in an exercise. The class is None for a standalone function."""
+def _functions_of(lab: CourseLab, exercise: str) -> Iterator[_ExerciseFunction]:
+    """Yield an exercise's functions. ``@exercise(..., into=Class)`` makes a function a method."""
     for name, function in exercise_functions(lab.exercises[exercise]).items():
         into = re.search(r"into=(\w+)", ast.unparse(function.decorator_list[0]))
-        yield getattr(lab.given, into[1], None) if into else None, name
+        owner = getattr(lab.given, into[1], None) if into else None
+        yield _ExerciseFunction(owner, name)
 
 
-def _setup(cells: Iterable[SourceCell]) -> Iterator[SourceCell]:
+def _answers(sections: Iterable[Section]) -> Iterator[Answer]:
+    for section in sections:
+        yield from answers_in(section.source)
+
+
+def _setup_cells(cells: Iterable[SourceCell]) -> Iterator[SourceCell]:
     return (cell for cell in cells if cell.kind in ("setup", "given"))
 
 
 def _attempted(sections: Iterable[Section]) -> set[str]:
     """Return the exercises that the student attempted, including those whose cell has a syntax error."""
-    found = set()
+    attempted = set()
     for section in sections:
         answers = answers_in(section.source)
-        found |= {one.exercise for one in answers if not one.is_stub}
-        found |= set() if answers or uses(section.source) else _named(section)
-    return found
+        attempted |= {answer.exercise for answer in answers if not answer.is_stub}
+        if not answers and not uses(section.source):
+            attempted |= _mentioned_exercises(section)
+    return attempted
 
 
-def _named(section: Section) -> set[str]:
+def _mentioned_exercises(section: Section) -> set[str]:
+    """Return the exercises that a section's text or name mentions. The section need not be valid Python."""
     return {*answered_in(section.source), *re.findall(r"^exercise (\d+\.\d+)", section.name)}
 
 
 @lru_cache(maxsize=1024)
 def _names(statement: ast.stmt) -> frozenset[str]:
+    """Return the names of all variables and attributes in a statement."""
     nodes = (node for node in ast.walk(statement) if isinstance(node, ast.Name | ast.Attribute))
     return frozenset(node.id if isinstance(node, ast.Name) else node.attr for node in nodes)
 
 
+def _used_by_graded_code(
+    sections: Sequence[Section], answers: Sequence[Answer], graded: set[str]
+) -> set[str]:
+    """Return the names that `sections` use outside the `answers` to exercises that are not `graded`."""
+    names = _used_while_loading(sections)
+    other_answers = {answer.function for answer in answers if answer.exercise not in graded}
+    for section in sections:
+        for use in uses(section.source):
+            if use.statement not in other_answers:
+                names |= _names(use.statement)
+
+    # Add the graded answers explicitly, because they may be nested in another statement.
+    for answer in answers:
+        if answer.exercise in graded:
+            names |= _names(answer.function)
+    return names
+
+
 def _used_while_loading(sections: Iterable[Section]) -> set[str]:
     """Return the global names that top-level code reads, directly or through the functions it calls."""
-    every = [use for section in sections for use in parsed(section.source).every]
-    names = set().union(*(use.needed for use in every))
-    functions = (use for use in every if isinstance(use.statement, ast.FunctionDef))
+    top_level = [use for section in sections for use in parsed(section.source).every]
+    names = set().union(*(use.needed for use in top_level))
+    functions = (use for use in top_level if isinstance(use.statement, ast.FunctionDef))
+    # A function is reached when the name that it defines (`made`) is needed.
     return closure(functions, names, lambda use, needed: use.made & needed)
