@@ -1,4 +1,8 @@
-"""Parse the settings in ``course.toml`` that adapt the course: its title, optional notebooks and points."""
+"""Parse the settings in ``course.toml`` that adapt the course: its title, optional notebooks and points.
+
+A lab's *weights* are its optional notebooks, which are not graded, and the questions whose points the
+instructor has changed. Its *scale* is a factor for all its points.
+"""
 
 from __future__ import annotations
 
@@ -41,12 +45,15 @@ def parse_adaptation(
     optional = course.get("optional", [])
     if not (isinstance(optional, list) and all(isinstance(name, str) for name in optional)):
         raise ValueError(f'optional is {optional!r}; it must be a list of names in quotes, such as ["05c"]')
+
     entries = list(_flattened(points))
+    questions = [question for question, _ in entries]
+    mentioned_labs = {_nearest_lab(root, name) for name in optional + questions}
     labs = {}
-    for id in sorted({_nearest_lab(root, name) for name in (*optional, *dict(entries))}):
-        if weights := _weights(open_lab(id, root), optional, entries):
-            labs[id] = weights
-    return Adaptation(title, labs, {id: scales.get(id, 1) for id in labs})
+    for lab_id in sorted(mentioned_labs):
+        if weights := _weights(open_lab(lab_id, root), optional, entries):
+            labs[lab_id] = weights
+    return Adaptation(title, labs, {lab_id: scales.get(lab_id, 1) for lab_id in labs})
 
 
 def _title(value: Any) -> str:
@@ -71,10 +78,10 @@ def _flattened(points: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
 
 def _nearest_lab(root: Path, name: str) -> str:
     """Return the lab whose number is closest to the first number in a notebook's name or a question's id."""
-    found = re.search(r"[0-9]{1,2}", name)
-    if not found:
+    number = re.search(r"[0-9]{1,2}", name)
+    if not number:
         raise ValueError(f'{name!r} is neither a notebook, such as "05c", nor a question, such as "5.1"')
-    return min(all_labs(root), key=lambda id: abs(int(id) - int(found[0])))
+    return min(all_labs(root), key=lambda lab_id: abs(int(lab_id) - int(number[0])))
 
 
 def _weights(lab: CourseLab, optional: list[str], entries: list[tuple[str, Any]]) -> Weights:
@@ -83,12 +90,14 @@ def _weights(lab: CourseLab, optional: list[str], entries: list[tuple[str, Any]]
     for name in optional:
         if _nearest_lab(lab.lab.root, name) == lab.id:
             notebooks.update(_notebooks(lab, name))
+
     points: dict[str, float] = {}
     for question, value in entries:
         if question in points:
             raise ValueError(f"[points] has two entries for {question}")
         if _nearest_lab(lab.lab.root, question) == lab.id:
             points[question] = _points(lab, question, value, notebooks)
+
     changed = {question: value for question, value in points.items() if value != lab.points[question]}
     return Weights(sorted(notebooks), changed)
 
@@ -100,18 +109,22 @@ def _notebooks(lab: CourseLab, name: str) -> list[str]:
         for alias in (short_name(file), Path(file).stem, file):
             choices[alias] = [file]
     choices[lab.id] = list(lab.cells_by_notebook)
+
     if name not in choices:
         # A mistyped notebook must not lead to the advice to make its whole lab optional.
         is_notebook = not name.isdecimal() and len(lab.parts) > 1
-        nearest = _nearest(name.lower(), choices.keys() - {lab.id} if is_notebook else choices)
+        suggestions = choices.keys() - {lab.id} if is_notebook else choices.keys()
+        nearest = _most_similar(name.lower(), suggestions)
         raise ValueError(f"optional has the unknown notebook {name!r}; did you mean {nearest!r}?")
     return choices[name]
 
 
 def _points(lab: CourseLab, question: str, value: Any, optional: Collection[str]) -> float:
+    """Validate one entry of ``[points]``. `optional` has the file names of the optional notebooks."""
     if question not in lab.points:
-        nearest = _nearest(question.upper(), lab.points)
+        nearest = _most_similar(question.upper(), lab.points)
         raise ValueError(f"[points] has the unknown question {question!r}; did you mean {nearest!r}?")
+
     where = f"{question} in [points]"
     if type(value) not in (int, float) or not 0 <= value <= POINTS_MAX:
         raise ValueError(f"{where} is {value!r}; it must be a number from 0 to {POINTS_MAX}, without quotes")
@@ -123,7 +136,7 @@ def _points(lab: CourseLab, question: str, value: Any, optional: Collection[str]
     return abs(round(float(value), DIGITS))  # TOML has -0.0
 
 
-def _nearest(name: str, known: Collection[str]) -> str:
+def _most_similar(name: str, known: Collection[str]) -> str:
     return next(iter(difflib.get_close_matches(name, known, n=1, cutoff=0)), "")
 
 

@@ -22,7 +22,9 @@ class HintPolicy:
 
     def __post_init__(self) -> None:
         levels = {f"[labs.{lab}]": level for lab, level in self.labs.items()}
-        for table, level in (levels | ({} if self.course is None else {"[handout]": self.course})).items():
+        if self.course is not None:
+            levels["[handout]"] = self.course
+        for table, level in levels.items():
             if level not in LEVELS:
                 raise ValueError(f'{SETTING} in {table} is {level!r}; use "none", "last" or "all"')
 

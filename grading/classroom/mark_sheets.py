@@ -1,5 +1,7 @@
 """Read the mark sheets: the CSV files below ``marks/`` in which markers enter marks and comments.
 
+An *item* is something that is marked by hand, such as an oral check. Its id looks like ``24-oral``.
+
 A sheet is in a marker's folder, and its name says its item, as in ``lab24-Ann/24-oral-Ann.csv``. Or it is in
 its item's folder, under any name, as in ``24-oral/Ann.csv``.
 """
@@ -15,7 +17,12 @@ from grading.classroom.fingerprints import digest
 from grading.classroom.tables import SEPARATORS, Table, heading_key, read_table
 from labkit.notebook.course.lab import CourseError
 
-COLUMNS = STUDENT, NAME, MARK, MAXIMUM, COMMENT = "student_id", "name", "mark", "max", "comment"
+STUDENT = "student_id"
+NAME = "name"
+MARK = "mark"
+MAXIMUM = "max"
+COMMENT = "comment"
+COLUMNS = (STUDENT, NAME, MARK, MAXIMUM, COMMENT)
 ITEM = "grade_item"
 """The column that names each row's item. It is optional, because earlier releases did not write it."""
 SUFFIXES = (".csv", ".tsv", ".txt")
@@ -75,9 +82,9 @@ class Sheets:
 
     def digest(self) -> str:
         """Return a digest of everything that markers have entered. Blank rows do not change it."""
-        return digest(
-            [*(repr(row) for row in self.rows if not row.is_blank), *map(str, self.unread.values())]
-        )
+        filled_rows = [repr(row) for row in self.rows if not row.is_blank]
+        errors = [str(error) for error in self.unread.values()]
+        return digest(filled_rows + errors)
 
 
 def marker_folder(lab: str, marker: str) -> str:
@@ -87,8 +94,8 @@ def marker_folder(lab: str, marker: str) -> str:
 
 def lab_of_folder(sheet: Path) -> str:
     """Return the lab of the marker's folder that holds `sheet`, or "" if it is in no such folder."""
-    found = re.match(r"lab(\d\d)-", sheet.parts[0])
-    return found[1] if found and len(sheet.parts) > 1 else ""
+    match = re.match(r"lab(\d\d)-", sheet.parts[0])
+    return match[1] if match and len(sheet.parts) > 1 else ""
 
 
 def item_of(sheet: Path) -> str:
@@ -99,8 +106,8 @@ def item_of(sheet: Path) -> str:
     """
     if not lab_of_folder(sheet):
         return sheet.parts[0]
-    found = re.search(r"\d\d-[a-z][a-z0-9_]*", sheet.name)
-    return found[0] if found else ""
+    match = re.search(r"\d\d-[a-z][a-z0-9_]*", sheet.name)
+    return match[0] if match else ""
 
 
 def item_label(id: str) -> str:
@@ -118,12 +125,16 @@ def _item_id(label: str) -> str:
 
 
 def _require_own_item(table: Table, sheet: Path) -> None:
-    column, item, lab = table.column(ITEM), item_of(sheet), lab_of_folder(sheet)
+    """Raise MisplacedSheet unless the sheet's folder, name and rows agree on its item."""
+    column = table.column(ITEM)
+    item = item_of(sheet)
+    lab = lab_of_folder(sheet)
     if lab and not item.startswith(lab):
         raise MisplacedSheet(
             f"{sheet.name} is in a folder for lab {lab}, but is not named after one of its items, as in "
             f"{lab}-oral-Ann.csv. Restore its name, or move it to the folder of its lab."
         )
+
     if column is None or len(sheet.parts) == 1:  # a sheet outside any folder is reported elsewhere
         return
     others = {_item_id(cells[column]) for cells in table.rows} - {item, ""}
@@ -143,6 +154,7 @@ def _rows(path: Path, sheet: Path) -> Iterator[Row]:
         )
     if path.suffix.lower() not in SUFFIXES:
         raise CourseError(f"{path.name} is not a CSV file. Save it as CSV, and move it out of this folder.")
+
     table = read_table(path, _is_header)
     table.require(STUDENT)
     table.require(MARK)
@@ -156,9 +168,11 @@ def _rows(path: Path, sheet: Path) -> Iterator[Row]:
             "In your spreadsheet, split that column at its commas (Text to Columns), and save it again."
         )
     _require_own_item(table, sheet)
+
     columns = list(map(table.column, COLUMNS))
     for cells in table.rows:
-        yield Row(sheet, *("" if at is None else cells[at] for at in columns))
+        values = ["" if column is None else cells[column] for column in columns]
+        yield Row(sheet, *values)
 
 
 def _is_unsplit(table: Table) -> bool:
@@ -166,10 +180,10 @@ def _is_unsplit(table: Table) -> bool:
 
     It then quotes such a row as a whole, and appends any other cells with its own separator.
     """
-    is_extended = table.header[-1].endswith(tuple(SEPARATORS))
-    return is_extended or any(
-        row[0].count(",") >= len(COLUMNS) - 1 and not any(row[1:]) for row in table.rows
-    )
+    if table.header[-1].endswith(tuple(SEPARATORS)):
+        return True
+    commas_in_row = len(COLUMNS) - 1
+    return any(first.count(",") >= commas_in_row and not any(rest) for first, *rest in table.rows)
 
 
 def _is_header(row: Sequence[str]) -> bool:

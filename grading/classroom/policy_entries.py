@@ -16,7 +16,10 @@ from grading.classroom.record import Record, lab_of
 from grading.classroom.settings import Adjustment, Settings
 from labkit.notebook.course.lab import CourseError
 
-PER_STUDENT = EXTENSIONS, ADJUSTMENTS = "extensions", "adjustments"
+EXTENSIONS = "extensions"
+ADJUSTMENTS = "adjustments"
+PER_STUDENT = (EXTENSIONS, ADJUSTMENTS)
+"""The tables of a lab whose keys name students."""
 SIMILARITY_MIN = 0.7
 ROSTER_ONLY = " It is not in the tables or the feedback; only export canvas and export moodle can apply it."
 
@@ -29,6 +32,7 @@ class Entry:
     kind: str
     text: str
     value: Any
+    """A datetime if `kind` is ``EXTENSIONS``, or an ``Adjustment`` if it is ``ADJUSTMENTS``."""
 
     def __str__(self) -> str:
         return f"{self.text!r} in [labs.{self.lab}.{self.kind}]"
@@ -43,16 +47,18 @@ class Entries:
 
     def __init__(self, settings: Settings, students: Directory) -> None:
         self._resolved: dict[tuple[str, str, str], Entry] = {}
+        """The entries that match a student, by (lab, kind, student)."""
         self._unmatched: list[Entry] = []
         self._students = students
         self.warnings: list[str] = []
         self.respellings: list[str] = []
         """A note for each entry whose name matched a student only approximately."""
-        for lab, about in settings.labs:
+
+        for lab, lab_settings in settings.labs:
             for kind in PER_STUDENT:
                 # Resolve uncertain name matches last, so that they cannot displace a certain match.
-                for text in sorted(about.get(kind, {}), key=students.is_guess):
-                    self._add(Entry(lab, kind, text, about[kind][text]), settings.due(lab))
+                for text in sorted(lab_settings.get(kind, {}), key=students.is_guess):
+                    self._add(Entry(lab, kind, text, lab_settings[kind][text]), settings.due(lab))
 
     def extension(self, lab: str, student: str) -> datetime | None:
         """Return the student's extended due date for a lab, or None."""
@@ -70,14 +76,15 @@ class Entries:
         If an entry matches no student, the name written in the entry is yielded as the student.
         """
         resolved = [(student, entry) for (_, _, student), entry in self._resolved.items()]
-        for student, entry in (*resolved, *((entry.text, entry) for entry in self._unmatched)):
+        unmatched = [(entry.text, entry) for entry in self._unmatched]
+        for student, entry in resolved + unmatched:
             if (entry.lab, entry.kind) == (lab, ADJUSTMENTS):
                 yield student, entry.value
 
     def unused(self, lab: str, graded: Collection[str]) -> Iterator[str]:
         """Yield a warning for each of the lab's adjustments that matches a student who is not in `graded`."""
-        for (id, kind, student), entry in self._resolved.items():
-            if (id, kind) == (lab, ADJUSTMENTS) and student not in graded:
+        for (entry_lab, kind, student), entry in self._resolved.items():
+            if (entry_lab, kind) == (lab, ADJUSTMENTS) and student not in graded:
                 yield f"Warning: {entry} is for {student}, who has no record of this lab.{ROSTER_ONLY}"
 
     def flags(self, record: Record) -> Iterator[str]:
@@ -86,7 +93,8 @@ class Entries:
         This covers entries that were applied after an uncertain name match, and unmatched entries that
         resemble the student's name.
         """
-        lab, origin = lab_of(record), record.get("origin", {})
+        lab = lab_of(record)
+        origin = record.get("origin", {})
         for kind in PER_STUDENT:
             entry = self._resolved.get((lab, kind, record["student"]))
             if entry and self._students.is_guess(entry.text):
@@ -94,29 +102,41 @@ class Entries:
                     f"{entry} was applied, but has the names in another order; "
                     f"if it is this student, write {record['student']!r} there"
                 )
+
         names = [record["student"], origin.get("name", ""), origin.get("email", "")]
         for entry in self._unmatched:
             could_matter = entry.kind == ADJUSTMENTS or record.get("penalty") or record.get("slip_days")
-            is_open = entry.lab == lab and (lab, entry.kind, record["student"]) not in self._resolved
-            if is_open and could_matter and _resembles(entry.text, names):
+            could_apply = entry.lab == lab and (lab, entry.kind, record["student"]) not in self._resolved
+            if could_apply and could_matter and _resembles(entry.text, names):
                 yield f"{entry} matches nobody and was not applied; is it meant for this student?"
 
     def _add(self, entry: Entry, due: datetime | None) -> None:
-        found = self._students.find(entry.text)
-        if len(found) > 1:
-            raise CourseError(f"{entry} could be {' or '.join(found)}. Write one of those, or an ID.")
-        if not found or (
-            self._students.is_guess(entry.text) and (entry.lab, entry.kind, found[0]) in self._resolved
-        ):
+        student = self._student_of(entry)
+        if student is None:
             self._unmatched.append(entry)
             effect = ROSTER_ONLY if entry.kind == ADJUSTMENTS else ""
             self.warnings.append(f"Warning: {entry} matches no student who has submitted anything.{effect}")
-        elif self._resolved.setdefault((entry.lab, entry.kind, found[0]), entry).value != entry.value:
-            raise CourseError(f"{entry} is the second entry for {found[0]}. Combine the two.")
-        elif not self._students.is_exact(entry.text):
-            self.respellings.append(f"{entry} was taken to mean {found[0]}.")
+        else:
+            first_entry = self._resolved.setdefault((entry.lab, entry.kind, student), entry)
+            if first_entry.value != entry.value:
+                raise CourseError(f"{entry} is the second entry for {student}. Combine the two.")
+            if not self._students.is_exact(entry.text):
+                self.respellings.append(f"{entry} was taken to mean {student}.")
+
         if entry.kind == EXTENSIONS and due and entry.value < due:
             self.warnings.append(f"Warning: {entry} is before the lab's due date, so it has no effect.")
+
+    def _student_of(self, entry: Entry) -> str | None:
+        """Return the student whom an entry names. A guess is rejected if that student has an entry."""
+        matches = self._students.find(entry.text)
+        if len(matches) > 1:
+            raise CourseError(f"{entry} could be {' or '.join(matches)}. Write one of those, or an ID.")
+        if not matches:
+            return None
+        student = matches[0]
+        if self._students.is_guess(entry.text) and (entry.lab, entry.kind, student) in self._resolved:
+            return None
+        return student
 
 
 def _resembles(text: str, names: list[str]) -> bool:

@@ -1,4 +1,8 @@
-"""Detect records that were graded with outdated settings or checks, for example after a partial regrade."""
+"""Detect records that were graded with outdated settings or checks, for example after a partial regrade.
+
+A record is one student's result for one lab. A lab's *weights* are its optional notebooks and the questions
+whose points the instructor has changed.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,9 @@ from grading.classroom.record import Record, add_policy_flags, is_waived, lab_of
 from grading.classroom.settings import Settings
 from grading.content.course import all_labs, open_lab
 
-SCALE, SETTINGS, CHECKS = "scale", "settings", "checks"
+SCALE = "scale"
+SETTINGS = "settings"
+CHECKS = "checks"
 WEIGHTS = "weights"
 CAUSES = {
     WEIGHTS: "other optional notebooks or [points]",
@@ -48,6 +54,7 @@ class Staleness:
         weights = self.settings.weights(lab)
         if maximum is None or not (maximum or weights):
             return record
+
         result = record | {"max_score": maximum, "scale": self.settings.scale(lab)}
         result.pop("weights", None)
         if weights:
@@ -61,24 +68,32 @@ class Staleness:
         is a record that predates the "settings_digest" field. The second is a missing submission
         (`is_present` is False) for a lab in this run. `previous` is the last stored version of the record.
         """
-        lab = lab_of(record)
         causes = self._changed_points(record)
         has_other_points = bool(causes)
-        current = settings_digest(self.settings)
-        if record["questions"] and record.get("settings_digest", current) != current:
+        if self._has_other_settings(record):
             causes.append(SETTINGS)
-        if lab not in self.checks:
-            causes += [CHECKS] if CHECKS in previous.get("outdated", ()) else []
-        elif record["questions"] and record.get("checks_digest", self.checks[lab]) != self.checks[lab]:
+        if self._has_other_checks(record, previous):
             causes.append(CHECKS)
         if not causes:
             return
+
         add_policy_flags(record, [f"it was graded with {CAUSES[causes[0]]}; grade it again"])
-        can_be_regraded = is_present or lab not in self.checks
+        can_be_regraded = is_present or lab_of(record) not in self.checks
         if has_other_points or (can_be_regraded and "settings_digest" in record):
             record["outdated"] = causes
 
+    def _has_other_settings(self, record: Record) -> bool:
+        current = settings_digest(self.settings)
+        return bool(record["questions"]) and record.get("settings_digest", current) != current
+
+    def _has_other_checks(self, record: Record, previous: Record) -> bool:
+        current = self.checks.get(lab_of(record))
+        if current is None:  # the lab is not in this run, so keep the last finding
+            return CHECKS in previous.get("outdated", ())
+        return bool(record["questions"]) and record.get("checks_digest", current) != current
+
     def _changed_points(self, record: Record) -> list[str]:
+        """Return a list of at most one cause for which the lab's points differ from the record's."""
         if self._has_other_weights(record):
             return [WEIGHTS]
         return [SCALE] if self._has_other_scale(record) else []
@@ -100,6 +115,7 @@ class Staleness:
         return self._maximum(lab) not in (None, record["max_score"])
 
     def _maximum(self, lab: str) -> float | None:
+        """Return a lab's current maximum score, or None if the course has no such lab."""
         if lab not in self._totals:
             is_known = lab in all_labs(self.root)
             self._totals[lab] = self.settings.maximum(open_lab(lab, self.root)) if is_known else None

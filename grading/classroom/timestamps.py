@@ -1,4 +1,4 @@
-"""Read a submission's time from ``timestamp.txt``, and parse the times that an LMS writes."""
+"""Read a submission's ``timestamp.txt``, and parse the times that learning management systems write."""
 
 from __future__ import annotations
 
@@ -34,12 +34,14 @@ MONTHS = (
 )
 """Each month in English, then in German, French, Spanish, Portuguese, Italian and Dutch, without accents."""
 FILLER = re.compile(r",|\b(?:at|um|uhr|de|a las?|as|alle|om)\b| a (?=\d)|(?<=\d)(?:st|nd|rd|th|er)\b")
+"""Matches what a written time can do without: commas, words such as "at", and the "st" of "1st"."""
 DATE_AND_CLOCK = re.compile(
     r"(?P<date>\d{4}[-/]\d\d?[-/]\d\d?|.*?\d{4})"
     r"(?: (?P<hour>\d\d??)(?:(?:[:._]| ?h ?)?(?P<minute>\d\d(?::\d\d)?))? ?(?:(?P<half>[ap])\.? ?m\.?)?)?"
 )
 """Matches a date with an optional time of day. In file names, Brightspace writes 8:15 PM as "815 PM"."""
 NO_PENALTY = "so no late penalty was applied"
+PLAUSIBLE_YEARS = range(1971, 9000)
 
 
 def submission_time(folder: Path, zone: tzinfo | None = None) -> tuple[datetime | None, str]:
@@ -66,21 +68,38 @@ def parse_time(text: str, zone: tzinfo | None = None) -> tuple[datetime | None, 
     nbgrader writes "%Y-%m-%d %H:%M:%S.%f %Z" in a configurable time zone (nbgrader/exchange/abc/exchange.py),
     so the last word may be UTC, CEST or America/New_York.
     """
-    moment, _, name = text.rpartition(" ")
-    if written_time(text) or not name[:1].isalpha():
-        moment, name = text, ""
+    moment, zone_name = _split_zone_name(text)
     when = written_time(moment)
-    if when is None or not 1970 < when.year < 9000:
-        advice = "; write it as 2027-02-01 23:59" * ("/" in moment)
-        return None, f"timestamp.txt says {text!r}, which is not a time, {NO_PENALTY}{advice}"
-    known = when.tzinfo or (_zone(name) if name else zone)
-    if known:
-        doubt = ""
-    elif name:
-        doubt = f"timestamp.txt names the time zone {name}, which is unknown; {zone or 'UTC'} was assumed"
-    else:
-        doubt = "timestamp.txt names no time zone, so UTC was assumed; set timezone in course.toml"
-    return when.replace(tzinfo=known or zone or UTC).astimezone(UTC), doubt
+    if when is None or when.year not in PLAUSIBLE_YEARS:
+        warning = f"timestamp.txt says {text!r}, which is not a time, {NO_PENALTY}"
+        if "/" in moment:
+            warning += "; write it as 2027-02-01 23:59"
+        return None, warning
+
+    warning = ""
+    if when.tzinfo is None:
+        chosen_zone, warning = _choose_zone(zone_name, zone)
+        when = when.replace(tzinfo=chosen_zone)
+    return when.astimezone(UTC), warning
+
+
+def _split_zone_name(text: str) -> tuple[str, str]:
+    """Split `text` into the time and the name of its zone, which is "" if there is none."""
+    moment, _, last_word = text.rpartition(" ")
+    if written_time(text) or not last_word[:1].isalpha():
+        return text, ""
+    return moment, last_word
+
+
+def _choose_zone(name: str, default: tzinfo | None) -> tuple[tzinfo, str]:
+    """Return the time zone to use, and a warning if it is only assumed."""
+    zone = _zone(name) if name else default
+    if zone:
+        return zone, ""
+    if not name:
+        return UTC, "timestamp.txt names no time zone, so UTC was assumed; set timezone in course.toml"
+    assumed = default or UTC
+    return assumed, f"timestamp.txt names the time zone {name}, which is unknown; {assumed} was assumed"
 
 
 def is_whole_day(when: datetime) -> bool:
@@ -95,23 +114,43 @@ def written_time(text: str) -> datetime | None:
     >>> print(written_time("Montag, 1. März 2027, 20:15"), written_time("01 February 2027 815 PM"))
     2027-03-01 20:15:00 2027-02-01 20:15:00
     """
-    letters = (c for c in unicodedata.normalize("NFKD", text.casefold()) if not unicodedata.combining(c))
-    found = DATE_AND_CLOCK.fullmatch(" ".join(FILLER.sub(" ", "".join(letters)).split()))
-    if found and (day := _day(found["date"])):
-        if not found["hour"]:
-            return datetime.combine(day, time.max)
-        clock = f"{found['hour']}:{found['minute']}" if found["minute"] else found["hour"]
-        half = f"{' ' * bool(found['minute'])}{found['half']}m" if found["half"] else ""
-        return next((datetime.combine(day, one.time()) for one in _readings(clock + half, CLOCKS)), None)
-    with suppress(ValueError):
+    match = DATE_AND_CLOCK.fullmatch(_simplified(text))
+    day = _day(match["date"]) if match else None
+    if match and day:
+        clock = _time_of_day(match["hour"], match["minute"], match["half"])
+        return None if clock is None else datetime.combine(day, clock)
+
+    try:
         when = datetime.fromisoformat(text)
-        return when if len(text) > len("2027-02-01") else datetime.combine(when, time.max)
-    return None
+    except ValueError:
+        return None
+    has_time_of_day = len(text) > len("2027-02-01")
+    return when if has_time_of_day else datetime.combine(when, time.max)
+
+
+def _simplified(text: str) -> str:
+    """Return `text` in lower case, without accents, filler words or repeated spaces."""
+    decomposed = unicodedata.normalize("NFKD", text.casefold())
+    unaccented = "".join(character for character in decomposed if not unicodedata.combining(character))
+    return " ".join(FILLER.sub(" ", unaccented).split())
+
+
+def _time_of_day(hour: str | None, minute: str | None, half: str | None) -> time | None:
+    """Return the time, or None if it is invalid. `half` is "a" or "p". No hour means the end of the day."""
+    if not hour:
+        return time.max
+    clock = f"{hour}:{minute}" if minute else hour
+    if half:
+        clock += f" {half}m" if minute else f"{half}m"
+    readings = _readings(clock, CLOCKS)
+    return readings.pop().time() if readings else None
 
 
 def _day(text: str) -> datetime | None:
+    """Parse a simplified date. Return None unless it has exactly one reading."""
     if re.search("[a-z]", text):
-        text = " ".join(map(_english_month, re.findall(r"[a-z]+(?:-feira)?|\d+", text)))
+        words = re.findall(r"[a-z]+(?:-feira)?|\d+", text)  # Portuguese weekdays end in "-feira"
+        text = " ".join(map(_english_month, words))
     without_weekday = re.sub(r"^[a-z-]+ ", "", text)
     days = _readings(text, DATES + EITHER_ORDER) or _readings(without_weekday, DATES)
     return days.pop() if len(days) == 1 else None
@@ -124,6 +163,7 @@ def _english_month(word: str) -> str:
 
 
 def _readings(text: str, formats: tuple[str, ...]) -> set[datetime]:
+    """Return every time that `text` can mean in one of the formats."""
     readings = set()
     for format in formats:
         with suppress(ValueError):

@@ -1,4 +1,9 @@
-"""Apply an instructor's optional notebooks and points to a lab's checks."""
+"""Apply an instructor's optional notebooks and points to a lab's checks.
+
+A *question*, such as exercise 1.2, has several checks, each with its own points. If ``course.toml`` gives a
+question other points, its checks share them in their original proportions. A *scale* multiplies all of a
+lab's points. *Public* checks are those that students can run.
+"""
 
 from __future__ import annotations
 
@@ -11,6 +16,7 @@ from grading.content.course import CourseLab
 from labkit.judging.verdict import Check
 
 DIGITS = 6
+"""The number of decimal places to which points are rounded."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,11 +35,15 @@ class Weights:
 
     def check_points(self, lab: CourseLab, scale: float = 1) -> dict[str, float]:
         """Return the points of each graded check, by name."""
-        ungraded = set[str]().union(*(questions_in(lab, name) for name in self.optional))
+        ungraded: set[str] = set()
+        for notebook in self.optional:
+            ungraded.update(questions_in(lab, notebook))
         graded = [check for check in lab.checks if check.exercise not in ungraded]
+
         points = {check.name: round(check.points * scale, DIGITS) for check in graded}
         for question, total in self.points.items():
-            points.update(_shares([check for check in graded if check.exercise == question], total * scale))
+            checks = [check for check in graded if check.exercise == question]
+            points.update(_shares(checks, total * scale))
         return points
 
     def question_points(
