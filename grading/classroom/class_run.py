@@ -2,6 +2,7 @@
 
 A record is one student's result for one lab. The policy (due dates, extensions and manual points) is
 reapplied to every record on each run, without rerunning the checks.
+A record's flags ask the instructor to review it. A ``Key`` is the pair (student, assignment).
 """
 
 from __future__ import annotations
@@ -43,15 +44,20 @@ class Outcome:
     graded: int = 0
     unchanged: int = 0
     left: int = 0
+    """The number of submissions that still need grading. It stays above 0 if the run is interrupted."""
     gradable: int = 0
+    """The number of submissions that have a readable notebook."""
     failed: int = 0
+    """The number of submissions on which the grader itself failed."""
     rows: int = 0
+    """The number of rows in ``summary.csv``."""
     flagged: int = 0
     rescored: int = 0
     """The number of submissions whose score changed because of the policy, without a regrade."""
     reports: list[str] = field(default_factory=list)
     """A summary line for each submission whose score or flags changed when the policy was reapplied."""
     unused_marks: list[str] = field(default_factory=list)
+    """A message for each entry in the mark sheets that was left out."""
     waived_labs: set[str] = field(default_factory=set)
     """The submitted labs that the settings leave no points."""
 
@@ -63,41 +69,56 @@ class ClassRun:
     """
 
     def __init__(self, worker: Worker, locations: Sequence[Location]) -> None:
-        self._worker, self._locations = worker, {(one.student, one.assignment): one for one in locations}
-        self.store, self.outcome = Store(worker.grading.out), Outcome()
-        present = ((one.student, identifiers(one.student, read_origin(one.folder))) for one in locations)
-        self.students = Directory([*self.store.identifiers(), *present])
-        self.policy = Policy(worker.grading.settings, self.students)
         settings = worker.grading.settings
+        self._worker = worker
+        self._settings = settings
+        self._locations = {(location.student, location.assignment): location for location in locations}
+        self.store = Store(worker.grading.out)
+        self.outcome = Outcome()
+
+        self.students = _all_students(self.store, locations)
+        self.policy = Policy(settings, self.students)
         self.sheets = Sheets.read(settings.marks_folder) if settings.all_items else Sheets()
-        ids = (student for student, _ in (*self.store.history, *self._locations))
-        self._marks = Marks(settings, self.sheets, ids, self.students)
+        student_ids = (student for student, _ in (*self.store.history, *self._locations))
+        self._marks = Marks(settings, self.sheets, student_ids, self.students)
         self._locate_adjusted(locations)
-        self._files: dict[Key, str] = {}
-        labs = {one.lab for one in locations if one.lab}
-        self._checks = {id: fingerprints.of_checks(open_lab(id, worker.root)) for id in labs}
-        self._staleness = Staleness(worker.grading.settings, worker.root, self._checks)
+
+        labs = {location.lab for location in locations if location.lab}
+        self._check_digests = {lab: fingerprints.of_checks(open_lab(lab, worker.root)) for lab in labs}
+        self._file_digests: dict[Key, str] = {}
+        self._staleness = Staleness(settings, worker.root, self._check_digests)
         self._details = RunDetails.read(worker.grading.out)
         self._regraded: set[Key] = set()
-        if worker.grading.settings.late_policy.slip_days:
-            for record in filter(self._has_row, map(self.store.read, self.store.history)):
-                self.policy.register(record)
+
+        # A student's remaining slip days (penalty-free late days) depend on their other submissions.
+        if settings.late_policy.slip_days:
+            for key in self.store.history:
+                record = self.store.read(key)
+                if self._has_row(record):
+                    self.policy.register(record)
 
     def grade(self, students: Collection[str], *, force: bool, jobs: int, ray: str | None) -> None:
         """Grade `students`, or all students if the collection is empty.
 
         An interruption loses only the results of the submissions that are being graded.
         """
-        keys = [key for key in self._locations if not students or key[0] in students]
-        inputs = {key: self._inputs(self._locations[key]) for key in keys}
-        for one in (self._locations[key] for key in keys if not self._locations[key].problem):
-            self._details.folders[f"{one.student}/{one.assignment}"] = str(one.folder.resolve())
-        pending = [self._locations[key] for key in keys if self._needs_grading(key, inputs[key], force)]
-        self.outcome.unchanged, self.outcome.left = len(keys) - len(pending), len(pending)
+        selected = self._locations_of(students)
+        inputs = {key: self._input_digest(location) for key, location in selected.items()}
+        pending = []
+        for key, location in selected.items():
+            if not location.problem:
+                label = f"{location.student}/{location.assignment}"
+                self._details.folders[label] = str(location.folder.resolve())
+            if self._needs_grading(key, inputs[key], force):
+                pending.append(location)
+        self.outcome.unchanged = len(selected) - len(pending)
+        self.outcome.left = len(pending)
+
         if ray is None or not pending:
             records = in_processes(self._worker, pending, max(1, min(jobs, len(pending))))
         else:
-            records = on_ray(self._worker, pending, self._checks, ray, tqdm.write)
+            records = on_ray(self._worker, pending, self._check_digests, ray, tqdm.write)
+
         try:
             with closing(records), progress_bar(len(pending)) as progress:
                 for record in records:
@@ -110,7 +131,7 @@ class ClassRun:
     def require_secret(self) -> None:
         """Raise CourseError if the secret that seeded earlier grading runs is now missing."""
         graded = (self.store.read(key) for key in self._locations if key in self.store.history)
-        if not self._worker.grading.settings.is_secret and any(record.get("secret") for record in graded):
+        if not self._settings.is_secret and any(record.get("secret") for record in graded):
             raise CourseError(
                 "These submissions were graded with a secret, but none was found now. Nothing was changed. "
                 "Restore the secret file, or grade into a new --out folder."
@@ -118,9 +139,9 @@ class ClassRun:
 
     def forget(self, student: str) -> None:
         """Remove a student's rows from the tables. The store keeps the earlier records."""
-        if any(key[0] == student for key in self._locations):
+        if self._locations_of([student]):
             raise CourseError(f"{student} still has a folder of submissions. Remove it, then use --forget.")
-        for key in [key for key in self.store.history if key[0] == student]:
+        for key in self._stored_keys(student):
             record = without_policy(self.store.read(key))
             record.update({"questions": {}, "score": 0.0, "max_score": 0.0, "inputs": "", "origin": {}})
             record.pop("weights", None)
@@ -128,41 +149,62 @@ class ClassRun:
 
     def write_tables(self) -> None:
         """Apply the policy to each submission's latest record, and write the grade tables."""
-        grading, details = self._worker.grading, self._details
+        grading = self._worker.grading
+        details = self._details
         templates: dict[str, Record] = {}
         write_views(self._counted(self._final_records(), templates), grading.out, grading.settings)
+
         details.title = grading.settings.adaptation.title
         details.warnings = self.policy.warnings
         details.unused_marks = list(self._marks.problems())
         self.outcome.unused_marks = [message for _, message in details.unused_marks]
-        details.without_submission = [
-            record | {"origin": self._identity(record["student"])}
-            for model in templates.values()
-            for record in self.policy.without_submission(model)
-        ]
+        details.without_submission = []
+        for template in templates.values():
+            for record in self.policy.without_submission(template):
+                details.without_submission.append(record | {"origin": self._identity(record["student"])})
         details.write(grading.out)
+
+    def _locations_of(self, students: Collection[str]) -> dict[Key, Location]:
+        """Return the submissions of `students`, or all submissions if the collection is empty."""
+        if not students:
+            return self._locations
+        return {key: location for key, location in self._locations.items() if location.student in students}
+
+    def _stored_keys(self, student: str) -> list[Key]:
+        return [(owner, assignment) for owner, assignment in self.store.history if owner == student]
 
     def _locate_adjusted(self, locations: Sequence[Location]) -> None:
         """Add a placeholder submission wherever a student has manual points or a mark, but no submission."""
-        labs = {one.assignment: one.lab for one in locations if one.lab}
-        for student, folder in {one.student: one.folder.parent for one in locations if one.lab}.items():
+        labs = {location.assignment: location.lab for location in locations if location.lab}
+        student_folders = {location.student: location.folder.parent for location in locations if location.lab}
+        for student, folder in student_folders.items():
             for name, lab in labs.items():
                 if self.policy.is_adjusted(lab, student) or self._marks.is_marked(lab, student):
                     self._locations.setdefault((student, name), missing_submission(folder, name, lab))
 
     def _identity(self, student: str) -> dict[str, Any]:
         """Return the student's identifiers, from their first record that has submission metadata."""
-        origins = (self.store.read(key).get("origin", {}) for key in self.store.history if key[0] == student)
-        return {key: value for key, value in next(filter(None, origins), {}).items() if key in PERSONAL}
+        for key in self._stored_keys(student):
+            if origin := self.store.read(key).get("origin"):
+                return {name: value for name, value in origin.items() if name in PERSONAL}
+        return {}
 
-    def _inputs(self, location: Location) -> str:
+    def _input_digest(self, location: Location) -> str:
         """Return a digest of the submitted files, checks and settings. A new digest triggers a regrade."""
-        grading, settings = self._worker.grading, self._worker.grading.settings
+        grading = self._worker.grading
+        settings = self._settings
         options = (grading.host, grading.budget, grading.nbval, settings.limits, settings.scale(location.lab))
         files = location.problem or fingerprints.of_files(location.folder)
-        self._files[location.student, location.assignment] = files
-        parts = [self._checks.get(location.lab, ""), files, location.folder.name, str(settings.timezone)]
-        parts += [] if location.problem else other_files(location.folder)  # a flag may name them
+        self._file_digests[location.student, location.assignment] = files
+
+        parts = [
+            self._check_digests.get(location.lab, ""),
+            files,
+            location.folder.name,
+            str(settings.timezone),
+        ]
+        if not location.problem:
+            parts += other_files(location.folder)  # a flag may name them
         if weights := settings.weights(location.lab):
             parts.append(repr(weights.encoded()))
         return fingerprints.digest([*parts, settings.secret, repr(options)])
@@ -174,14 +216,17 @@ class ClassRun:
         return force or not self.store.is_current(key, inputs)
 
     def _add(self, record: Record, inputs: str) -> None:
+        """Store and print a new record, with the digests that will show when it is out of date."""
         key = record["student"], record["assignment"]
-        files = "" if self._locations[key].problem else self._files[key]
-        location, settings = self._locations[key], self._worker.grading.settings
-        record.update({"inputs": inputs, "files_digest": files, "scale": settings.scale(location.lab)})
-        record["checks_digest"] = self._checks.get(location.lab, "")
-        record["settings_digest"] = settings_digest(settings)
+        location = self._locations[key]
+        record["inputs"] = inputs
+        record["files_digest"] = "" if location.problem else self._file_digests[key]
+        record["scale"] = self._settings.scale(location.lab)
+        record["checks_digest"] = self._check_digests.get(location.lab, "")
+        record["settings_digest"] = settings_digest(self._settings)
         record = self._with_policy(record, self._last_graded(key))
         self.store.add(record)
+
         self._regraded.add(key)
         self.outcome.graded += 1
         self.outcome.left -= 1
@@ -192,8 +237,13 @@ class ClassRun:
         return self._marks.apply(self.policy.apply(record, previous), previous)
 
     def _last_graded(self, key: Key) -> Record | None:
-        versions = reversed(range(len(self.store.history.get(key, ()))))
-        return next((one for at in versions if not (one := self.store.read(key, at)).get("failed")), None)
+        """Return the submission's latest record that is not a failure of the grader."""
+        versions = len(self.store.history.get(key, ()))
+        for version in reversed(range(versions)):
+            record = self.store.read(key, version)
+            if not record.get("failed"):
+                return record
+        return None
 
     def _has_row(self, record: Record) -> bool:
         """Return True if the record belongs in the tables.
@@ -201,21 +251,24 @@ class ClassRun:
         Some records, such as those for stray files, have no maximum score. Such a record is listed only if
         this run found the corresponding file or folder.
         """
-        is_here = (record["student"], record["assignment"]) in self._locations
-        return bool(record["max_score"]) or is_waived(record) or is_here
+        is_in_this_run = (record["student"], record["assignment"]) in self._locations
+        return bool(record["max_score"]) or is_waived(record) or is_in_this_run
 
     def _final_records(self) -> Iterator[Record]:
+        """Yield each row's record under the current settings. If that changes the record, store it too."""
         for key in sorted(self.store.history):
             stored = self.store.read(key)
             rescaled = self._staleness.rescaled(stored)
             if not self._has_row(rescaled):
                 continue
+
             record = self._with_policy(rescaled, stored)
             is_by_hand = has_manual_points(record) or self._marks.is_marked(lab_of(record), record["student"])
             if is_by_hand and not record["questions"] and not record.get("origin"):
                 record["origin"] = self._identity(record["student"])
             location = self._locations.get(key)
             self._staleness.mark(record, stored, is_present=bool(location and not location.problem))
+
             if record != stored:
                 self.store.add(record)
                 self._report_change(key, stored, record)
@@ -229,11 +282,18 @@ class ClassRun:
         Scores are not compared if `old` is from an earlier release, which did not store the policy's effects.
         """
         is_rescored = "policy_flags" in old and final_score(old) != final_score(new)
-        if is_rescored or mark_notes(old) != mark_notes(new) or set(new["flags"]) - set(old["flags"]):
-            before = [f"{final_score(old):g}"] * is_rescored
-            before += [note for note in mark_notes(old) if note not in mark_notes(new)]
-            self.outcome.reports.append(summary(new) + "".join(f"   (was {text})" for text in before))
-        self.outcome.rescored += is_rescored and key not in self._regraded
+        if is_rescored and key not in self._regraded:
+            self.outcome.rescored += 1
+
+        has_new_flags = not set(new["flags"]).issubset(old["flags"])
+        if is_rescored or mark_notes(old) != mark_notes(new) or has_new_flags:
+            line = summary(new)
+            if is_rescored:
+                line += f"   (was {final_score(old):g})"
+            for note in mark_notes(old):
+                if note not in mark_notes(new):
+                    line += f"   (was {note})"
+            self.outcome.reports.append(line)
 
     def _counted(self, records: Iterable[Record], templates: dict[str, Record]) -> Iterator[Record]:
         """Yield the records, and count them in ``self.outcome``.
@@ -243,14 +303,26 @@ class ClassRun:
         for record in records:
             if record["max_score"]:
                 templates[lab_of(record)] = record
-            is_here = (record["student"], record["assignment"]) in self._locations
-            if is_here and is_waived(record) and "outdated" not in record:
+            is_in_this_run = (record["student"], record["assignment"]) in self._locations
+            if is_in_this_run and is_waived(record) and "outdated" not in record:
                 self.outcome.waived_labs.add(lab_of(record))
+
             self.outcome.rows += 1
-            self.outcome.flagged += bool(record["flags"])
-            self.outcome.failed += bool(is_here and record.get("failed"))
-            self.outcome.gradable += bool(is_here and (record.get("digest") or record.get("failed")))
+            if record["flags"]:
+                self.outcome.flagged += 1
+            if is_in_this_run and record.get("failed"):
+                self.outcome.failed += 1
+            if is_in_this_run and (record.get("digest") or record.get("failed")):
+                self.outcome.gradable += 1
             yield record
+
+
+def _all_students(store: Store, locations: Iterable[Location]) -> Directory:
+    """Return a directory of the students who have a stored record or a submission."""
+    entries = list(store.identifiers())
+    for location in locations:
+        entries.append((location.student, identifiers(location.student, read_origin(location.folder))))
+    return Directory(entries)
 
 
 def progress_bar(total: int) -> tqdm:

@@ -5,18 +5,17 @@ from __future__ import annotations
 import argparse
 import sys
 from pathlib import Path
-from typing import Any
 
 from grading.classroom.class_run import ClassRun, Outcome
 from grading.classroom.diff import differences
 from grading.classroom.grade import Grading
 from grading.classroom.report import printable
 from grading.classroom.results import NO_POINTS, note_run, one_student
-from grading.classroom.settings import read_settings, settings_file
+from grading.classroom.settings import Settings, read_settings, settings_file
 from grading.classroom.store import Store, exclusive_run
-from grading.classroom.submissions import locate
+from grading.classroom.submissions import Location, locate
 from grading.classroom.workers import Worker
-from grading.content.course import all_labs, open_lab
+from grading.content.course import CourseLab, all_labs, open_lab
 from grading.untrusted import sandbox
 from grading.untrusted.judge import HOSTS
 from grading.untrusted.launch import require_fork
@@ -27,7 +26,7 @@ from labkit.notebook.course.lab import CourseError
 JOBS_MAX = 256
 
 
-def add_to(commands: Any) -> None:
+def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
     """Add ``grade`` and ``diff`` to a parser's subcommands."""
     parser = commands.add_parser("grade", help="grade a class's submissions")
     add = parser.add_argument
@@ -44,9 +43,11 @@ def add_to(commands: Any) -> None:
         "--forget", action="append", default=[], metavar="STUDENT", help="remove the rows of a deleted folder"
     )
     add("--force", action="store_true", help="regrade even if nothing has changed")
-    where = parser.add_mutually_exclusive_group().add_argument
-    where("--jobs", "-j", type=job_count, default=1, metavar="N", help="grade N submissions at a time")
-    where("--ray", nargs="?", const="", metavar="ADDRESS", help="grade on the Ray cluster at ADDRESS")
+    add_exclusive = parser.add_mutually_exclusive_group().add_argument
+    add_exclusive(
+        "--jobs", "-j", type=job_count, default=1, metavar="N", help="grade N submissions at a time"
+    )
+    add_exclusive("--ray", nargs="?", const="", metavar="ADDRESS", help="grade on the Ray cluster at ADDRESS")
     parser.set_defaults(run=_grade)
 
     parser = commands.add_parser("diff", help="show whose points changed last, and why, and changed marks")
@@ -62,70 +63,97 @@ def job_count(text: str) -> int:
     return int(text)
 
 
-def _grade(given: argparse.Namespace) -> int:
-    settings = read_settings(given.root, given.seed_file, given.settings)
-    labs = [open_lab(id, given.root) for id in ([given.lab] if given.lab else all_labs(given.root))]
-    file = given.settings or settings_file(given.root)
+def _grade(args: argparse.Namespace) -> int:
+    settings = read_settings(args.root, args.seed_file, args.settings)
+    lab_ids = [args.lab] if args.lab else all_labs(args.root)
+    labs = [open_lab(lab_id, args.root) for lab_id in lab_ids]
+    file = args.settings or settings_file(args.root)
     if not settings.is_secret:
         print("These seeds are not secret. Run labkit-grader init to create a secret, or pass --seed-file.")
     if not file.exists():
         print(f"There is no {file}, so no due dates apply.")
-    if given.submissions.is_file():
+
+    locations = _locations(args, labs)
+    # Validate the settings before the sandbox, so that invalid settings are reported even on a machine
+    # that has no sandbox.
+    if not args.ray:
+        _require_host(args.host)
+
+    with exclusive_run(args.out):
+        run = ClassRun(_worker(args, settings), locations)
+        students = {one_student(run.students, text) for text in args.student}
+        run.require_secret()
+        for text in args.forget:
+            run.forget(one_student(run.students, text))
+
+        note_run(args.out, file, args.submissions, is_complete=False)
+        run.grade(students, force=args.force, jobs=args.jobs, ray=args.ray)
+        run.write_tables()
+        marks = (settings.marks_folder, run.sheets) if settings.all_items else None
+        note_run(args.out, file, args.submissions, is_complete=not run.outcome.left, marks=marks)
+
+    _print_notes(run)
+    return _conclude(run.outcome, args)
+
+
+def _locations(args: argparse.Namespace, labs: list[CourseLab]) -> list[Location]:
+    """Find the submissions. If the output folder is among the students' folders, skip it."""
+    if args.submissions.is_file():
         raise CourseError(
-            f"{given.submissions} is not a folder. Unpack a download with labkit-grader collect."
+            f"{args.submissions} is not a folder. Unpack a download with labkit-grader collect."
         )
-    found = locate(given.submissions, labs, labs[0].id if given.lab else "")
-    locations = [one for one in found if given.submissions.resolve() / one.student != given.out.resolve()]
-    if given.host == "sandbox" and not given.ray:
-        # Validate the settings before the sandbox, so that invalid settings are reported even on a machine
-        # that has no sandbox.
+    locations = locate(args.submissions, labs, only=labs[0].id if args.lab else "")
+    folder = args.submissions.resolve()
+    return [location for location in locations if folder / location.student != args.out.resolve()]
+
+
+def _require_host(host: str) -> None:
+    """Raise an error unless this machine can run submitted code in the way that ``--host`` names."""
+    if host == "sandbox":
         sandbox.require()
-    if given.host == "process" and not given.ray:
+    elif host == "process":
         require_fork()
         if sys.platform == "darwin":
             print("macOS cannot limit the memory of submitted code, and time limits count elapsed time.")
-    private = [given.submissions, given.out, given.root / "grading", given.root / ".labkit"]
-    grading = Grading(settings, given.out, given.host, given.budget, given.nbval)
-    with exclusive_run(given.out):
-        run = ClassRun(
-            Worker(given.root, grading, (*private, *filter(None, [settings.secret_file]))), locations
-        )
-        students = {one_student(run.students, text) for text in given.student}
-        run.require_secret()
-        for text in given.forget:
-            run.forget(one_student(run.students, text))
-        note_run(given.out, file, given.submissions, is_complete=False)
-        run.grade(students, force=given.force, jobs=given.jobs, ray=given.ray)
-        run.write_tables()
-        marks = (settings.marks_folder, run.sheets) if settings.all_items else None
-        note_run(given.out, file, given.submissions, is_complete=not run.outcome.left, marks=marks)
-    waived = map(NO_POINTS.format, sorted(run.outcome.waived_labs))
-    for note in (*run.outcome.reports, *run.policy.notes, *waived):
+
+
+def _worker(args: argparse.Namespace, settings: Settings) -> Worker:
+    hidden_paths = [args.submissions, args.out, args.root / "grading", args.root / ".labkit"]
+    if settings.secret_file:
+        hidden_paths.append(settings.secret_file)
+    grading = Grading(settings, args.out, args.host, args.budget, args.nbval)
+    return Worker(args.root, grading, tuple(hidden_paths))
+
+
+def _print_notes(run: ClassRun) -> None:
+    notes = run.outcome.reports + run.policy.notes
+    notes += [NO_POINTS.format(lab) for lab in sorted(run.outcome.waived_labs)]
+    notes += [f"! Mark left out: {problem}" for problem in run.outcome.unused_marks]
+    for note in notes:
         print(printable(note))
-    for problem in run.outcome.unused_marks:
-        print(printable(f"! Mark left out: {problem}"))
-    return _conclude(run.outcome, given)
 
 
-def _conclude(outcome: Outcome, given: argparse.Namespace) -> int:
-    rescored = f" The settings changed {counted(outcome.rescored, 'score')}." if outcome.rescored else ""
-    print(
-        f"{outcome.graded} graded, {outcome.unchanged} unchanged{' submissions' * bool(rescored)}.{rescored}"
-    )
-    print(
-        f"{counted(outcome.rows, 'submission')}, {outcome.flagged} flagged; see {given.out / 'summary.csv'}"
-    )
+def _conclude(outcome: Outcome, args: argparse.Namespace) -> int:
+    """Print the run's totals, and return the exit status."""
+    totals = f"{outcome.graded} graded, {outcome.unchanged} unchanged"
+    if outcome.rescored:
+        print(f"{totals} submissions. The settings changed {counted(outcome.rescored, 'score')}.")
+    else:
+        print(f"{totals}.")
+    print(f"{counted(outcome.rows, 'submission')}, {outcome.flagged} flagged; see {args.out / 'summary.csv'}")
     if not outcome.gradable and not outcome.left:
         print(
-            f"Nothing in {given.submissions} could be graded. "
+            f"Nothing in {args.submissions} could be graded. "
             "If it is a download or a folder of notebooks, run labkit-grader collect on it first."
         )
-    return int(bool(outcome.left or outcome.failed or outcome.unused_marks or not outcome.gradable))
+
+    needs_attention = outcome.left or outcome.failed or outcome.unused_marks or not outcome.gradable
+    return 1 if needs_attention else 0
 
 
-def _diff(given: argparse.Namespace) -> int:
-    store = Store(given.grades)
+def _diff(args: argparse.Namespace) -> int:
+    store = Store(args.grades)
     if not store.history:
-        raise CourseError(f"{given.grades} has no grades. Name the --out folder of grade.")
-    print(*differences(store, given.lab), sep="\n")
+        raise CourseError(f"{args.grades} has no grades. Name the --out folder of grade.")
+    print(*differences(store, args.lab), sep="\n")
     return 0

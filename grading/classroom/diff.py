@@ -1,4 +1,8 @@
-"""``labkit-grader diff``: list the scores that changed in the last regrade, and why, and changed marks."""
+"""``labkit-grader diff``: list the scores that changed in the last regrade, and why, and changed marks.
+
+The store keeps every version of a submission's grade record. A score depends on the automatic checks and on
+the *policy*: late penalties and manual points. A *mark* is given by hand, for an item such as an oral check.
+"""
 
 from __future__ import annotations
 
@@ -13,41 +17,72 @@ from labkit.nodes.plain import counted
 
 def differences(store: Store, lab: str = "") -> Iterator[str]:
     """Yield the lines of a report that compares the last two gradings of each submission."""
-    regraded = changed = 0
+    regraded = 0
+    changed = 0
     marks: list[str] = []
-    for key, entries in sorted(store.history.items()):
-        if lab and key[1][:2] != lab.zfill(2):
+    for key in sorted(store.history):
+        _, assignment = key
+        if lab and assignment[:2] != lab.zfill(2):
             continue
         marks += _changed_marks(store, key)
-        records = (store.read(key, version) for version in reversed(range(len(entries))))
-        graded = (record for record in records if not record.get("failed"))
-        new = next(graded, None)
-        old = new and next((record for record in graded if not _is_same_grading(record, new)), None)
-        if old is None or new is None:
+
+        gradings = _last_two_gradings(store, key)
+        if gradings is None:
             continue
         regraded += 1
-        # Records from earlier releases lack the late-policy and manual-point fields needed for a comparison.
-        has_policy = "policy_flags" in old and "policy_flags" in new
-        by_checks, by_policy = list(_changed_checks(old, new)), list(_changed_policy(old, new)) * has_policy
-        if by_checks or by_policy:
+        if lines := _changed_points(*gradings):
             changed += 1
-            was, now = (final_score(one) if has_policy else one["score"] for one in (old, new))
-            yield printable(f"{label(new)}: {was:g} -> {now:g} ({_cause(old, new, bool(by_checks))})")
-            yield from (*by_checks, *by_policy)
+            yield from lines
+
     yield f"Points changed in {changed} of {counted(regraded, 'regraded submission')}."
     if marks:
         yield from marks
         yield f"{counted(len(marks), 'mark')} changed."
 
 
+def _last_two_gradings(store: Store, key: Key) -> tuple[Record, Record] | None:
+    """Return a submission's (previous, latest) gradings, or None. Failures of the grader do not count."""
+    latest = None
+    for version in reversed(range(len(store.history[key]))):
+        record = store.read(key, version)
+        if record.get("failed"):
+            continue
+        if latest is None:
+            latest = record
+        elif not _is_same_grading(record, latest):
+            return record, latest
+    return None
+
+
+def _changed_points(old: Record, new: Record) -> list[str]:
+    """Return a heading and a line for each change in points, or no lines if there is none."""
+    # Records from earlier releases lack the late-policy and manual-point fields needed for a comparison.
+    has_policy = "policy_flags" in old and "policy_flags" in new
+    by_checks = list(_changed_checks(old, new))
+    by_policy = list(_changed_policy(old, new)) if has_policy else []
+    if not by_checks and not by_policy:
+        return []
+
+    old_score = final_score(old) if has_policy else old["score"]
+    new_score = final_score(new) if has_policy else new["score"]
+    cause = _cause(old, new, has_other_verdicts=bool(by_checks))
+    heading = printable(f"{label(new)}: {old_score:g} -> {new_score:g} ({cause})")
+    return [heading, *by_checks, *by_policy]
+
+
 def _changed_marks(store: Store, key: Key) -> Iterator[str]:
     """Yield a line for each item that once had another mark, with all its marks in order."""
     latest = store.read(key)
-    versions = range(len(store.history[key]) if "items" in latest else 0)
+    if "items" not in latest:
+        return
+
+    versions = range(len(store.history[key]))
     history = [store.read(key, version).get("items", {}) for version in versions]
-    for name, item in latest.get("items", {}).items():
-        earlier = filter(None, (mark_text(items[name]) for items in history if name in items))
-        marks = [mark for mark, _ in groupby([*earlier, mark_text(item) or "not marked"])]
+    for name, item in latest["items"].items():
+        texts = [mark_text(items[name]) for items in history if name in items]
+        marks = [text for text in texts if text]
+        marks.append(mark_text(item) or "not marked")
+        marks = [mark for mark, _ in groupby(marks)]  # drop consecutive repeats
         if len(marks) > 1:
             yield printable(f"{label(latest)}: {item['title']}: {' -> '.join(marks)}")
 
@@ -59,23 +94,35 @@ def _is_same_grading(old: Record, new: Record) -> bool:
 
 
 def _changed_checks(old: Record, new: Record) -> Iterator[str]:
-    before, after = _checks(old), _checks(new)
+    before = _checks(old)
+    after = _checks(new)
     for key, check in (before | after).items():
-        was, now = (checks[key]["points"] if key in checks else 0 for checks in (before, after))
-        if was != now:
-            note = " (new check)" * (key not in before) + " (removed check)" * (key not in after)
-            yield f"  {key[0]} {check['title']}: {was:g} -> {now:g}{note}"
+        was = before[key]["points"] if key in before else 0
+        now = after[key]["points"] if key in after else 0
+        if was == now:
+            continue
+
+        question, _ = key
+        line = f"  {question} {check['title']}: {was:g} -> {now:g}"
+        if key not in before:
+            line += " (new check)"
+        elif key not in after:
+            line += " (removed check)"
+        yield line
 
 
 def _changed_policy(old: Record, new: Record) -> Iterator[str]:
-    before, after = question_points(old), question_points(new)
+    before = question_points(old)
+    after = question_points(new)
     values = {
-        f"{id} set by hand": (before.get(id, 0), after.get(id, 0))
-        for id in old.get("overrides", {}) | new.get("overrides", {})
+        f"{question} set by hand": (before.get(question, 0), after.get(question, 0))
+        for question in old.get("overrides", {}) | new.get("overrides", {})
     }
     values["late penalty"] = old.get("penalty", 0), new.get("penalty", 0)
     values["adjustment"] = old.get("adjustment", 0), new.get("adjustment", 0)
-    yield from (f"  {name}: {was:g} -> {now:g}" for name, (was, now) in values.items() if was != now)
+    for name, (was, now) in values.items():
+        if was != now:
+            yield f"  {name}: {was:g} -> {now:g}"
 
 
 def _checks(record: Record) -> dict[tuple[str, str], CheckResult]:
@@ -86,4 +133,5 @@ def _cause(old: Record, new: Record, has_other_verdicts: bool) -> str:
     causes = {"digest": "the submission", "checks_digest": "the checks"} if has_other_verdicts else {}
     causes["timestamp"] = "the submission time"
     changed = [name for key, name in causes.items() if old.get(key) != new.get(key)]
-    return f"{' and '.join(changed) or 'the settings'} changed"
+    subject = " and ".join(changed) or "the settings"
+    return f"{subject} changed"

@@ -32,6 +32,7 @@ KIT_PACKAGES = (
     "state",
 )
 GRADER_PACKAGES = ("classroom", "content", "untrusted")
+"""The packages of the grader whose code can affect a grade. ``KIT_PACKAGES`` lists those of labkit."""
 WITHOUT_PROJECTS = re.compile(r"([01]\d|2[0-3])_")
 """Matches the folders of labs 00 to 23, which are not projects.
 
@@ -43,30 +44,40 @@ def digest(parts: Iterable[str | bytes]) -> str:
     """Return a short SHA-256 digest of a sequence of strings or bytes."""
     total = hashlib.sha256()
     for part in parts:
-        total.update(hashlib.sha256(part if isinstance(part, bytes) else ascii(part).encode()).digest())
+        data = part if isinstance(part, bytes) else ascii(part).encode()
+        total.update(hashlib.sha256(data).digest())
     return total.hexdigest()[:16]
 
 
 def of_checks(lab: CourseLab) -> str:
     """Return a digest of the lab's checks, provided code and reference solutions, and of the grader."""
-    paths = [*lab.lab.files("given"), *lab.lab.files("checks"), *lab.files("hidden")]
-    earlier = [of_checks(open_lab(id, lab.lab.root)) for id in earlier_labs(lab.lab.given_source)]
-    cells = (cell for part in lab.parts for cell in part.cells if cell.kind in ("setup", "given", "exercise"))
-    return digest([_of_engine(), *earlier, *map(Path.read_bytes, paths), *(cell.solved for cell in cells)])
+    inputs: list[str | bytes] = [_of_engine()]
+    for earlier in earlier_labs(lab.lab.given_source):  # the labs that this one builds on
+        inputs.append(of_checks(open_lab(earlier, lab.lab.root)))
+    for path in (*lab.lab.files("given"), *lab.lab.files("checks"), *lab.files("hidden")):
+        inputs.append(path.read_bytes())
+    for part in lab.parts:
+        inputs += [cell.solved for cell in part.cells if cell.kind in ("setup", "given", "exercise")]
+    return digest(inputs)
 
 
 def of_files(folder: Path) -> str:
     """Return a digest of a submission: the files that the grader reads, and the names of those it skips."""
-    parts = [part for path in submitted_files(folder) for part in (path.name, content_of(path))]
-    return digest([*parts, *(path.name for path in unread_files(folder))])
+    parts: list[str | bytes] = []
+    for path in submitted_files(folder):
+        parts += [path.name, content_of(path)]
+    parts += [path.name for path in unread_files(folder)]
+    return digest(parts)
 
 
 def submitted_files(folder: Path) -> Iterator[Path]:
     """Yield the paths of a submission's notebooks, archives, programs, manifests, timestamp and metadata."""
     try:
-        yield from gradable_files(folder)[: NOTEBOOKS_MAX + 1] if not folder.is_symlink() else ()
-        yield from () if folder.is_symlink() or WITHOUT_PROJECTS.match(folder.name) else python_files(folder)
-        yield from () if folder.is_symlink() else manifests_in(folder)
+        if not folder.is_symlink():
+            yield from gradable_files(folder)[: NOTEBOOKS_MAX + 1]  # one more shows that there are too many
+            if not WITHOUT_PROJECTS.match(folder.name):
+                yield from python_files(folder)
+            yield from manifests_in(folder)
     except OSError:
         return
     yield from (path for path in (folder / "timestamp.txt", origin_path(folder)) if path.exists())
@@ -88,6 +99,7 @@ def content_of(path: Path) -> bytes:
 
 @cache
 def _of_engine() -> str:
+    """Return a digest of the grading code and of the Python version."""
     folders = [Path(labkit.__file__).parent / name for name in KIT_PACKAGES]
     folders += [GRADING / name for name in GRADER_PACKAGES]
     sources = (path.read_bytes() for folder in folders for path in sorted(folder.rglob("*.py")))

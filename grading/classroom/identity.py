@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterable
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from grading.classroom.names import Strength, compare_names, folded, keys
 
@@ -26,6 +26,7 @@ class Origin:
     """The file name under which the service accepts feedback."""
     marked_late: bool = False
     notes: str = ""
+    """Warnings for the instructor, other than those in `time_notes` and `history_notes`."""
     upload_number: int = 0
     """Canvas's file ID, which is higher for a later upload."""
     known_as: tuple[str, ...] = ()
@@ -78,11 +79,19 @@ def identifiers(student: str, origin: Origin) -> list[str]:
     return [student, origin.name, origin.email, origin.id, *others]
 
 
+class _BestEntries(NamedTuple):
+    """The entries that match a search best, and how well they match."""
+
+    strength: Strength
+    entries: list[str]
+
+
 class Directory:
     """An index of entries, such as students, searchable by any identifier: a name, email address or ID."""
 
     def __init__(self, entries: Iterable[tuple[str, Iterable[str]]]) -> None:
         self._by_key: dict[str, set[tuple[str, str]]] = {}
+        """The (entry, identifier) pairs under each lookup key. Variant spellings share a key."""
         for entry, texts in entries:
             for text in filter(None, texts):
                 for key in (folded(text), *sorted(keys([text]))):
@@ -90,18 +99,23 @@ class Directory:
 
     def find(self, text: str) -> list[str]:
         """Return the best matches. An exact match takes precedence over variant spellings."""
-        return self._best(text)[1]
+        return self._best(text).entries
 
     def is_exact(self, text: str) -> bool:
         """Return True if an entry has exactly this identifier, ignoring case and spacing."""
-        return self._best(text)[0] == Strength.NAME
+        return self._best(text).strength == Strength.NAME
 
     def is_guess(self, text: str) -> bool:
         """Return True if the best match is uncertain because it requires reordering the words of `text`."""
-        return self._best(text)[0] == Strength.GUESS
+        return self._best(text).strength == Strength.GUESS
 
-    def _best(self, text: str) -> tuple[Strength, list[str]]:
-        known = {pair for key in {folded(text), *keys([text])} for pair in self._by_key.get(key, ())}
-        found = {(compare_names(text, other), entry) for entry, other in known}
-        best = max((strength for strength, _ in found), default=Strength.NONE)
-        return best, sorted(entry for strength, entry in found if strength == best and best)
+    def _best(self, text: str) -> _BestEntries:
+        candidates: set[tuple[str, str]] = set()
+        for key in {folded(text), *keys([text])}:
+            candidates.update(self._by_key.get(key, ()))
+
+        matches = {(compare_names(text, identifier), entry) for entry, identifier in candidates}
+        best = max((strength for strength, _ in matches), default=Strength.NONE)
+        if best == Strength.NONE:
+            return _BestEntries(best, [])
+        return _BestEntries(best, sorted(entry for strength, entry in matches if strength == best))

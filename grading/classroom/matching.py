@@ -1,10 +1,15 @@
-"""Record linkage: match students to roster rows, comparing identifiers of the same kind."""
+"""Record linkage: match students to roster rows, comparing identifiers of the same kind.
+
+`compare` rates how strongly one student resembles one row, and `match` gives each student their best row.
+A *service* is a learning management system, such as Canvas. A *doubt* is a warning for the instructor.
+"""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from itertools import product
 
 from grading.classroom.identity import Origin
 from grading.classroom.names import Strength, compare_names, folded, keys, overlap
@@ -25,7 +30,11 @@ The kind "id" is for a column whose heading is just "ID", so the issuing system 
 have identifiers of the kinds "name" and "alias", which need not be unique.
 """
 SERVICE_KINDS = ("canvas", "moodle", "brightspace")
+"""The kinds of identifier that a service issues itself."""
 KIND_OF_SERVICE = {"gradescope": "student", "blackboard": "login"}
+"""The kind of identifier that each of the other services uses."""
+PLACEHOLDER_NAME = re.compile(r"participant|[\d\W]*$")
+"""Matches an anonymous name such as "participant 17", or a name without letters."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,17 +46,24 @@ class Person:
     @classmethod
     def of(cls, pairs: Iterable[tuple[str, str]]) -> Person:
         """Build a Person, dropping empty values. A value that contains "@" is treated as an email."""
-        typed = (("email" if "@" in value else kind, value.strip()) for kind, value in pairs)
-        return cls(tuple(dict.fromkeys(pair for pair in typed if pair[1] not in ("", "-"))))
+        identifiers = []
+        for kind, text in pairs:
+            value = text.strip()
+            if value not in ("", "-"):
+                identifiers.append(("email" if "@" in value else kind, value))
+        return cls(tuple(dict.fromkeys(identifiers)))
 
     @classmethod
     def submitting(cls, student: str, origin: Origin) -> Person:
         """Build the Person who made the submission in the folder named `student`."""
-        pairs = [(KIND_OF_SERVICE.get(origin.service, origin.service or "id"), origin.id)]
-        pairs += [("name", origin.name), ("email", origin.email)]
-        pairs += [(kind, value) for kind, _, value in (text.partition(":") for text in origin.known_as)]
-        is_repeated = any(folded(student) == folded(value) for _, value in pairs)
-        return cls.of(pairs if is_repeated else [*pairs, ("name", student)])
+        id_kind = KIND_OF_SERVICE.get(origin.service, origin.service or "id")
+        pairs = [(id_kind, origin.id), ("name", origin.name), ("email", origin.email)]
+        for text in origin.known_as:
+            kind, _, value = text.partition(":")
+            pairs.append((kind, value))
+        if not any(folded(student) == folded(value) for _, value in pairs):
+            pairs.append(("name", student))
+        return cls.of(pairs)
 
     def texts(self, *kinds: str) -> list[str]:
         """Return the identifiers of these kinds, as originally written."""
@@ -59,7 +75,7 @@ class Person:
 
     def without(self, kind: str) -> Person:
         """Return a copy without the identifiers of one kind."""
-        return Person(tuple(pair for pair in self.identifiers if pair[0] != kind))
+        return Person(tuple((other, value) for other, value in self.identifiers if other != kind))
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,99 +102,176 @@ class Match:
 def conflict(one: Person, other: Person) -> str:
     """Return the first kind of identifier for which the two people have different values, or ""."""
     for kind in KINDS:
-        mine, theirs = one.values(kind), other.values(kind)
-        if mine and theirs and mine.isdisjoint(theirs):
+        values = one.values(kind)
+        other_values = other.values(kind)
+        if values and other_values and values.isdisjoint(other_values):
             return kind
     return ""
 
 
 def compare(one: Person, other: Person) -> Evidence:
-    """Return the evidence that `one` and `other` are the same person."""
-    shared = [kind for kind in KINDS if one.values(kind) & other.values(kind)]
-    differing, name = conflict(one, other), next(iter(other.texts("name")), "")
-    difference = differing and f"has another {KINDS[differing]} ({other.texts(differing)[0]})"
-    if shared and differing not in SERVICE_KINDS:
-        if shared[-1] in (*SERVICE_KINDS, "student", "id") and _names_differ(one, other):
-            # The IDs match but the names differ. Reject the match if it rests only on a Moodle participant
-            # number, because Moodle reuses those numbers for groups and for other assignments.
-            strength = Strength.NONE if shared == ["moodle"] else Strength.ID
-            return Evidence(strength, f"the same {KINDS[shared[0]]} belongs to {name}")
-        is_contradicted = differing == "student" and shared[0] not in SERVICE_KINDS
-        return Evidence(
-            Strength.ID, f"the row with the same {KINDS[shared[0]]} {difference}" * is_contradicted
-        )
-    by_name = _by_name(one, other)
-    if differing:
-        return Evidence(doubt=f"{name or 'a similar row'} {difference}" * bool(shared or by_name))
-    if _matches_alias(one, other) or _matches_alias(other, one):
+    """Return the evidence that `one` (a student) and `other` (a roster row) are the same person."""
+    shared_kinds = [kind for kind in KINDS if one.values(kind) & other.values(kind)]
+    differing_kind = conflict(one, other)
+    if shared_kinds and differing_kind not in SERVICE_KINDS:
+        return _evidence_from_ids(one, other, shared_kinds, differing_kind)
+    if not differing_kind:
+        return _evidence_from_names(one, other)
+
+    is_near_match = shared_kinds or _by_name(one, other)
+    if is_near_match:
+        name = _name_of(other) or "a similar row"
+        return Evidence(doubt=f"{name} {_difference(other, differing_kind)}")
+    return Evidence()
+
+
+def _evidence_from_ids(person: Person, row: Person, shared_kinds: list[str], differing_kind: str) -> Evidence:
+    """Rate two people who share a unique identifier. `shared_kinds` is in the order of ``KINDS``."""
+    label = KINDS[shared_kinds[0]]
+    shares_only_numbers = set(shared_kinds) <= {*SERVICE_KINDS, "student", "id"}
+    if shares_only_numbers and _names_differ(person, row):
+        # Reject the match if it rests only on a Moodle participant number, because Moodle reuses those
+        # numbers for groups and for other assignments.
+        strength = Strength.NONE if shared_kinds == ["moodle"] else Strength.ID
+        return Evidence(strength, f"the same {label} belongs to {_name_of(row)}")
+    if differing_kind == "student" and shared_kinds[0] not in SERVICE_KINDS:
+        return Evidence(Strength.ID, f"the row with the same {label} {_difference(row, differing_kind)}")
+    return Evidence(Strength.ID)
+
+
+def _evidence_from_names(person: Person, row: Person) -> Evidence:
+    """Rate two people who have no kind of unique identifier in common."""
+    if _matches_alias(person, row) or _matches_alias(row, person):
         return Evidence(Strength.ALIAS)
-    if not by_name and one.values(*SERVICE_KINDS) & other.values("id"):
-        return Evidence(Strength.GUESS, f"only the number in the ID column matches {name or 'its row'}")
-    warning = f"the name matches {name} only with its words reordered; check that this is the same person"
-    return Evidence(by_name, warning * (by_name == Strength.GUESS))
+
+    strength = _by_name(person, row)
+    name = _name_of(row)
+    if not strength and person.values(*SERVICE_KINDS) & row.values("id"):
+        subject = name or "its row"
+        return Evidence(Strength.GUESS, f"only the number in the ID column matches {subject}")
+    if strength == Strength.GUESS:
+        doubt = f"the name matches {name} only with its words reordered; check that this is the same person"
+        return Evidence(strength, doubt)
+    return Evidence(strength)
+
+
+def _name_of(person: Person) -> str:
+    names = person.texts("name")
+    return names[0] if names else ""
+
+
+def _difference(row: Person, kind: str) -> str:
+    return f"has another {KINDS[kind]} ({row.texts(kind)[0]})"
 
 
 def match(people: Sequence[Person], rows: Sequence[Person]) -> list[Match]:
     """Match each person to a roster row. Two people share a row only if both match it by ID or alias."""
-    index: dict[str, set[int]] = {}
-    for at, row in enumerate(rows):
+    candidates = _candidate_rows(people, rows)
+    rows = _with_known_ids(people, rows, candidates)
+
+    comparisons = []
+    claims: dict[int, list[Strength]] = {}
+    for person, indexes in zip(people, candidates, strict=True):
+        evidence = {index: compare(person, rows[index]) for index in indexes}
+        comparisons.append((person, evidence))
+        for index in _best_rows(evidence):
+            claims.setdefault(index, []).append(evidence[index].strength)
+    return [_decide(person, evidence, claims, rows) for person, evidence in comparisons]
+
+
+def _candidate_rows(people: Sequence[Person], rows: Sequence[Person]) -> list[list[int]]:
+    """Return, for each person, the indexes of the rows that share a lookup key with them."""
+    rows_by_key: dict[str, set[int]] = {}
+    for index, row in enumerate(rows):
         for key in _keys(row):
-            index.setdefault(key, set()).add(at)
-    near = [sorted({at for key in _keys(one) for at in index.get(key, ())}) for one in people]
-    rows = _with_known_ids(people, rows, near)
-    found = [{at: compare(one, rows[at]) for at in ats} for one, ats in zip(people, near, strict=True)]
-    claims: dict[int, list[tuple[Strength, Person]]] = {}
-    for person, evidence in zip(people, found, strict=True):
-        for at in _best(evidence):
-            claims.setdefault(at, []).append((evidence[at].strength, person))
-    return [_decide(one, evidence, claims, rows) for one, evidence in zip(people, found, strict=True)]
+            rows_by_key.setdefault(key, set()).add(index)
+
+    candidates = []
+    for person in people:
+        indexes: set[int] = set()
+        for key in _keys(person):
+            indexes.update(rows_by_key.get(key, ()))
+        candidates.append(sorted(indexes))
+    return candidates
 
 
 def _decide(
-    person: Person,
-    evidence: dict[int, Evidence],
-    claims: dict[int, list[tuple[Strength, Person]]],
-    rows: Sequence[Person],
+    person: Person, evidence: dict[int, Evidence], claims: dict[int, list[Strength]], rows: Sequence[Person]
 ) -> Match:
-    """Choose a person's row. `claims` maps each row index to the people for whom it is a best match."""
-    best = _best(evidence)
+    """Choose a person's row, given the `evidence` for each candidate row.
+
+    Everybody *claims* their best-matching rows. `claims` has the strengths of the claims on each row.
+    """
+    best = _best_rows(evidence)
     if not best:
-        return Match(doubt=next((one.doubt for one in evidence.values() if one.doubt), ""))
-    strength, doubt = evidence[best[0]].strength, evidence[best[0]].doubt
+        return Match(doubt=_first_doubt(evidence.values()))
+
+    index = best[0]
+    strength = evidence[index].strength
     is_by_name = strength < Strength.ALIAS
-    free = tuple(at for at in best if not is_by_name or all(other <= strength for other, _ in claims[at]))
-    if not free:
+    available = tuple(best)
+    if is_by_name:  # a name gives way to any stronger claim
+        available = tuple(candidate for candidate in best if max(claims[candidate]) <= strength)
+
+    if not available:
         return Match()
     if len(best) > 1:
-        return Match(free, None, strength, f"{len(best)} rows match this student")
-    if is_by_name and len(claims[best[0]]) > sum(other < strength for other, _ in claims[best[0]]) + 1:
-        name = next(iter(rows[best[0]].texts("name")), "")
-        return Match(free, None, strength, f"the row of {name} fits several students")
-    if is_by_name and len(claims) == 1 and _has_lookalike_id(person, rows[best[0]]):
-        doubt = doubt or f"the row with this name has another ID ({rows[best[0]].texts('id')[0]})"
-    return Match(free, best[0], strength, doubt)
+        return Match(available, None, strength, f"{len(best)} rows match this student")
+    row = rows[index]
+    if is_by_name and claims[index].count(strength) > 1:
+        return Match(available, None, strength, f"the row of {_name_of(row)} fits several students")
+
+    doubt = evidence[index].doubt
+    if is_by_name and len(claims) == 1 and _has_lookalike_id(person, row):
+        doubt = doubt or f"the row with this name has another ID ({row.texts('id')[0]})"
+    return Match(available, index, strength, doubt)
 
 
-def _best(evidence: dict[int, Evidence]) -> list[int]:
-    top = max((one.strength for one in evidence.values()), default=Strength.NONE)
-    return [at for at, one in evidence.items() if top and one.strength == top]
+def _first_doubt(comparisons: Iterable[Evidence]) -> str:
+    return next((evidence.doubt for evidence in comparisons if evidence.doubt), "")
 
 
-def _with_known_ids(people: Sequence[Person], rows: Sequence[Person], near: list[list[int]]) -> list[Person]:
+def _best_rows(evidence_by_row: dict[int, Evidence]) -> list[int]:
+    strongest = max((evidence.strength for evidence in evidence_by_row.values()), default=Strength.NONE)
+    if strongest == Strength.NONE:
+        return []
+    return [index for index, evidence in evidence_by_row.items() if evidence.strength == strongest]
+
+
+def _with_known_ids(
+    people: Sequence[Person], rows: Sequence[Person], candidates: list[list[int]]
+) -> list[Person]:
     """Infer which kind of identifier a generic ID column holds, and return the rows with that kind set.
 
-    ``near[i]`` lists the indexes of the candidate rows for ``people[i]``.
+    ``candidates[i]`` lists the indexes of the candidate rows for ``people[i]``.
     """
-    pairs = [(one, rows[at]) for one, ats in zip(people, near, strict=True) for at in ats]
+    pairs = []
+    for person, indexes in zip(people, candidates, strict=True):
+        pairs += [(person, rows[index]) for index in indexes]
+
     for kind in ("id", "student", *SERVICE_KINDS, "login"):
-        known = [(one, row) for one, row in pairs if one.values(kind) and row.values("id")]
-        equal = {
-            row for one, row in known if one.values(kind) & row.values("id") and not _names_differ(one, row)
-        }
-        if equal and len(equal) >= len({row for one, row in known if _by_name(one, row)} - equal):
-            retyped = (((kind if k == "id" else k, value) for k, value in row.identifiers) for row in rows)
-            return list(map(Person.of, retyped))
+        if _id_column_holds(kind, pairs):
+            return [_with_id_as(kind, row) for row in rows]
     return list(rows)
+
+
+def _id_column_holds(kind: str, pairs: Iterable[tuple[Person, Person]]) -> bool:
+    """Whether reading the ID column as `kind` confirms some rows, and no fewer than it contradicts."""
+    confirmed = set()
+    matched_by_name = set()
+    for person, row in pairs:
+        if not person.values(kind) or not row.values("id"):
+            continue
+        if person.values(kind) & row.values("id") and not _names_differ(person, row):
+            confirmed.add(row)
+        elif _by_name(person, row):
+            matched_by_name.add(row)
+    contradicted = matched_by_name - confirmed
+    return bool(confirmed) and len(confirmed) >= len(contradicted)
+
+
+def _with_id_as(new_kind: str, row: Person) -> Person:
+    return Person.of((new_kind if kind == "id" else kind, value) for kind, value in row.identifiers)
 
 
 def _has_lookalike_id(person: Person, row: Person) -> bool:
@@ -186,38 +279,38 @@ def _has_lookalike_id(person: Person, row: Person) -> bool:
 
     This suggests that the row describes someone else.
     """
-    own = person.values("canvas", "brightspace", "student")
-    return any(len(a) == len(b) and a.isdigit() == b.isdigit() for a in own for b in row.values("id") - own)
+    person_ids = person.values("canvas", "brightspace", "student")
+    other_ids = row.values("id") - person_ids
+    return any(len(a) == len(b) and a.isdigit() == b.isdigit() for a, b in product(person_ids, other_ids))
 
 
-def _matches_alias(one: Person, other: Person) -> bool:
+def _matches_alias(person: Person, other: Person) -> bool:
     """Return True if either of these matches holds after normalization.
 
-    - A name or alias of `one` equals an alias or unique identifier of `other`, excluding Moodle numbers.
-    - A generic ID of `one` equals the student ID or login of `other`.
+    - A name or alias of `person` equals an alias or unique identifier of `other`, excluding Moodle numbers.
+    - A generic ID of `person` equals the student ID or login of `other`.
     """
     ids = other.values(*KINDS.keys() - {"moodle"})
     return bool(
-        one.values("name", "alias") & (ids | other.values("alias"))
-        or one.values("id") & other.values("student", "login")
+        person.values("name", "alias") & (ids | other.values("alias"))
+        or person.values("id") & other.values("student", "login")
     )
 
 
-def _by_name(one: Person, other: Person) -> Strength:
-    pairs = ((a, b) for a in one.texts("name", "alias") for b in other.texts("name", "alias"))
+def _by_name(person: Person, other: Person) -> Strength:
+    """Return the strength of the best match between the two people's names and aliases."""
+    pairs = product(person.texts("name", "alias"), other.texts("name", "alias"))
     return max((compare_names(a, b) for a, b in pairs), default=Strength.NONE)
 
 
-def _names_differ(one: Person, other: Person) -> bool:
-    mine, theirs = (
-        [
-            name
-            for name in person.texts("name", "alias")
-            if not re.match(r"participant|[\d\W]*$", folded(name))
-        ]
-        for person in (one, other)
-    )
-    return bool(mine and theirs) and not any(overlap(a, b) for a in mine for b in theirs)
+def _names_differ(person: Person, other: Person) -> bool:
+    """Whether both people have real names, and those share no word."""
+    pairs = list(product(_real_names(person), _real_names(other)))
+    return bool(pairs) and not any(overlap(a, b) for a, b in pairs)
+
+
+def _real_names(person: Person) -> list[str]:
+    return [name for name in person.texts("name", "alias") if not PLACEHOLDER_NAME.match(folded(name))]
 
 
 def _keys(person: Person) -> set[str]:

@@ -66,14 +66,16 @@ def keys(texts: Iterable[str]) -> set[str]:
     >>> bool(keys(["Müller, Zoë"]) & keys(["zoe muller"]) & keys(["mullerzoe"]))
     True
     """
-    found = set()
+    lookup_keys = set()
     for text in texts:
         parts = words(text)
         if "@" in text or not any(map(str.isalpha, text)):
-            found.add(folded(text))
+            lookup_keys.add(folded(text))
         else:
-            found.update("".join(parts[start:] + parts[:start]) for start in range(len(parts)))
-    return found - {""}
+            for start in range(len(parts)):
+                rotated = parts[start:] + parts[:start]
+                lookup_keys.add("".join(rotated))
+    return lookup_keys - {""}
 
 
 def compare_names(one: str, other: str) -> Strength:
@@ -86,9 +88,10 @@ def compare_names(one: str, other: str) -> Strength:
         return Strength.NAME if folded(one) else Strength.NONE
     if keys([one]).isdisjoint(keys([other])):
         return Strength.NONE
+
     is_same_order = "".join(words(one)) == "".join(words(other))
     # A single word may come from a Canvas file name, which concatenates the family name and the given name.
-    if 1 in (len(words(one)), len(words(other))):
+    if len(words(one)) == 1 or len(words(other)) == 1:
         if "," in one + other:
             return Strength.SPELLING if is_same_order else Strength.GUESS
         return Strength.SPELLING if len(words(one)) == len(words(other)) else Strength.UNORDERED
@@ -103,12 +106,19 @@ def overlap(one: str, other: str) -> bool:
     >>> overlap("okaforada", "Ada Smith"), overlap("Team A", "Ada Okafor")
     (True, False)
     """
-    return bool(compare_names(one, other)) or any(
-        word in words(whole) or (len(word) > 2 and len(words(whole)) == 1 and word in words(whole)[0])
-        for part, whole in ((one, other), (other, one))
-        for word in words(part)
-        if len(word) > 1
-    )
+    return bool(compare_names(one, other)) or _has_word_of(other, one) or _has_word_of(one, other)
+
+
+def _has_word_of(name: str, other: str) -> bool:
+    """Whether `name` contains a word of `other` that is more than an initial."""
+    name_words = words(name)
+    may_be_concatenated = len(name_words) == 1  # as in "okaforada"
+    for word in words(other):
+        if len(word) > 1 and word in name_words:
+            return True
+        if len(word) > 2 and may_be_concatenated and word in name_words[0]:
+            return True
+    return False
 
 
 def _given_name_first(name: str) -> str:

@@ -23,15 +23,21 @@ from labkit.cluster.launchers import launcher_for
 from labkit.cluster.process import ClusterError
 from labkit.notebook.course.lab import CourseError
 
+TASKS_PER_CPU = 2
+"""The limit on tasks in flight. It keeps the cluster busy without loading all submissions at once."""
+
 
 @dataclass(frozen=True)
 class Job:
     """The configuration that all tasks of one run share."""
 
     root: Path | None
+    """The course's folder. None means each machine's own installation, whose path may differ from ours."""
     grading: Grading
     private: tuple[Path, ...]
+    """The paths to hide from submitted code."""
     checks: dict[str, str]
+    """The digest of each lab's checks."""
 
 
 def on_ray(
@@ -58,26 +64,35 @@ def on_ray(
     # Only an external cluster needs this check. When labkit starts Ray, it always enables authentication.
     if address:
         require_token(_authentication_modes())
-    task, ahead, hosts = ray.remote(num_cpus=1)(_grade), iter(locations), Counter[str]()
-    # None tells each machine to use its own installation of the course, whose path may differ from ours.
+
+    task = ray.remote(num_cpus=1)(_grade)
     root = None if worker.root == ROOT else worker.root.resolve()
     job = Job(root, worker.grading, tuple(path.resolve() for path in worker.private), dict(checks))
+    pending = iter(locations)
     running: list[Any] = []
+    hosts: Counter[str] = Counter()
     try:
         while True:
-            room = 2 * max(1, int(ray.cluster_resources().get("CPU", 0))) - len(running)
-            running += [task.remote(job, one, _files(one)) for one in islice(ahead, max(0, room))]
+            cpus = max(1, int(ray.cluster_resources().get("CPU", 0)))
+            free_slots = max(0, TASKS_PER_CPU * cpus - len(running))
+            running += [
+                task.remote(job, location, _files(location)) for location in islice(pending, free_slots)
+            ]
             if not running:
                 break
+
             (done,), running = ray.wait(running)
             host, record = _result(done)
             hosts[host] += 1
             save_counterexamples(record, worker.grading.out)
             yield record
     finally:
-        for reference in running if ray.is_initialized() else ():
-            ray.cancel(reference, force=True)
-    say(f"Graded on Ray: {', '.join(f'{count} on {host}' for host, count in sorted(hosts.items()))}.")
+        if ray.is_initialized():
+            for reference in running:
+                ray.cancel(reference, force=True)
+
+    counts = ", ".join(f"{count} on {host}" for host, count in sorted(hosts.items()))
+    say(f"Graded on Ray: {counts}.")
 
 
 def require_token(modes: Iterable[tuple[str, str]]) -> None:
@@ -104,8 +119,8 @@ def _authentication_modes() -> list[tuple[str, str]]:
 
     task = ray.remote(num_cpus=0)(_authentication_mode)
     nodes = [node["NodeID"] for node in ray.nodes() if node["Alive"]]
-    asked = [task.options(scheduling_strategy=OnNode(node, soft=True)).remote() for node in nodes]
-    return list(map(_result, asked))
+    references = [task.options(scheduling_strategy=OnNode(node, soft=True)).remote() for node in nodes]
+    return list(map(_result, references))
 
 
 def _authentication_mode() -> tuple[str, str]:
@@ -126,6 +141,7 @@ def _files(location: Location) -> dict[str, bytes]:
 
 
 def _result(reference: Any) -> tuple[str, Any]:
+    """Wait for a task, and return its (host name, value). Raises WorkerLost if the task failed."""
     import ray
     from ray.exceptions import RayError
 
@@ -144,11 +160,13 @@ def _grade(job: Job, location: Location, files: Mapping[str, bytes]) -> tuple[st
     host = socket.gethostname()
     if job.grading.host == "sandbox" and sandbox.lacking():
         raise CourseError(f"{host} cannot sandbox submissions: {sandbox.lacking()}")
+
     with TemporaryDirectory(prefix="labkit-task-") as temporary:
         folder = Path(temporary, "submitted", location.folder.name)
         worker = Worker(job.root or ROOT, replace(job.grading, out=Path(temporary, "out")), job.private)
         if location.lab and fingerprints.of_checks(worker.lab(location.lab)) != job.checks[location.lab]:
             raise CourseError(f"{host} has another version of lab {location.lab} or of the grader")
+
         folder.mkdir(parents=True)
         for name, content in files.items():
             (folder.parent / name).write_bytes(content)

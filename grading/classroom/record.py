@@ -117,6 +117,7 @@ class PolicyFields(TypedDict, total=False):
     comment: str
     items: dict[str, ItemResult]
     outdated: list[str]
+    """Why the record must be graded again before it is exported, as keys of ``staleness.CAUSES``."""
     policy_flags: list[str]
     """The members of ``flags`` that the policy added. Students do not see them."""
 
@@ -126,11 +127,17 @@ class Record(PolicyFields):
 
     student: str
     assignment: str
+    """The name of the lab's folder, such as "09_raft"."""
     timestamp: str | None
+    """The submission time in ISO format, if it is known."""
     host: str
+    """Where the student's code ran: "sandbox", "process" or "local"."""
     budget: str
+    """The name of the budget, which sets how many runs each check made."""
     labkit: str
+    """The grader's version of labkit."""
     secret: bool
+    """Whether the random seeds were derived from the course's secret."""
     score: float
     max_score: float
     questions: dict[str, QuestionResult]
@@ -140,6 +147,7 @@ class Record(PolicyFields):
     student_python: NotRequired[str]
     """The version of Python that the submission names."""
     origin: NotRequired[dict[str, Any]]
+    """The submission's metadata from the learning management system: an encoded ``Origin``."""
     code: NotRequired[list[CodeCell]]
     prose: NotRequired[list[str]]
     """The Markdown cells that the student wrote or changed, such as a design document."""
@@ -150,11 +158,14 @@ class Record(PolicyFields):
     excused: NotRequired[bool]
     """Present if the record comes from `item_record`, and the student is excused from that item."""
     failed: NotRequired[bool]
+    """Present if the grader itself failed."""
     has_unreadable_time: NotRequired[bool]
     scale: NotRequired[float]
     weights: NotRequired[StoredWeights]
     digest: NotRequired[str]
+    """A digest of the student's own code."""
     inputs: NotRequired[str]
+    """A digest of the files, the checks and the settings. The submission is regraded if it changes."""
     checks_digest: NotRequired[str]
     files_digest: NotRequired[str]
     settings_digest: NotRequired[str]
@@ -168,13 +179,20 @@ def lab_of(record: Record) -> str:
 
 def checks_of(record: Record) -> list[tuple[str, CheckResult]]:
     """Return (question id, check result) for every check."""
-    return [(id, check) for id, question in record["questions"].items() for check in question["checks"]]
+    return [
+        (question_id, check)
+        for question_id, question in record["questions"].items()
+        for check in question["checks"]
+    ]
 
 
 def question_points(record: Record) -> dict[str, float]:
     """Return the points of each question, with the instructor's overrides applied."""
-    points = {id: question["points"] for id, question in record["questions"].items()}
-    return points | {id: one["points"] for id, one in record.get("overrides", {}).items() if "points" in one}
+    points = {question_id: question["points"] for question_id, question in record["questions"].items()}
+    for question_id, override in record.get("overrides", {}).items():
+        if "points" in override:
+            points[question_id] = override["points"]
+    return points
 
 
 def earned_score(record: Record) -> float:
@@ -184,12 +202,14 @@ def earned_score(record: Record) -> float:
 
 def final_score(record: Record) -> float:
     """Return the score after the late penalty and the adjustment are applied. It is never negative."""
-    return round(max(0.0, earned_score(record) - record.get("penalty", 0.0) + record.get("adjustment", 0)), 6)
+    score = earned_score(record) - record.get("penalty", 0.0) + record.get("adjustment", 0)
+    return round(max(0.0, score), 6)
 
 
 def has_manual_points(record: Record) -> bool:
     """Return True if the instructor assigned points manually, even 0 points."""
-    return "adjustment" in record or any("points" in one for one in record.get("overrides", {}).values())
+    overrides = record.get("overrides", {}).values()
+    return "adjustment" in record or any("points" in override for override in overrides)
 
 
 def has_grade(record: Record) -> bool:
@@ -215,7 +235,8 @@ def without_policy(record: Record) -> Record:
 
 def item_record(record: Record, name: str) -> Record:
     """Return one item as an assignment of its own, for export. Its score consists of manual points only."""
-    item, result = record["items"][name], without_policy(record)
+    item = record["items"][name]
+    result = without_policy(record)
     result.update({"assignment": f"{record['assignment']}-{name}", "item": item["title"], "timestamp": None})
     result.update({"questions": {}, "score": 0.0, "max_score": item["max"], "flags": [], "failed": False})
     if "points" in item:

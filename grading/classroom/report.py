@@ -1,5 +1,7 @@
 """Write the grading output: an append-only log of records, and the CSV and JSON files derived from it.
 
+A record is one student's result for one lab. Its flags ask the instructor to review it.
+
 ``grades.jsonl`` is the log. ``summary.csv`` has one column per question, and ``checks.csv`` has one row per
 check. ``grades.csv`` has nbgrader's columns followed by one column per check. Its headings never change.
 ``grades.json`` contains the full results, including failure messages and counterexamples.
@@ -53,6 +55,7 @@ CHECK_COLUMNS = (
     "grades_csv_column",
 )
 FORMULA = ("=", "+", "-", "@", "\t", "\r")
+"""The first characters that make a spreadsheet run a cell as a formula."""
 STORE = "grades.jsonl"
 
 
@@ -81,17 +84,24 @@ def write_views(records: Iterable[Record], out: Path, settings: Settings) -> Non
         for record in records:
             file.write(",\n" if rows else "[\n")
             file.write(textwrap.indent(json.dumps(record, indent=1, sort_keys=True), " "))
-            rows.append(_row(record, settings))
+            rows.append(_grades_row(record, settings))
             summaries.append(_summary_row(record))
             items.append(_item_columns(record))
             checks.writerows(_check_rows(record))
         file.write("\n]\n" if rows else "[]\n")
-    columns = dict.fromkeys(column for row in rows for column in row if column not in LAST_COLUMNS)
-    _write_csv(out / "grades.csv", [*(columns or NBGRADER), *LAST_COLUMNS], rows)
-    questions = sorted({column for row in summaries for column in row} - {*SUMMARY}, key=question_order)
-    marks = sorted({column for row in items for column in row})
-    summaries = [row | own for row, own in zip(summaries, items, strict=True)]
+
+    columns = [column for column in _columns_of(rows) if column not in LAST_COLUMNS] or list(NBGRADER)
+    _write_csv(out / "grades.csv", [*columns, *LAST_COLUMNS], rows)
+
+    questions = sorted(set(_columns_of(summaries)) - set(SUMMARY), key=question_order)
+    marks = sorted(_columns_of(items))
+    summaries = [row | item_cells for row, item_cells in zip(summaries, items, strict=True)]
     _write_csv(out / "summary.csv", [*SUMMARY, *marks, *questions], summaries)
+
+
+def _columns_of(rows: Iterable[dict[str, Any]]) -> list[str]:
+    """Return the columns of all rows, in the order in which they first appear."""
+    return list(dict.fromkeys(column for row in rows for column in row))
 
 
 def _write_csv(path: Path, columns: list[str], rows: Iterable[dict[str, Any]]) -> None:
@@ -129,10 +139,12 @@ def label(record: Record) -> str:
 def summary(record: Record) -> str:
     """Return a one-line summary of a record, including the first line of each flag."""
     line = f"{label(record)}: {final_score(record):g} of {record['max_score']:g}"
-    notes = "".join(f" ({note})" for note in (*policy_notes(record), *mark_notes(record)))
-    return printable(
-        line + notes + "".join(f"   ! {flag.splitlines()[0]}" for flag in record["flags"] if flag)
-    )
+    for note in (*policy_notes(record), *mark_notes(record)):
+        line += f" ({note})"
+    for flag in record["flags"]:
+        if flag:
+            line += f"   ! {flag.splitlines()[0]}"
+    return printable(line)
 
 
 def mark_notes(record: Record) -> list[str]:
@@ -157,8 +169,10 @@ def policy_notes(record: Record) -> Iterator[str]:
         if "points" in override:
             yield f"{question} set to {override['points']:g}"
     if record.get("days_late"):
-        yield lateness_text(record) + (f": -{record['penalty']:g}" if record["penalty"] else "")
-    if (adjustment := record.get("adjustment")) and "item" not in record:
+        penalty = f": -{record['penalty']:g}" if record["penalty"] else ""
+        yield lateness_text(record) + penalty
+    adjustment = record.get("adjustment")
+    if adjustment and "item" not in record:
         yield f"adjustment: {adjustment:+g}"
 
 
@@ -172,60 +186,89 @@ def comments(record: Record) -> Iterator[str]:
     """Yield the instructor's comments on the whole submission and on individual questions."""
     if comment := record.get("comment"):
         yield comment
-    yield from (
-        f"{id}: {one['comment']}" for id, one in record.get("overrides", {}).items() if one.get("comment")
-    )
+    for question, override in record.get("overrides", {}).items():
+        if override.get("comment"):
+            yield f"{question}: {override['comment']}"
 
 
 def nbgrader_row(record: Record, due: str) -> dict[str, Any]:
     """Return the record as nbgrader's columns. As in nbgrader, the raw score includes manual changes."""
     origin = record.get("origin", {})
-    last, comma, first = origin.get("name", "").partition(", ")
-    first, _, last = (first, "", last) if comma else last.rpartition(" ")
-    raw = round(max(earned_score(record) + record.get("adjustment", 0), record.get("penalty", 0.0)), 6)
-    values = (
-        record["assignment"], record.get("due", due), record["timestamp"] or "", record["student"],
-        last, first, origin.get("email", ""),
-        raw, record.get("penalty", 0.0), final_score(record), record["max_score"],
-    )  # fmt: skip
-    return dict(zip(NBGRADER, values, strict=True))
+    first_name, last_name = _split_name(origin.get("name", ""))
+    penalty = record.get("penalty", 0.0)
+    raw_score = max(earned_score(record) + record.get("adjustment", 0), penalty)
+    return {
+        "assignment": record["assignment"],
+        "duedate": record.get("due", due),
+        "timestamp": record["timestamp"] or "",
+        "student_id": record["student"],
+        "last_name": last_name,
+        "first_name": first_name,
+        "email": origin.get("email", ""),
+        "raw_score": round(raw_score, 6),
+        "late_submission_penalty": penalty,
+        "score": final_score(record),
+        "max_score": record["max_score"],
+    }
 
 
-def _row(record: Record, settings: Settings) -> dict[str, Any]:
+def _split_name(name: str) -> tuple[str, str]:
+    """Split "Okafor, Ada" or "Ada Okafor" into (first name, last name)."""
+    if ", " in name:
+        last, _, first = name.partition(", ")
+    else:
+        first, _, last = name.rpartition(" ")
+    return first, last
+
+
+def _grades_row(record: Record, settings: Settings) -> dict[str, Any]:
     due = settings.due(lab_of(record))
-    row = nbgrader_row(record, due.isoformat() if due else "") | _by_check(record)
-    last = (record.get("adjustment", ""), "; ".join(comments(record)), "; ".join(record["flags"]))
-    row |= zip(LAST_COLUMNS, last, strict=True)
+    row = nbgrader_row(record, due.isoformat() if due else "") | _points_by_check(record)
+    row["adjustment"] = record.get("adjustment", "")
+    row["comment"] = "; ".join(comments(record))
+    row["flags"] = "; ".join(record["flags"])
+    # All rows stay in memory, so let them share their headings.
     return {sys.intern(column): as_text(value) for column, value in row.items()}
 
 
-def _by_check(record: Record) -> dict[str, float]:
-    return {check.get("column", f"{id} {check['title']}"): check["points"] for id, check in checks_of(record)}
+def _points_by_check(record: Record) -> dict[str, float]:
+    return {
+        check.get("column", f"{question} {check['title']}"): check["points"]
+        for question, check in checks_of(record)
+    }
 
 
 def _summary_row(record: Record) -> dict[str, Any]:
-    values = (
-        record["student"], record.get("origin", {}).get("name", ""), record["assignment"],
-        final_score(record), record["max_score"], "; ".join(record["flags"]),
-        *(record.get(key) or "" for key in ("days_late", "slip_days", "penalty", "adjustment")),
-        "; ".join(comments(record)),
-    )  # fmt: skip
-    return dict(zip(SUMMARY, map(as_text, values), strict=True)) | question_points(record)
+    row = {
+        "student_id": record["student"],
+        "name": record.get("origin", {}).get("name", ""),
+        "assignment": record["assignment"],
+        "score": final_score(record),
+        "max_score": record["max_score"],
+        "flags": "; ".join(record["flags"]),
+        "days_late": record.get("days_late") or "",
+        "slip_days": record.get("slip_days") or "",
+        "penalty": record.get("penalty") or "",
+        "adjustment": record.get("adjustment") or "",
+        "comment": "; ".join(comments(record)),
+    }
+    return {column: as_text(value) for column, value in row.items()} | question_points(record)
 
 
 def _item_columns(record: Record) -> dict[str, Any]:
+    """Return the mark and the comment of each item that is marked by hand, for ``summary.csv``."""
     columns: dict[str, Any] = {}
     for name, item in record.get("items", {}).items():
-        id = f"{lab_of(record)}-{name}"
+        item_id = f"{lab_of(record)}-{name}"
         mark = EXCUSED if "excused" in item else item.get("points", "")
-        columns |= {id: mark, f"{id} comment": as_text(item.get("comment", ""))}
+        columns |= {item_id: mark, f"{item_id} comment": as_text(item.get("comment", ""))}
     return columns
 
 
 def _check_rows(record: Record) -> Iterator[list[Any]]:
-    for id, check in checks_of(record):
+    for question, check in checks_of(record):
         result = check["title"], check["status"], check["points"], check["max"], check.get("column", "")
-        yield [as_text(value) for value in (record["student"], record["assignment"], id, *result)]
+        yield [as_text(value) for value in (record["student"], record["assignment"], question, *result)]
 
 
 def as_text(value: Any) -> Any:

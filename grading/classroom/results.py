@@ -1,4 +1,8 @@
-"""Load the final grades for ``export``, ``feedback`` and ``overview``, and reject them if they are stale."""
+"""Load the final grades for ``export``, ``feedback`` and ``overview``, and reject them if they are stale.
+
+The ``grade`` command writes a record for each student and lab to the grades folder, called `out` here. It
+also notes its inputs there, so that a later change to the settings, marks or submissions can be detected.
+"""
 
 from __future__ import annotations
 
@@ -80,7 +84,8 @@ def note_run(
     """
     run = {"settings": str(settings.resolve()), "digest": _settings_digest(settings), "complete": is_complete}
     if marks:
-        run |= {"marks": str(marks[0].resolve()), "marks_digest": marks[1].digest()}
+        folder, sheets = marks
+        run |= {"marks": str(folder.resolve()), "marks_digest": sheets.digest()}
     with replacing(out / LAST_RUN) as file:
         json.dump(run | {"submissions": str(submissions.resolve()), "out": str(out.resolve())}, file)
 
@@ -92,37 +97,57 @@ def read_results(out: Path, lab: str = "", students: Sequence[str] = ()) -> list
     as on the command line, only their records have to be up to date.
     """
     submissions = _require_current(out)
+    all_records = _read_grades(out, lab)
+    records = _of_lab(all_records, lab)
+    chosen = {one_student(students_of(records), text) for text in students}
+
+    chosen_records = [record for record in records if not chosen or record["student"] in chosen]
+    problems = list(_outdated(chosen_records))
+    if submissions:
+        # Slip days (penalty-free late days) make a late penalty depend on the submissions for other labs.
+        uses_slip_days = any(record.get("days_late") and "slip_days" in record for record in records)
+        relevant = all_records if uses_slip_days else records
+        problems += _ungraded(submissions, RunDetails.read(out), relevant, chosen)
+    if problems:
+        raise CourseError(_stale_message(problems))
+    return records
+
+
+def _read_grades(out: Path, required_lab: str) -> list[Record]:
+    """Return the records of all labs. Raises CourseError if there are none, or none of `required_lab`."""
     try:
         stored = json.loads((out / "grades.json").read_bytes())
-        every = list(filter(_counts, stored))
+        records = list(filter(_is_worth_points, stored))
     except FileNotFoundError:
         advice = "Run grade again to finish." if (out / STORE).exists() else "Name the --out folder of grade."
         raise CourseError(f"{out} has no grades.json. {advice}") from None
     except (OSError, ValueError, KeyError, TypeError) as error:
         raise CourseError(f"{out / 'grades.json'} cannot be read ({error}). Run grade again.") from error
-    records = [record for record in every if not lab or lab_of(record) == lab.zfill(2)]
-    if not records:
-        raise CourseError(_no_grades(out, lab, stored))
-    chosen = {one_student(students_of(records), text) for text in students}
-    stale = [*_outdated([record for record in records if not chosen or record["student"] in chosen])]
-    if submissions:
-        uses_slip_days = any(record.get("days_late") and "slip_days" in record for record in records)
-        stale += _ungraded(submissions, RunDetails.read(out), every if uses_slip_days else records, chosen)
-    if stale:
-        more = [f"... and {len(stale) - NAMES_SHOWN} more."] if len(stale) > NAMES_SHOWN else []
-        advice = (
-            "Run grade again, without --student. If a student's folder is gone, restore it or use --forget."
-        )
-        raise CourseError("\n".join([*map(printable, stale[:NAMES_SHOWN]), *more, advice]))
+    if not _of_lab(records, required_lab):
+        raise CourseError(_no_grades_message(out, required_lab, stored))
     return records
 
 
-def _counts(record: Record) -> bool:
+def _of_lab(records: Sequence[Record], lab: str) -> list[Record]:
+    return [record for record in records if not lab or lab_of(record) == lab.zfill(2)]
+
+
+def _stale_message(problems: Sequence[str]) -> str:
+    lines = [printable(problem) for problem in problems[:NAMES_SHOWN]]
+    if len(problems) > NAMES_SHOWN:
+        lines.append(f"... and {len(problems) - NAMES_SHOWN} more.")
+    lines.append(
+        "Run grade again, without --student. If a student's folder is gone, restore it or use --forget."
+    )
+    return "\n".join(lines)
+
+
+def _is_worth_points(record: Record) -> bool:
     """Whether the record has a maximum score, or may get one when it is graded with the current settings."""
     return bool(record["max_score"]) or (is_waived(record) and "outdated" in record)
 
 
-def _no_grades(out: Path, lab: str, records: Sequence[Record]) -> str:
+def _no_grades_message(out: Path, lab: str, records: Sequence[Record]) -> str:
     problem = f"{out} has no grades for lab {lab}." if lab else f"{out} has no grades."
     waived = {lab_of(record) for record in records if is_waived(record)}
     return " ".join([problem, *map(NO_POINTS.format, sorted(waived))])
@@ -135,7 +160,8 @@ def differing(records: Sequence[Record], describe: Callable[[Record], str]) -> I
     """
     labs: dict[str, dict[str, list[str]]] = {}
     for record in records:
-        labs.setdefault(lab_of(record), {}).setdefault(describe(record), []).append(record["student"])
+        groups = labs.setdefault(lab_of(record), {})
+        groups.setdefault(describe(record), []).append(record["student"])
     for lab, groups in labs.items():
         if len(groups) > 1:
             yield lab, " and ".join(f"{text} for {', '.join(names)}" for text, names in groups.items())
@@ -143,9 +169,11 @@ def differing(records: Sequence[Record], describe: Callable[[Record], str]) -> I
 
 def students_of(records: list[Record]) -> Directory:
     """Return a searchable directory of the students in these records."""
-    return Directory(
-        (r["student"], identifiers(r["student"], Origin(**r.get("origin", {})))) for r in records
-    )
+    entries = []
+    for record in records:
+        origin = Origin(**record.get("origin", {}))
+        entries.append((record["student"], identifiers(record["student"], origin)))
+    return Directory(entries)
 
 
 def one_student(students: Directory, text: str) -> str:
@@ -153,22 +181,25 @@ def one_student(students: Directory, text: str) -> str:
 
     Raises CourseError unless exactly one student matches.
     """
-    found = students.find(text)
-    if len(found) != 1:
-        raise CourseError(
-            f"{text!r} could be {' or '.join(found)}." if found else f"No student matches {text!r}."
-        )
-    return found[0]
+    matches = students.find(text)
+    if not matches:
+        raise CourseError(f"No student matches {text!r}.")
+    if len(matches) > 1:
+        raise CourseError(f"{text!r} could be {' or '.join(matches)}.")
+    return matches[0]
 
 
 def submission_folder(out: Path, record: Record) -> Path:
     """Return the folder that a record was graded from. It may have been moved with the grades folder."""
-    submissions, graded = _require_current(out), RunDetails.read(out).folders.get(label(record))
-    name = Path(graded).name if graded else record["assignment"]
-    if submissions and (folder := submissions / record["student"] / name).is_dir():
-        return folder
-    if graded and Path(graded).is_dir():
-        return Path(graded)
+    submissions = _require_current(out)
+    graded_from = RunDetails.read(out).folders.get(label(record))
+    name = Path(graded_from).name if graded_from else record["assignment"]
+    if submissions:
+        folder = submissions / record["student"] / name
+        if folder.is_dir():
+            return folder
+    if graded_from and Path(graded_from).is_dir():
+        return Path(graded_from)
     raise CourseError(f"The submission {printable(label(record))} is gone. Restore it, and run grade again.")
 
 
@@ -179,10 +210,12 @@ def _require_current(out: Path) -> Path | None:
     """
     try:
         run = json.loads((out / LAST_RUN).read_bytes())
-        settings, submissions = (_moved(run[key], run.get("out"), out) for key in ("settings", "submissions"))
+        settings = _moved(run["settings"], run.get("out"), out)
+        submissions = _moved(run["submissions"], run.get("out"), out)
         is_complete = run["complete"]
     except (OSError, ValueError, KeyError, TypeError):  # earlier releases wrote no such file
         return None
+
     if not is_complete:
         raise CourseError(f"The last run of grade in {out} did not finish. Run it again to resume.")
     if settings.exists() and _settings_digest(settings) != run.get("digest"):
@@ -207,7 +240,9 @@ def _moved(path: str, old_out: str | None, out: Path) -> Path:
 
 def _outdated(records: Sequence[Record]) -> Iterator[str]:
     marked = [record for record in records if record.get("outdated")]
-    yield from (f"{label(record)} was graded with {CAUSES[record['outdated'][0]]}." for record in marked)
+    for record in marked:
+        first_cause = record["outdated"][0]
+        yield f"{label(record)} was graded with {CAUSES[first_cause]}."
     if not marked:  # earlier releases did not write "outdated", so compare the maximum scores
         for lab, groups in differing(records, lambda record: f"out of {record['max_score']:g}"):
             yield f"Lab {lab} was graded {groups}."
@@ -217,17 +252,27 @@ def _ungraded(
     submissions: Path, details: RunDetails, records: Sequence[Record], students: Collection[str] = ()
 ) -> Iterator[str]:
     """Yield a message for each new or changed submission of these `students`, by default of all."""
-    graded = {label(record): record.get("files_digest") for record in records}
-    folders = {Path(folder): name for name, folder in details.folders.items() if name in graded}
+    digests = {label(record): record.get("files_digest") for record in records}
+    for folder, name in sorted(_submission_labels(submissions, details, records).items()):
+        student = name.partition("/")[0]
+        if students and student not in students:
+            continue
+        if not folder.is_dir() or folder.is_symlink() or folder.parent.is_symlink():
+            continue
+        # The digest is "" for a new submission, and None if an earlier release recorded none.
+        graded_digest = digests.get(name, "")
+        if graded_digest not in (None, of_files(folder)):
+            yield f"{folder} is new or has changed since it was graded."
+
+
+def _submission_labels(submissions: Path, details: RunDetails, records: Sequence[Record]) -> dict[Path, str]:
+    """Map the folders of `records`, and any new folders for the same labs, to "student/assignment"."""
+    graded = {label(record) for record in records}
+    labels = {Path(folder): name for name, folder in details.folders.items() if name in graded}
     for assignment in sorted({record["assignment"] for record in records}):
         for folder in submissions.glob(f"[!.]*/{assignment}"):
-            folders[folder] = f"{folder.parent.name}/{assignment}"
-    for folder, name in sorted(folders.items()):
-        if students and name.partition("/")[0] not in students:
-            continue
-        is_readable = folder.is_dir() and not folder.is_symlink() and not folder.parent.is_symlink()
-        if is_readable and graded.get(name, "") not in (None, of_files(folder)):
-            yield f"{folder} is new or has changed since it was graded."
+            labels[folder] = f"{folder.parent.name}/{assignment}"
+    return labels
 
 
 def _settings_digest(path: Path) -> str:

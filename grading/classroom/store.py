@@ -38,7 +38,8 @@ class Store:
     """An index of the records in a grades folder. The records themselves stay on disk."""
 
     def __init__(self, out: Path) -> None:
-        self._out, self._path = out, out / STORE
+        self._out = out
+        self._path = out / STORE
         self.history: dict[Key, list[Entry]] = {}
         if self._path.exists():
             with self._path.open("rb") as file:
@@ -73,6 +74,7 @@ class Store:
         return ((student, entry.identifiers) for student, entry in last)
 
     def _index(self, record: Record, offset: int) -> None:
+        # A failure of the grader is never current, so the next run retries it.
         inputs = "" if record.get("failed") else record.get("inputs", "")
         names = identifiers(record["student"], Origin(**record.get("origin", {})))
         entry = Entry(offset, inputs, names if record["max_score"] else [])
@@ -98,9 +100,12 @@ def exclusive_run(out: Path) -> Iterator[None]:
             raise CourseError(f"Another run is grading into {out}. Wait for it, or stop it.") from None
         except (OSError, ImportError):  # some platforms and network file systems have no locks
             pass
+
         lock.seek(0)
-        if (left := lock.read()).startswith(SCRATCH_PREFIX) and os.sep not in left:
-            _remove_if_abandoned(Path(tempfile.gettempdir(), left))
+        previous_scratch = lock.read()
+        if previous_scratch.startswith(SCRATCH_PREFIX) and os.sep not in previous_scratch:
+            _remove_if_abandoned(Path(tempfile.gettempdir(), previous_scratch))
+
         with _scratch_folder() as scratch:
             lock.truncate(0)
             lock.write(scratch.name)
@@ -111,7 +116,8 @@ def exclusive_run(out: Path) -> Iterator[None]:
 @contextmanager
 def _scratch_folder() -> Iterator[Path]:
     """Make a new folder the default for temporary files, and hold a lock in it until it is removed."""
-    scratch, usual = Path(tempfile.mkdtemp(prefix=SCRATCH_PREFIX)), tempfile.tempdir
+    scratch = Path(tempfile.mkdtemp(prefix=SCRATCH_PREFIX))
+    previous_default = tempfile.tempdir
     tempfile.tempdir = str(scratch)
     try:
         with (scratch / LOCK).open("w", encoding="utf-8") as lock:
@@ -119,7 +125,7 @@ def _scratch_folder() -> Iterator[Path]:
                 _lock(lock)
             yield scratch
     finally:
-        tempfile.tempdir = usual
+        tempfile.tempdir = previous_default
         shutil.rmtree(scratch, ignore_errors=True)
 
 

@@ -19,6 +19,8 @@ from labkit.notebook.course.lab import CourseError
 BYTES_MAX = 20_000_000
 SEPARATORS = ",;\t"
 TITLE_ROWS_MAX = 10
+"""The number of rows in which the header is looked for. Some exports put titles above it."""
+DOS_END_OF_FILE = "\x1a"
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +34,10 @@ class Table:
     def column(self, *names: str) -> int | None:
         """Return the column index for the first of `names` that is a heading, or None. Case is ignored."""
         headings = [heading_key(heading) for heading in self.header]
-        return next((headings.index(key) for key in map(heading_key, names) if key in headings), None)
+        for name in names:
+            if heading_key(name) in headings:
+                return headings.index(heading_key(name))
+        return None
 
     def require(self, *names: str) -> int:
         """Like `column`, but raise CourseError if no heading matches."""
@@ -58,34 +63,51 @@ def read_table(path: Path, is_header: Callable[[Sequence[str]], bool] = lambda _
     The header is the first row that satisfies `is_header` or, failing that, the first row with several
     non-empty cells.
     """
+    header, *rows = _best_reading(path, is_header)
+    named_columns = [column for column, heading in enumerate(header) if heading]
+
+    body = []
+    for row in rows:
+        if any(row[len(header) :]):
+            raise CourseError(
+                f"{path.name}: the row that starts with {row[0]!r} has more cells than the header."
+            )
+        if row != header:  # concatenated files repeat it
+            body.append([row[column] if column < len(row) else "" for column in named_columns])
+    return Table(path.name, [header[column] for column in named_columns], body)
+
+
+def _best_reading(path: Path, is_header: Callable[[Sequence[str]], bool]) -> list[list[str]]:
+    """Return the rows from the header on, split at the separator that gives the most plausible header."""
     text = _text_of(path)
-    if declared := re.match(r'"?sep=(.)"?[,;]*\r?\n', text):  # Excel's separator declaration
-        text = text[declared.end() :]
-    readings = [_rows(text, separator) for separator in (declared[1] if declared else SEPARATORS)]
-    tables = [_from_header(rows, is_header) for rows in readings if rows]
-    if not tables:
+    separators = SEPARATORS
+    if declaration := re.match(r'"?sep=(.)"?[,;]*\r?\n', text):  # Excel's way to name the separator
+        separators = declaration[1]
+        text = text[declaration.end() :]
+
+    readings = []
+    for separator in separators:
+        if rows := _rows(text, separator):
+            readings.append(_from_header(rows, is_header))
+    if not readings:
         raise CourseError(f"{path.name} is empty, or has a quotation mark that is never closed.")
-    header, *rows = max(tables, key=lambda rows: (is_header(rows[0]), _filled(rows[0])))
-    width = max(number for number, heading in enumerate(header, 1) if heading)
-    if long := next((row for row in rows if any(row[len(header) :])), None):
-        raise CourseError(
-            f"{path.name}: the row that starts with {long[0]!r} has more cells than the header."
-        )
-    kept = [column for column in range(width) if header[column]]
-    padded = (row + [""] * width for row in rows if row != header)
-    return Table(path.name, [header[c] for c in kept], [[row[c] for c in kept] for row in padded])
+    return max(readings, key=lambda rows: (is_header(rows[0]), _count_filled(rows[0])))
 
 
 def write_table(path: Path, rows: Iterable[Sequence[Any]]) -> None:
     """Write the rows as comma-separated UTF-8, escaping values that a spreadsheet would run as formulas."""
     with replacing(path) as file:
-        csv.writer(file).writerows([_cell(value) for value in row] for row in rows)
+        writer = csv.writer(file)
+        for row in rows:
+            writer.writerow([_escaped(value) for value in row])
 
 
 def number(text: str) -> float | None:
     """Parse a number with a decimal point or a decimal comma. Return None if `text` is not a number."""
-    value = float(text.replace(",", ".")) if re.fullmatch(r"[+-]?\d+([.,]\d+)?", text) else None
-    return value if value is not None and math.isfinite(value) else None
+    if not re.fullmatch(r"[+-]?\d+([.,]\d+)?", text):
+        return None
+    value = float(text.replace(",", "."))
+    return value if math.isfinite(value) else None
 
 
 def points_text(points: float) -> str:
@@ -97,7 +119,7 @@ def points_text(points: float) -> str:
     return f"{points:.2f}".rstrip("0").rstrip(".")
 
 
-def _cell(value: Any) -> Any:
+def _escaped(value: Any) -> Any:
     is_harmless = isinstance(value, str) and (value == "-" or number(value) is not None)
     return value if is_harmless or isinstance(value, Verbatim) else as_text(value)
 
@@ -110,31 +132,38 @@ def _text_of(path: Path) -> str:
         raise CourseError(f"{path} cannot be read: {error.strerror}") from error
     if len(content) > BYTES_MAX:
         raise CourseError(f"{path.name} is larger than the limit of {BYTES_MAX:,} bytes.")
+
     is_utf16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    for encoding in ("utf-16",) if is_utf16 else ("utf-8-sig", "cp1252"):
+    encodings = ["utf-16"] if is_utf16 else ["utf-8-sig", "cp1252"]
+    for encoding in encodings:
         try:
             text = content.decode(encoding)
         except UnicodeDecodeError:
             continue
         if "\0" not in text:
-            return text.rstrip("\x1a")
+            return text.rstrip(DOS_END_OF_FILE)
     raise CourseError(f"{path.name} is not a CSV file. In your spreadsheet, save it as CSV UTF-8.")
 
 
 def _rows(text: str, separator: str) -> list[list[str]]:
     """Parse the non-blank rows. Return [] if the text is not valid CSV with this separator."""
+    has_unclosed_quote = text.count('"') % 2 == 1
     reader = csv.reader(io.StringIO(text, newline=""), delimiter=separator, skipinitialspace=True)
     try:
-        rows = [[cell.strip() for cell in row] for row in reader]
+        rows = [list(map(str.strip, row)) for row in reader]
     except csv.Error:
         return []
-    return [row for row in rows if any(row)] if text.count('"') % 2 == 0 else []
+    if has_unclosed_quote:
+        return []
+    return [row for row in rows if any(row)]
 
 
 def _from_header(rows: list[list[str]], is_header: Callable[[Sequence[str]], bool]) -> list[list[str]]:
-    top = range(min(len(rows), TITLE_ROWS_MAX))
-    return rows[max(top, key=lambda at: (is_header(rows[at]), _filled(rows[at]) > 1, -at)) :]
+    """Drop the rows above the header. Of equally plausible headers, the first one wins."""
+    plausibility = [(is_header(row), _count_filled(row) > 1) for row in rows[:TITLE_ROWS_MAX]]
+    header_index = plausibility.index(max(plausibility))
+    return rows[header_index:]
 
 
-def _filled(row: Sequence[str]) -> int:
+def _count_filled(row: Sequence[str]) -> int:
     return sum(map(bool, row))

@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
 Task = TypeVar("Task")
 Result = TypeVar("Result")
+TASKS_PER_PROCESS = 2
+"""The limit on tasks in flight: one that runs, and one that is ready to follow it."""
 
 
 class WorkerLost(Exception):
@@ -66,20 +68,26 @@ def map_in_processes(
     if jobs == 1:
         yield from map(function, tasks)
         return
-    others, ahead = set(multiprocessing.active_children()), iter(tasks)
+
+    unrelated_children = set(multiprocessing.active_children())
+    pending = iter(tasks)
     context = multiprocessing.get_context("spawn")
     setup = function, tempfile.gettempdir(), context.Value("i", 0), jobs
-    with ProcessPoolExecutor(jobs, context, _start, setup) as pool:
+    with ProcessPoolExecutor(jobs, context, initializer=_start, initargs=setup) as pool:
         running: set[Future[Result]] = set()
         try:
-            while running := running | _submit(pool, islice(ahead, 2 * jobs - len(running))):
+            while True:
+                free_slots = TASKS_PER_PROCESS * jobs - len(running)
+                running |= _submit(pool, islice(pending, free_slots))
+                if not running:
+                    break
                 done, running = wait(running, return_when=FIRST_COMPLETED)
                 yield from (future.result() for future in done)
         except BrokenProcessPool:
             raise WorkerLost("A grading process was killed. If memory ran out, use fewer --jobs.") from None
         except BaseException:
             for process in multiprocessing.active_children():
-                if process not in others:
+                if process not in unrelated_children:
                     process.kill()
             raise
 
@@ -90,11 +98,14 @@ def _submit(pool: ProcessPoolExecutor, tasks: Iterable[Any]) -> set[Future[Any]]
 
 
 _function: Callable[[Any], Any]
+"""In a worker process, the function that runs each task. It is sent once, so it keeps its caches."""
 
 
 def _start(function: Callable[[Any], Any], scratch: str, started: Synchronized[int], jobs: int) -> None:
+    """Set up a worker process. `started` counts the workers, so that each takes its own share of cores."""
     global _function
-    _function, tempfile.tempdir = function, scratch
+    _function = function
+    tempfile.tempdir = scratch
     ignore_in_worker()
     threading.Thread(target=_exit_with_parent, daemon=True).start()
     with started.get_lock():
