@@ -1,12 +1,14 @@
 """Identify the authors in a download: match them to roster rows, expand groups and assign folders.
 
-A download is a class's submissions, as exported from a learning management system such as Canvas.
+A download is a class's submissions, as exported from a learning management system such as Canvas. An
+``Origin`` holds a submission's metadata, including the submitter's identifiers. An *assignment* is the name
+of a lab's folder, such as "09_raft".
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import combinations
 
@@ -32,9 +34,13 @@ class Author:
     group: Author | None = None
     """The Author that represents this student's group, or None for an individual submission."""
     row: int | None = None
+    """The index of the student's row in the roster, if one matched."""
     folder: str = ""
+    """The name of the student's folder, once it is assigned."""
     problem: str = ""
+    """Why no folder could be assigned."""
     doubts: list[str] = field(default_factory=list)
+    """Warnings about the author's identity, which flag the grade for review."""
 
     @property
     def person(self) -> Person:
@@ -47,62 +53,84 @@ class ClassList:
 
     def __init__(self, roster: Roster) -> None:
         self._roster = roster
-        self._groups: dict[str, list[int]] = {}
-        for at, row in enumerate(roster.rows):
+        self._rows_by_group: dict[str, list[int]] = {}
+        for index, row in enumerate(roster.rows):
             if key := _group_key(roster.group(row)):
-                self._groups.setdefault(key, []).append(at)
-        self._counts = Counter(pair for person in roster.people for pair in person.identifiers)
-        self._known: dict[str, bool] = {}
+                self._rows_by_group.setdefault(key, []).append(index)
+        self._identifier_counts = Counter(
+            identifier for person in roster.people for identifier in person.identifiers
+        )
+        self._knows_cache: dict[str, bool] = {}
 
     def knows(self, name: str) -> bool:
         """Return True if this file or folder name matches a student or group on the roster."""
-        if name not in self._known:
-            (found,) = self._roster.match([(name, Origin())])
-            self._known[name] = found.strength > Strength.GUESS or _group_key(name) in self._groups
-        return self._known[name]
+        if name not in self._knows_cache:
+            (match,) = self._roster.match([(name, Origin())])
+            self._knows_cache[name] = (
+                match.strength > Strength.GUESS or _group_key(name) in self._rows_by_group
+            )
+        return self._knows_cache[name]
 
     def members(self, author: Author) -> list[Author]:
         """Expand a group into one author per member. For an individual, return ``[author]``."""
-        rows = self._groups.get(_group_key(author.origin.name or author.student), [])
+        rows = self._rows_by_group.get(_group_key(author.origin.name or author.student), [])
         origin = replace(author.origin, id="", email="", return_as="", known_as=())
-        return [Author("", origin, author.assignment, author, at) for at in rows] or [author]
+        members = [Author("", origin, author.assignment, group=author, row=row) for row in rows]
+        return members or [author]
 
     def identify(self, authors: Sequence[Author], folders: StudentFolders) -> None:
         """Match authors to roster rows and copy the rows' identifiers. Unmatched authors get a warning."""
-        single = [author for author in authors if not author.group]
-        for author, found in zip(
-            single, self._roster.match((a.student, a.origin) for a in single), strict=True
-        ):
-            author.row = found.row if found.strength > Strength.GUESS else None
-            author.doubts += filter(None, [self._doubt(author, found)])
-        self._separate(single)
+        self._match_individuals([author for author in authors if not author.group])
+
         for assignment in dict.fromkeys(author.assignment for author in authors):
-            earlier = [(student, folders.origin(student, assignment)) for student in folders.origins]
-            known: dict[int | None, list[tuple[str, Origin]]] = {}
-            for student, found in zip(earlier, self._roster.match(earlier), strict=True):
-                known.setdefault(found.row if found.strength > Strength.GUESS else None, []).append(student)
+            folders_by_row = self._folders_by_row(folders, assignment)
             for author in authors:
                 if author.row is not None and author.assignment == assignment:
-                    self._adopt(author, author.row, known.get(author.row, []))
+                    self._copy_identifiers(author, author.row)
+                    author.student = self._folder_name(author, author.row, folders_by_row.get(author.row, {}))
 
     def absent(self, folders: StudentFolders, assignment: str) -> list[str]:
         """Return the names of the students on the roster who have no folder for `assignment`."""
-        present = [(name, own[assignment]) for name, own in folders.origins.items() if assignment in own]
-        rows = {at for found in self._roster.match(present) for at in found.rows}
-        return [self._roster.name(row) for at, row in enumerate(self._roster.rows) if at not in rows]
+        present = [
+            (student, origins[assignment])
+            for student, origins in folders.origins.items()
+            if assignment in origins
+        ]
+        present_rows = {index for match in self._roster.match(present) for index in match.rows}
+        return [
+            self._roster.name(row) for index, row in enumerate(self._roster.rows) if index not in present_rows
+        ]
 
-    def _doubt(self, author: Author, found: Match) -> str:
-        name = self._roster.table.name
-        if found.row is not None and found.strength == Strength.GUESS:
-            return (
-                f"it may be {self._roster.name(self._roster.rows[found.row])} in {name}; if so, add an alias"
-            )
-        if found.doubt:
-            return f"in {name}, {found.doubt}"
-        is_expected = found.row is not None or self._roster.is_test_student(author.student, author.origin)
-        return "" if is_expected else f"this student is not in {name}"
+    def _match_individuals(self, authors: Sequence[Author]) -> None:
+        matches = self._roster.match((author.student, author.origin) for author in authors)
+        for author, match in zip(authors, matches, strict=True):
+            author.row = _reliable_row(match)
+            if doubt := self._doubt(author, match):
+                author.doubts.append(doubt)
+        self._discard_conflicting_matches(authors)
 
-    def _separate(self, authors: Sequence[Author]) -> None:
+    def _folders_by_row(self, folders: StudentFolders, assignment: str) -> dict[int, dict[str, Origin]]:
+        """Map roster rows to the existing student folders that match them, each with its metadata."""
+        origins = {folder: folders.origin(folder, assignment) for folder in folders.origins}
+        by_row: dict[int, dict[str, Origin]] = {}
+        for folder, match in zip(origins, self._roster.match(origins.items()), strict=True):
+            row = _reliable_row(match)
+            if row is not None:
+                by_row.setdefault(row, {})[folder] = origins[folder]
+        return by_row
+
+    def _doubt(self, author: Author, match: Match) -> str:
+        """Return a warning if the author's match is uncertain or missing, else ""."""
+        roster_file = self._roster.table.name
+        if match.row is not None and match.strength == Strength.GUESS:
+            student = self._roster.name(self._roster.rows[match.row])
+            return f"it may be {student} in {roster_file}; if so, add an alias"
+        if match.doubt:
+            return f"in {roster_file}, {match.doubt}"
+        is_expected = match.row is not None or self._roster.is_test_student(author.student, author.origin)
+        return "" if is_expected else f"this student is not in {roster_file}"
+
+    def _discard_conflicting_matches(self, authors: Sequence[Author]) -> None:
         """Discard both matches if two authors with conflicting identifiers matched the same roster row.
 
         The matches are kept if the row lists both identifiers, such as a student's two email addresses.
@@ -111,68 +139,121 @@ class ClassList:
         for author in authors:
             if author.row is not None:
                 by_row.setdefault(author.row, []).append(author)
-        for at, sharing in by_row.items():
-            for one, other in combinations(sharing, 2):
-                kind, row = conflict(one.person, other.person), self._roster.people[at]
-                if kind and not one.person.values(kind) | other.person.values(kind) <= row.values(kind):
-                    for author, rival in ((one, other), (other, one)):
-                        author.row = None
-                        author.doubts.append(f"{rival.student} has the same row in {self._roster.table.name}")
 
-    def _adopt(self, author: Author, at: int, earlier: Sequence[tuple[str, Origin]]) -> None:
-        """Copy the identifiers of roster row `at` to the author, and choose the author's folder name.
+        for row, sharing in by_row.items():
+            for first, second in combinations(sharing, 2):
+                if _are_different_people(first.person, second.person, self._roster.people[row]):
+                    self._unmatch(first, rival=second)
+                    self._unmatch(second, rival=first)
 
-        `earlier` lists the existing student folders that match this row. If possible, one folder is reused.
-        """
-        row, person, origin = self._roster.rows[at], self._roster.people[at].without("moodle"), author.origin
-        own = [] if author.group else [("name", author.student), ("name", origin.name)]
-        known_as = [f"{kind}:{text}" for kind, text in Person.of([*person.identifiers, *own]).identifiers]
+    def _unmatch(self, author: Author, rival: Author) -> None:
+        author.row = None
+        author.doubts.append(f"{rival.student} has the same row in {self._roster.table.name}")
+
+    def _person_in(self, row_index: int) -> Person:
+        """Return a row's identifiers, except Moodle's number, which is valid for only one assignment."""
+        return self._roster.people[row_index].without("moodle")
+
+    def _copy_identifiers(self, author: Author, row_index: int) -> None:
+        """Add the identifiers of a roster row to the author's origin."""
+        row = self._roster.rows[row_index]
+        person = self._person_in(row_index)
+        origin = author.origin
+
+        identifiers = list(person.identifiers)
+        fallback_name = ""
+        if not author.group:  # for a group's member, the names in the download are the group's
+            identifiers += [("name", author.student), ("name", origin.name)]
+            fallback_name = origin.name
+        known_as = [f"{kind}:{text}" for kind, text in Person.of(identifiers).identifiers]
+
         author.origin = replace(
             origin,
-            name=next(iter(person.texts("name")), "" if author.group else origin.name),
+            name=next(iter(person.texts("name")), fallback_name),
             email=origin.email or self._roster.email(row),
             known_as=tuple(dict.fromkeys([*origin.known_as, *known_as])),
             group=self._roster.group(row) if author.group else "",
         )
-        unique = (
-            text for kind in STABLE_KINDS for text in person.texts(kind) if self._counts[kind, text] == 1
-        )
-        fitting = [name for name, old in earlier if not conflict(author.person, Person.submitting(name, old))]
-        fitting.sort(key=lambda name: name != author.student)
-        author.student = next(iter(fitting), "") or next(unique, author.student or f"row {at + 1}")
+
+    def _folder_name(self, author: Author, row_index: int, existing: Mapping[str, Origin]) -> str:
+        """Reuse one of the row's `existing` folders if possible, or else name one after a unique ID."""
+        reusable = [
+            folder
+            for folder, origin in existing.items()
+            if not conflict(author.person, Person.submitting(folder, origin))
+        ]
+        if reusable:
+            return author.student if author.student in reusable else reusable[0]
+
+        person = self._person_in(row_index)
+        for kind in STABLE_KINDS:
+            for text in person.texts(kind):
+                if self._identifier_counts[kind, text] == 1:
+                    return text
+        return author.student or f"row {row_index + 1}"
 
 
 def assign_folders(authors: Sequence[Author], folders: StudentFolders) -> None:
     """Choose each author's folder, and warn if two folders may belong to the same person."""
-    for author in sorted(authors, key=lambda one: not one.origin.service):
+    # Authors from a learning management system choose first, because their identifiers are reliable.
+    for author in sorted(authors, key=lambda author: not author.origin.service):
         try:
             author.folder = author.folder or folders.of(author.student, author.origin, author.assignment)
             folders.reserve(author.folder, author.origin, author.assignment)
         except ValueError as error:
             author.problem = str(error)
-    by_name: dict[tuple[str, str], set[str]] = {}
-    for student, own in folders.origins.items():
-        for assignment, origin in own.items():
-            for key in _plain_names(student, origin):
-                by_name.setdefault((assignment, key), set()).add(student)
+
+    folders_by_name = _folders_by_plain_name(folders)
     for author in authors:
-        if author.folder and not author.origin.service and author.row is None:
-            alike = (
-                by_name.get((author.assignment, key), ())
-                for key in _plain_names(author.folder, author.origin)
-            )
-            others = sorted({student for students in alike for student in students} - {author.folder})
-            others = [
-                other
-                for other in others
-                if not conflict(
-                    author.person, Person.submitting(other, folders.origin(other, author.assignment))
-                )
-            ]
-            author.doubts += [f"it may be from the same person as {listed(others)}"] * bool(others)
+        is_identified = author.origin.service or author.row is not None
+        if is_identified or not author.folder:
+            continue
+        if similar := _similar_folders(author, folders, folders_by_name):
+            author.doubts.append(f"it may be from the same person as {listed(similar)}")
+
+
+def _reliable_row(match: Match) -> int | None:
+    return match.row if match.strength > Strength.GUESS else None
+
+
+def _are_different_people(first: Person, second: Person, roster_entry: Person) -> bool:
+    """Return True if two submitters' identifiers conflict, and the roster entry does not list both."""
+    kind = conflict(first, second)
+    if not kind:
+        return False
+    values = first.values(kind) | second.values(kind)
+    return not values.issubset(roster_entry.values(kind))
+
+
+def _folders_by_plain_name(folders: StudentFolders) -> dict[tuple[str, str], set[str]]:
+    """Index the student folders by (assignment, plain name)."""
+    index: dict[tuple[str, str], set[str]] = {}
+    for folder, origins in folders.origins.items():
+        for assignment, origin in origins.items():
+            for name in _plain_names(folder, origin):
+                index.setdefault((assignment, name), set()).add(folder)
+    return index
+
+
+def _similar_folders(
+    author: Author, folders: StudentFolders, folders_by_name: Mapping[tuple[str, str], set[str]]
+) -> list[str]:
+    """Return the other folders that share a plain name with the author, and have no conflicting ID."""
+    namesakes: set[str] = set()
+    for name in _plain_names(author.folder, author.origin):
+        namesakes.update(folders_by_name.get((author.assignment, name), ()))
+    namesakes.discard(author.folder)
+
+    similar = []
+    for folder in sorted(namesakes):
+        owner = Person.submitting(folder, folders.origin(folder, author.assignment))
+        if not conflict(author.person, owner):
+            similar.append(folder)
+    return similar
 
 
 def _plain_names(student: str, origin: Origin) -> Iterator[str]:
+    """Yield a student's names and IDs, without their section and without words such as "final" or "v2"."""
     name = student.removesuffix(f"_{origin.section}") if origin.section else student
     known_as = (text.partition(":")[2] for text in origin.known_as)
     yield from filter(None, map(without_versions, (name, origin.name, *known_as)))

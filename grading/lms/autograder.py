@@ -1,4 +1,8 @@
-"""Build a Gradescope autograder for one lab, and run it in Gradescope's container."""
+"""Build a Gradescope autograder for one lab, and run it in Gradescope's container.
+
+The autograder is a zip archive with the grader, the course and two scripts. Gradescope runs ``SETUP`` once to
+build its image, and ``RUN`` for each submission. A *budget* sets how many runs each check makes.
+"""
 
 from __future__ import annotations
 
@@ -64,7 +68,9 @@ cd "$(dirname "$0")/source"
 exec venv/bin/python -m grading.lms.autograder {lab} {budget} .. {timeout}
 """
 STUDENT = "submission"
-TIMEOUT, TIMEOUT_MAX = 10, 40
+"""The placeholder for the student's name. Each run grades only one submission."""
+TIMEOUT = 10
+TIMEOUT_MAX = 40
 """Gradescope's default and largest timeout, in minutes. When it expires, the submission gets no points."""
 CHECKING_SHARE = 0.8
 """The share of the timeout that the checks may use. The rest is for starting, stopping and reporting."""
@@ -73,21 +79,17 @@ CHECKING_SHARE = 0.8
 def write_autograder(
     lab: CourseLab, settings: Settings, file: Path, folder: Path, budget: str, timeout: int = TIMEOUT
 ) -> Path:
-    """Write the autograder to a new folder, zip it as ``FOLDER.zip``, and return the archive's path."""
+    """Write the autograder to a new folder, zip it as ``FOLDER.zip``, and return the archive's path.
+
+    `file` is the course.toml that `settings` were read from.
+    """
     archive = folder.resolve().with_name(f"{folder.resolve().name}.zip")
     if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
         raise CourseError(f"{folder} already exists. Delete it, or name a new folder.")
     if not settings.is_secret:
         raise CourseError("An autograder needs the course's secret. Create it with: labkit-grader init")
-    shutil.copytree(Path(labkit.__file__).parent, folder / "labkit", ignore=_unwanted)
-    shutil.copytree(GRADING, folder / "grading", ignore=_unwanted)
-    # Copy every lab, because validating course.toml needs each lab that the file mentions.
-    for id in all_labs(lab.lab.root):
-        own = open_lab(id, lab.lab.root).own
-        shutil.copytree(own, folder / "grading" / own.name, ignore=shutil.ignore_patterns("__pycache__"))
-    for name, path in learners_files(lab.lab.root).items():
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copyfile(path, folder / name)
+
+    _copy_course(lab.lab.root, folder)
     (folder / "course.toml").write_bytes(file.read_bytes() if file.exists() else b"")
     (folder / "course-secret").write_bytes(settings.secret)
     (folder / "requirements.txt").write_text("".join(map(_pinned, PACKAGES)), encoding="utf-8")
@@ -95,48 +97,92 @@ def write_autograder(
     for name, text in {"setup.sh": SETUP, "run_autograder": script}.items():
         (folder / name).write_text(text, encoding="utf-8", newline="\n")
         (folder / name).chmod(0o755)
-    shutil.make_archive(str(archive)[: -len(".zip")], "zip", folder)
+
+    shutil.make_archive(str(archive).removesuffix(".zip"), "zip", folder)
     return archive
 
 
+def _copy_course(root: Path, folder: Path) -> None:
+    """Copy labkit, the grader, and the instructor's and students' files of the course at `root`."""
+    shutil.copytree(Path(labkit.__file__).parent, folder / "labkit", ignore=_unwanted)
+    shutil.copytree(GRADING, folder / "grading", ignore=_unwanted)
+    # Copy every lab, because validating course.toml needs each lab that the file mentions.
+    for lab_id in all_labs(root):
+        instructor_folder = open_lab(lab_id, root).own
+        target = folder / "grading" / instructor_folder.name
+        shutil.copytree(instructor_folder, target, ignore=shutil.ignore_patterns("__pycache__"))
+    for name, path in learners_files(root).items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(path, folder / name)
+
+
 def run(id: str, budget: str, base: Path, timeout: float = TIMEOUT) -> int:
-    """Grade ``submission/`` and write ``results/results.json``. If the grader fails, write no results."""
-    lab, about = open_lab(id), json.loads((base / "submission_metadata.json").read_bytes())
-    settings = read_settings(ROOT, ROOT / "course-secret", ROOT / "course.toml")
-    if not settings.due(id) and (due := about.get("assignment", {}).get("due_date")):
-        labs = dict(settings.labs)
-        labs[id] = labs.get(id, {}) | {"due": datetime.fromisoformat(due)}
-        settings = replace(settings, labs=tuple(labs.items()))
-    # Disable slip days (penalty-free late days): they are shared across labs, and this run sees only one lab.
-    settings = replace(settings, late_policy=replace(settings.late_policy, slip_days=0))
-    elapsed_s = 60 * timeout * CHECKING_SHARE
-    limits = Limits(settings.limits.check_s, min(settings.limits.submission_s, elapsed_s), elapsed_s)
-    settings = replace(settings, limits=limits)
+    """Grade ``submission/`` in `base` for the lab `id`, and write ``results/results.json``.
+
+    Return the exit status. If the grader fails, write no results.
+    """
+    lab = open_lab(id)
+    submission = json.loads((base / "submission_metadata.json").read_bytes())
+    settings = _gradescope_settings(id, submission, timeout)
     host = "process" if sandbox.lacking() else "sandbox"
     print(f"Not sandboxed: {sandbox.lacking()}" if sandbox.lacking() else "Sandboxed.")
     print(f"Python {platform.python_version()}")
+
     with TemporaryDirectory() as temporary, files_in(base / "submission") as files:
-        collection = Collection(Path(temporary, "submitted"), {one: open_lab(one) for one in all_labs()}, id)
-        collection.add(
-            [Upload(replace(file, changed=None), STUDENT, time=about["created_at"]) for file in files]
-        )
+        labs = {lab_id: open_lab(lab_id) for lab_id in all_labs()}
+        collection = Collection(Path(temporary, "submitted"), labs, only=id)
+        uploads = [
+            Upload(replace(file, changed=None), STUDENT, time=submission["created_at"]) for file in files
+        ]
+        collection.add(uploads)
         worker = Worker(ROOT, Grading(settings, Path(temporary, "out"), host, budget), (base,))
         record = worker.grade(Location(STUDENT, lab.name, id, collection.target / STUDENT / lab.name))
     if record.get("failed"):
         return 1
-    names = [str(user.get(key) or "") for user in about.get("users", ()) for key in ("name", "email", "sid")]
-    policy = Policy(settings, Directory([(STUDENT, names)]))
-    record["origin"] = record.get("origin", {}) | {"due": _own_due_date(about)}
+
+    policy = Policy(settings, Directory([(STUDENT, _submitter_identifiers(submission))]))
+    record["origin"] = record.get("origin", {}) | {"due": _extended_due_date(submission)}
     record = policy.apply(record)
     print(summary(record))  # only the instructor sees the log
     write_results(record, base / "results" / "results.json")
     return 0
 
 
-def _own_due_date(about: dict[str, Any]) -> str:
+def _gradescope_settings(lab_id: str, submission: dict[str, Any], timeout_minutes: float) -> Settings:
+    """Read the course's settings, and adapt them to Gradescope's due date and timeout."""
+    settings = read_settings(ROOT, ROOT / "course-secret", ROOT / "course.toml")
+    if not settings.due(lab_id) and _assignment_due_date(submission):
+        due = datetime.fromisoformat(_assignment_due_date(submission))
+        labs = dict(settings.labs)
+        labs[lab_id] = labs.get(lab_id, {}) | {"due": due}
+        settings = replace(settings, labs=tuple(labs.items()))
+
+    # Disable slip days (penalty-free late days): they are shared across labs, and this run sees only one lab.
+    settings = replace(settings, late_policy=replace(settings.late_policy, slip_days=0))
+
+    elapsed_s = 60 * timeout_minutes * CHECKING_SHARE
+    limits = Limits(settings.limits.check_s, min(settings.limits.submission_s, elapsed_s), elapsed_s)
+    return replace(settings, limits=limits)
+
+
+def _submitter_identifiers(submission: dict[str, Any]) -> list[str]:
+    identifiers = []
+    for user in submission.get("users", ()):
+        identifiers += [str(user.get(key) or "") for key in ("name", "email", "sid")]
+    return identifiers
+
+
+def _assignment_due_date(submission: dict[str, Any]) -> str:
+    return submission.get("assignment", {}).get("due_date") or ""
+
+
+def _extended_due_date(submission: dict[str, Any]) -> str:
     """Return the latest due date that Gradescope gives a submitter instead of the assignment's, or ""."""
-    usual = moment(about.get("assignment", {}).get("due_date") or "", None)
-    dates = ((user.get("assignment") or {}).get("due_date") or "" for user in about.get("users", ()))
+    usual = moment(_assignment_due_date(submission), None)
+    dates = []
+    for user in submission.get("users", ()):
+        assignment = user.get("assignment") or {}
+        dates.append(assignment.get("due_date") or "")
     latest = max(dates, key=lambda date: moment(date, None), default="")
     return latest if moment(latest, None) > usual else ""
 
@@ -144,7 +190,9 @@ def _own_due_date(about: dict[str, Any]) -> str:
 def _unwanted(folder: str, names: list[str]) -> set[str]:
     """Select the entries of a package's folder that are not copied with it, such as the packed course."""
     ignored = shutil.ignore_patterns("__pycache__", "course.toml", "[0-9][0-9]_*", ".*")(folder, names)
-    return ignored | {PACKED.name} if Path(folder).resolve() == PACKED.parent else ignored
+    if Path(folder).resolve() == PACKED.parent:
+        ignored.add(PACKED.name)
+    return ignored
 
 
 def _pinned(package: str) -> str:

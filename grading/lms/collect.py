@@ -2,7 +2,8 @@
 
 A download is a class's submissions, usually exported from a learning management system (LMS). An upload is
 one file in a download, and an ``Origin`` holds a submission's metadata. The optional times file (``--times``)
-lists each student's submission time.
+lists each student's submission time; a student's entry in it is a *listing*. An *author* is a submitter as
+the download names them, which may be a group. A *doubt* is a warning that flags a grade for review.
 """
 
 from __future__ import annotations
@@ -33,6 +34,10 @@ __all__ = ["TIME_COLUMNS", "Collection"]
 UNOWNED = "its path does not identify a student; collect it separately with --student NAME"
 
 
+_AuthorKey = tuple[str, Origin]
+"""A submitter's name and identifiers, as returned by ``_identity``."""
+
+
 @dataclass
 class Collection:
     """One run of ``collect``. If `only` is a lab number, notebooks of other labs are skipped."""
@@ -47,7 +52,9 @@ class Collection:
     outcomes: dict[str, list[str]] = field(
         default_factory=lambda: {"new": [], "replaced": [], "unchanged": []}
     )
+    """The students whose submissions were collected, by outcome."""
     notebooks: int = 0
+    """The number of students' notebooks found, including those that could not be put in a folder."""
     roster: ClassList | None = None
     zone: tzinfo | None = None
     """The time zone assumed for timestamps that do not specify a zone."""
@@ -61,18 +68,19 @@ class Collection:
         """Collect one or more downloads, in order. An unusable file is reported and skipped."""
         with TemporaryDirectory() as scratch:
             downloads = [_examined(download, Examiner(Path(scratch))) for download in (uploads, *more)]
-            labs = [self.only or _only_lab(download, self.labs) for download in downloads]
+            labs = [self.only or _inferred_lab(download, self.labs) for download in downloads]
             folders = StudentFolders(self.target)
             downloads = self._in_folders(downloads, labs, folders)
             listings = self._listed_times(downloads, labs, folders)
             self.target.mkdir(parents=True, exist_ok=True)
-            choices = [
-                choice
-                for download, lab in zip(downloads, labs, strict=True)
-                for own in _by_student(download).values()
-                for choice in Chooser(self.labs, lab, self.ledger, self.zone).choices(own)
-            ]
+
+            choices = []
+            for download, lab in zip(downloads, labs, strict=True):
+                chooser = Chooser(self.labs, lab, self.ledger, self.zone)
+                for student_uploads in _by_student(download).values():
+                    choices += chooser.choices(student_uploads)
             _warn_if_ambiguous(choices, listings)
+
             for choice in choices:
                 self._deliver(choice, listings.get(choice.latest.student, Listed()))
 
@@ -84,46 +92,71 @@ class Collection:
         self, downloads: list[list[Upload]], labs: list[str], folders: StudentFolders
     ) -> list[list[Upload]]:
         """Assign authors to folders, and return the uploads with ``student`` set to the folder's name."""
-        authors: dict[tuple[str, Origin], Author] = {}
         downloads = [self._with_known_student(download) for download in downloads]
-        for download, lab in zip(downloads, labs, strict=True):
-            for upload in sorted(download, key=lambda one: content(one).lab not in self.labs):
-                if _identity(upload) not in authors:
-                    authors[_identity(upload)] = self._author(upload, lab or content(upload).lab)
-        members = {key: self.roster.members(one) if self.roster else [one] for key, one in authors.items()}
+        members = self._members_by_author(downloads, labs)
+
         everyone = [author for group in members.values() for author in group]
         if self.roster:
             self.roster.identify(everyone, folders)
         if self.student:
-            self._find_named(everyone, folders)
+            self._assign_named_folder(everyone, folders)
         assign_folders(everyone, folders)
-        found: list[list[Upload]] = []
-        for download in downloads:
-            pairs = [(upload, author) for upload in download for author in members[_identity(upload)]]
-            self.notebooks += sum(content(one).lab in self.labs for one, author in pairs if author.problem)
-            for problem in dict.fromkeys(author.problem for _, author in pairs if author.problem):
-                self.ledger.reject([upload for upload, author in pairs if author.problem == problem], problem)
-            found.append([_by_author(upload, author) for upload, author in pairs if author.folder])
-        return found
+
+        return [self._for_each_member(download, members) for download in downloads]
+
+    def _members_by_author(
+        self, downloads: list[list[Upload]], labs: list[str]
+    ) -> dict[_AuthorKey, list[Author]]:
+        """Return the people behind each submitter: a group's members, or else just the submitter."""
+        members: dict[_AuthorKey, list[Author]] = {}
+        for download, lab in zip(downloads, labs, strict=True):
+            # Course notebooks come first, because an author's first upload determines their lab.
+            for upload in sorted(download, key=lambda upload: not self._is_course_notebook(upload)):
+                key = _identity(upload)
+                if key not in members:
+                    author = self._author(upload, lab or content(upload).lab)
+                    members[key] = self.roster.members(author) if self.roster else [author]
+        return members
+
+    def _for_each_member(
+        self, download: Sequence[Upload], members: Mapping[_AuthorKey, list[Author]]
+    ) -> list[Upload]:
+        """Return a copy of each upload for each of its authors. Report those whose author got no folder."""
+        assigned = []
+        rejected: dict[str, list[Upload]] = {}
+        for upload in download:
+            for author in members[_identity(upload)]:
+                if author.problem:
+                    rejected.setdefault(author.problem, []).append(upload)
+                if author.folder:
+                    assigned.append(_credited_to(upload, author))
+
+        for problem, uploads in rejected.items():
+            self.notebooks += sum(map(self._is_course_notebook, uploads))
+            self.ledger.reject(uploads, problem)
+        return assigned
+
+    def _is_course_notebook(self, upload: Upload) -> bool:
+        return content(upload).lab in self.labs
 
     def _with_known_student(self, download: Sequence[Upload]) -> list[Upload]:
         """Return the uploads whose student is known, and report the others as not collected."""
-        self.ledger.enter((one for one in download if one.is_metadata), Fate.IGNORED)
-        download = [one for one in download if not one.is_metadata]
+        self.ledger.enter((upload for upload in download if upload.is_metadata), Fate.IGNORED)
+        uploads = [upload for upload in download if not upload.is_metadata]
         if self.student:
-            students = {one.student for one in download if one.origin.service and one.student}
-            if len(students) > 1 and len({id(one.file) for one in download}) == len(download):
-                raise CourseError(
-                    f"--student is for one student's files, but these are from {listed(sorted(students))}."
-                )
-            return [Upload(one.file, self.student, name=one.name) for one in download]
-        unowned: dict[tuple[str, tuple[str, ...]], list[Upload]] = {}
-        for upload in (one for one in download if not one.student):
-            key = (upload.problem or UNOWNED, (upload.file.outer or upload.file).parts[:1])
-            unowned.setdefault(key, []).append(upload)
-        for (reason, _), uploads in unowned.items():
-            self.ledger.reject(uploads, reason)
-        return [one for one in download if one.student]
+            return _all_owned_by(self.student, uploads)
+        self._reject_unowned([upload for upload in uploads if not upload.student])
+        return [upload for upload in uploads if upload.student]
+
+    def _reject_unowned(self, uploads: Sequence[Upload]) -> None:
+        """Report uploads without a student, with one message for each reason and top-level file or folder."""
+        groups: dict[tuple[str, tuple[str, ...]], list[Upload]] = {}
+        for upload in uploads:
+            reason = upload.problem or UNOWNED
+            top_level = (upload.file.outer or upload.file).parts[:1]
+            groups.setdefault((reason, top_level), []).append(upload)
+        for (reason, _), group in groups.items():
+            self.ledger.reject(group, reason)
 
     def _author(self, upload: Upload, lab: str | None) -> Author:
         student, origin = _identity(upload)
@@ -131,11 +164,14 @@ class Collection:
             # Moodle's worksheet lists several students with this name. Append the participant number to keep
             # their folders distinct, even if only one of them has submitted so far.
             student = f"{student}_{origin.id}"
-        return Author(student, origin, self.labs[lab].name if lab and lab in self.labs else "")
+        assignment = self.labs[lab].name if lab and lab in self.labs else ""
+        return Author(student, origin, assignment)
 
-    def _find_named(self, authors: Sequence[Author], folders: StudentFolders) -> None:
+    def _assign_named_folder(self, authors: Sequence[Author], folders: StudentFolders) -> None:
         """Assign unmatched authors to the ``--student`` folder. Warn if the name is new (a likely typo)."""
-        for author in (one for one in authors if one.row is None):
+        for author in authors:
+            if author.row is not None:
+                continue
             author.folder = folders.named(self.student)
             if folders.is_known(self.student):
                 author.doubts.clear()
@@ -155,24 +191,16 @@ class Collection:
         """
         if not self.times:
             return {}
+
         assignment = next((self.labs[lab].name for lab in labs if lab), "")
-        students = {student: folders.origin(student, assignment) for student in folders.origins}
         uploads = [upload for download in downloads for upload in download]
-        for upload in sorted(uploads, key=lambda one: bool(one.origin.service)):
-            if upload.origin.service or not students[upload.student].service:
-                students[upload.student] = upload.origin
-        found, unused = look_up(self.times, students)
-        earlier = self._unused_times
-        self._unused_times = unused if earlier is None else [name for name in unused if name in earlier]
-        timed = {
-            one.origin.group: found[one.student] for one in uploads if found.get(one.student, Listed()).time
-        }
-        for upload in (one for one in uploads if one.origin.group and one.origin.group in timed):
-            # A group member without a listed time gets the time of the member who submitted.
-            own, submitter = found.get(upload.student, Listed()), timed[upload.origin.group]
-            if not own.time:
-                found[upload.student] = replace(submitter, email="", due=own.due or submitter.due)
-        return found
+        listings, unused = look_up(self.times, _origins_by_student(uploads, folders, assignment))
+        _share_times_in_groups(listings, uploads)
+
+        if self._unused_times is not None:  # an earlier call of ``add`` may have used some of these rows
+            unused = [name for name in unused if name in self._unused_times]
+        self._unused_times = unused
+        return listings
 
     def _deliver(self, choice: Choice, listing: Listed) -> None:
         """Assemble a submission in a temporary folder, then move it into the student's folder."""
@@ -182,63 +210,135 @@ class Collection:
             choice.write(staged)
             self._write_metadata(staged, choice, listing)
             is_home = bool(choice.latest.file.changed) and not listing.time
-            delivery = Delivery(choice.lab, staged, folder, is_home, bool(self.student), bool(self.times))
+            delivery = Delivery(
+                choice.lab,
+                staged,
+                folder,
+                is_home=is_home,
+                is_correction=bool(self.student),
+                has_times=bool(self.times),
+            )
+
             self.notebooks += len(choice.used)
             if folder.exists() and not choice.used:
                 delivery.note_unreadable()  # an upload with no usable notebook never replaces a submission
                 return
             try:
-                self.outcomes[delivery.run()].append(folder.parent.name)
+                outcome = delivery.run()
             except ValueError as error:
                 self.ledger.reject(choice.used, str(error))
                 return
+            self.outcomes[outcome].append(folder.parent.name)
+
         self.ledger.enter([*choice.used, *choice.programs], Fate.COLLECTED)
         self.delivered.append(folder)
-        for doubt in read_origin(folder).doubts if choice.used else ():
-            self.ledger.say(f"{folder.parent.name} will be flagged: {doubt}")
+        if choice.used:
+            for doubt in read_origin(folder).doubts:
+                self.ledger.say(f"{folder.parent.name} will be flagged: {doubt}")
 
     def _write_metadata(self, folder: Path, choice: Choice, listing: Listed) -> None:
         """Write the timestamp and metadata files of the submission in `folder`."""
-        latest, uploads = choice.latest, [*choice.used, *choice.programs] or [choice.latest]
-        changes = [upload.file.changed for upload in choice.graded() or uploads if upload.file.changed]
-        time = listing.time or (max(changes).isoformat() if changes else latest.time)
-        doubts = [listing.doubt, "" if listing.time else latest.file.doubt]
-        if self.times and listing.time and latest.time and contradict(listing.time, latest.time, self.zone):
-            doubts.append(
-                f"the download says {latest.time}, but {self.times.table.name} says {time}, which counts"
-            )
+        uploads = [*choice.used, *choice.programs] or [choice.latest]
+        last_saved = _last_saved(choice.graded() or uploads)
+        time = listing.time or last_saved or choice.latest.time
         if time:
             (folder / TIME).write_text(time + "\n", encoding="utf-8", errors="replace")
-        origin = max((one.origin for one in (latest, *uploads)), key=lambda origin: bool(origin.service))
+
+        origin = max([choice.latest, *uploads], key=_is_from_service).origin
+        upload_notes = [upload.origin.notes for upload in uploads]
         origin = replace(
             origin,
             email=origin.email or listing.email,
-            notes=joined([*(one.origin.notes for one in uploads), *choice.notes]),
-            time_notes=joined(doubts),
+            notes=joined(upload_notes + choice.notes),
+            time_notes=joined([listing.doubt, self._time_doubt(choice.latest, listing)]),
             due=listing.due,
             uncollected=choice.uncollected,
-            upload_number=max(one.origin.upload_number for one in uploads),
+            upload_number=max(upload.origin.upload_number for upload in uploads),
         )
         write_origin(folder, origin)
 
+    def _time_doubt(self, latest: Upload, listing: Listed) -> str:
+        """Return a warning if the upload's own time is unreliable or contradicts the times file, else ""."""
+        if not listing.time:
+            return latest.file.doubt
+        if self.times and latest.time and contradict(listing.time, latest.time, self.zone):
+            times_file = self.times.table.name
+            return f"the download says {latest.time}, but {times_file} says {listing.time}, which counts"
+        return ""
+
 
 def _examined(uploads: Sequence[Upload], examiner: Examiner) -> list[Upload]:
-    return [
-        replace(upload, file=file)
-        for upload in uploads
-        for file in ([upload.file] if upload.file.content else examiner.examine([upload.file]))
-    ]
+    """Read the files whose content is not known yet. An archive of notebooks gives an upload per member."""
+    examined = []
+    for upload in uploads:
+        files = [upload.file] if upload.file.content else examiner.examine([upload.file])
+        examined += [replace(upload, file=file) for file in files]
+    return examined
 
 
-def _identity(upload: Upload) -> tuple[str, Origin]:
+def _is_from_service(upload: Upload) -> bool:
+    """Return True if an LMS identified the student, which is more reliable than a name in a path."""
+    return bool(upload.origin.service)
+
+
+def _all_owned_by(student: str, uploads: Sequence[Upload]) -> list[Upload]:
+    """Give all uploads to `student`. Raises CourseError if an LMS says that they are several people's."""
+    submitters = {upload.student for upload in uploads if _is_from_service(upload) and upload.student}
+    distinct_files = {id(upload.file) for upload in uploads}
+    is_group_work = len(distinct_files) < len(uploads)  # a group's file has an upload for each member
+    if len(submitters) > 1 and not is_group_work:
+        raise CourseError(
+            f"--student is for one student's files, but these are from {listed(sorted(submitters))}."
+        )
+    return [Upload(upload.file, student, name=upload.name) for upload in uploads]
+
+
+def _origins_by_student(
+    uploads: Sequence[Upload], folders: StudentFolders, assignment: str
+) -> dict[str, Origin]:
+    """Return every known student's identifiers. Prefer those from an LMS, and then those in `uploads`."""
+    origins = {student: folders.origin(student, assignment) for student in folders.origins}
+    for upload in sorted(uploads, key=_is_from_service):
+        if _is_from_service(upload) or not origins[upload.student].service:
+            origins[upload.student] = upload.origin
+    return origins
+
+
+def _share_times_in_groups(listings: dict[str, Listed], uploads: Sequence[Upload]) -> None:
+    """Give a group member without a listed time the time of the member who submitted."""
+    submitter_by_group = {}
+    for upload in uploads:
+        listing = listings.get(upload.student, Listed())
+        if upload.origin.group and listing.time:
+            submitter_by_group[upload.origin.group] = listing
+
+    for upload in uploads:
+        listing = listings.get(upload.student, Listed())
+        submitter = submitter_by_group.get(upload.origin.group)
+        if submitter and not listing.time:
+            listings[upload.student] = replace(submitter, email="", due=listing.due or submitter.due)
+
+
+def _last_saved(uploads: Sequence[Upload]) -> str:
+    """Return the time of the last save among files in a home directory, or "" if there are none."""
+    times = [upload.file.changed for upload in uploads if upload.file.changed]
+    return max(times).isoformat() if times else ""
+
+
+def _identity(upload: Upload) -> _AuthorKey:
     """Return a key that is equal for all uploads of one author."""
     return upload.student, replace(upload.origin, return_as="", marked_late=False, notes="", upload_number=0)
 
 
-def _by_author(upload: Upload, author: Author) -> Upload:
-    own = upload.origin
-    origin = replace(author.origin, marked_late=own.marked_late, upload_number=own.upload_number)
-    origin = replace(origin, return_as="" if author.group else own.return_as, notes=own.notes)
+def _credited_to(upload: Upload, author: Author) -> Upload:
+    """Return a copy of the upload with the author's folder, identifiers and doubts."""
+    origin = replace(
+        author.origin,
+        marked_late=upload.origin.marked_late,
+        upload_number=upload.origin.upload_number,
+        return_as="" if author.group else upload.origin.return_as,
+        notes=upload.origin.notes,
+    )
     return replace(upload, student=author.folder, origin=origin).doubted(joined(author.doubts))
 
 
@@ -256,28 +356,37 @@ def _warn_if_ambiguous(choices: Sequence[Choice], listings: Mapping[str, Listed]
     The times file has only one time per student, so that time is ambiguous if the student submitted several
     labs.
     """
-    copies = Counter((one.latest.student, one.lab.id) for one in choices if one.used)
-    labs = Counter(student for student, _ in copies)
+    copies = Counter((choice.latest.student, choice.lab.id) for choice in choices if choice.used)
+    lab_counts = Counter(student for student, _ in copies)
     for choice in choices:
-        student, latest = choice.latest.student, choice.latest
-        if copies[student, choice.lab.id] > 1 and not latest.origin.upload_number and not latest.time:
+        student = choice.latest.student
+        has_known_order = choice.latest.origin.upload_number or choice.latest.time
+        if copies[student, choice.lab.id] > 1 and not has_known_order:
             choice.notes.append(
                 "several downloads have a submission under this name, and the last one counts"
             )
-        if labs[student] > 1 and listings.get(student, Listed()).time:
+        if lab_counts[student] > 1 and listings.get(student, Listed()).time:
             choice.notes.append("one time was applied to several labs; collect each of them with --lab")
 
 
-def _only_lab(uploads: Sequence[Upload], labs: Mapping[str, CourseLab]) -> str:
+def _inferred_lab(uploads: Sequence[Upload], labs: Mapping[str, CourseLab]) -> str:
     """Return the lab that an LMS download is for, or "" if it cannot be inferred.
 
     Raises CourseError if the download contains notebooks from several labs. Without this check, a student who
     uploaded an earlier lab's notebook by mistake would overwrite their real submission for that lab.
     """
-    submitted = {id(one.file): one for one in uploads if one.origin.service and content(one).lab in labs}
-    chosen = [one for one in submitted.values() if not is_in_course_copy(one)] or submitted.values()
-    found = Counter(str(content(one).lab) for one in chosen)
-    if len(found) > 1:
-        counts = ", ".join(f"{counted(number, 'notebook')} of lab {id}" for id, number in found.most_common())
-        raise CourseError(f"The download has {counts}. Choose the assignment's lab with --lab.")
-    return next(iter(found), "")
+    by_file = {}  # a group's file counts once
+    for upload in uploads:
+        if _is_from_service(upload) and content(upload).lab in labs:
+            by_file[id(upload.file)] = upload
+    notebooks = list(by_file.values())
+
+    # A copy of the course has notebooks of every lab, so separate notebooks are better evidence.
+    separate = [upload for upload in notebooks if not is_in_course_copy(upload)]
+    counts = Counter(str(content(upload).lab) for upload in separate or notebooks)
+    if len(counts) > 1:
+        summary = ", ".join(
+            f"{counted(count, 'notebook')} of lab {lab}" for lab, count in counts.most_common()
+        )
+        raise CourseError(f"The download has {summary}. Choose the assignment's lab with --lab.")
+    return next(iter(counts), "")

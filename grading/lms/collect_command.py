@@ -3,19 +3,17 @@
 from __future__ import annotations
 
 import argparse
-from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any
 
 from grading.classroom.adaptation import Adaptation
 from grading.classroom.identity import read_origin
 from grading.classroom.report import printable
 from grading.classroom.settings import Settings, read_adaptation, read_settings
-from grading.content.course import all_labs, open_lab
+from grading.content.course import CourseLab, all_labs, open_lab
 from grading.lms.authors import ClassList
 from grading.lms.collect import Collection
 from grading.lms.contents import ARCHIVE_SUFFIX, Examiner, is_one_students
@@ -32,7 +30,7 @@ from labkit.notebook.course.cells import NOTEBOOK_BYTES_MAX
 from labkit.notebook.course.lab import CourseError
 
 
-def add_to(commands: Any) -> None:
+def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
     """Add ``collect`` to a parser's subcommands."""
     parser = commands.add_parser(
         "collect",
@@ -62,22 +60,20 @@ def add_to(commands: Any) -> None:
     parser.set_defaults(run=_collect)
 
 
-def _collect(given: argparse.Namespace) -> int:
-    settings = _settings(given.root)
-    labs = {id: settings.weights(id).apply(open_lab(id, given.root)) for id in all_labs(given.root)}
-    only = open_lab(given.lab, given.root).id if given.lab else ""
-    times = read_times(given.times) if given.times else None
-    roster = ClassList(Roster(given.roster)) if given.roster else None
-    pattern = Pattern(given.pattern) if given.pattern else None
-    names = {path.stem for lab in labs.values() for path in (lab.lab.folder, *lab.lab.folder.glob("*.ipynb"))}
-    collection = Collection(given.to, labs, only, times, given.student, roster=roster, zone=settings.timezone)
+def _collect(args: argparse.Namespace) -> int:
+    """Run the command, and return its exit status."""
+    collection = _new_collection(args)
+    roster = collection.roster
+    pattern = Pattern(args.pattern) if args.pattern else None
+    course_names = _course_names(collection.labs.values())
+
     downloads = []
     with ExitStack() as stack:
         examiner = Examiner(Path(stack.enter_context(TemporaryDirectory())))
-        for source, download in _opened(given.sources, given.to, stack):
+        for source, download in _opened(args.sources, args.to, stack):
             layout, uploads = attribute(
                 examiner.examine(download.files),
-                {*names, "labs"},
+                course_names,
                 source=ARCHIVE_SUFFIX.sub("", source.resolve().name) if source else "",
                 pattern=pattern,
                 is_on_roster=roster.knows if roster else lambda _: False,
@@ -92,9 +88,36 @@ def _collect(given: argparse.Namespace) -> int:
         except KeyboardInterrupt:
             print("Stopped. Run the same command to collect the rest.")
             return 1
-    for line in _report(collection, given):
+
+    for line in _report(collection, args):
         print(printable(line))
-    return int(not collection.notebooks)
+    return 0 if collection.notebooks else 1
+
+
+def _new_collection(args: argparse.Namespace) -> Collection:
+    settings = _settings(args.root)
+    labs = {}
+    for lab_id in all_labs(args.root):
+        labs[lab_id] = settings.weights(lab_id).apply(open_lab(lab_id, args.root))
+    return Collection(
+        args.to,
+        labs,
+        only=open_lab(args.lab, args.root).id if args.lab else "",
+        times=read_times(args.times) if args.times else None,
+        student=args.student,
+        roster=ClassList(Roster(args.roster)) if args.roster else None,
+        zone=settings.timezone,
+    )
+
+
+def _course_names(labs: Iterable[CourseLab]) -> set[str]:
+    """Return the names of the course's folders and notebooks, which must not be mistaken for students."""
+    names = {"labs"}
+    for lab in labs:
+        folder = lab.lab.folder
+        names.add(folder.stem)
+        names.update(notebook.stem for notebook in folder.glob("*.ipynb"))
+    return names
 
 
 def _opened(
@@ -107,15 +130,26 @@ def _opened(
     for source in sources:
         if source.resolve() == target.resolve():
             raise CourseError(f"{source} is also the folder to collect into. Name another one with --to.")
-    sources = list({source.resolve(): source for source in sources}.values())
-    loose = {path: notebook_file(path) for path in sources if is_one_students(path)}
+
+    distinct_sources = {source.resolve(): source for source in sources}.values()
+    individual_files = [source for source in distinct_sources if is_one_students(source)]
+    if individual_files:
+        yield None, _as_download(individual_files)
+    for source in distinct_sources:
+        if source not in individual_files:
+            yield source, stack.enter_context(open_download(source, without=target))
+
+
+def _as_download(paths: Sequence[Path]) -> Download:
     # If file names collide, as in ada/x.ipynb and ben/x.ipynb, include each file's parent folder in its path.
-    if max(Counter(path.name for path in loose).values(), default=0) > 1:
-        loose = {p: replace(file, parts=(p.absolute().parent.name, *file.parts)) for p, file in loose.items()}
-    if loose:
-        yield None, Download(list(loose.values()))
-    for source in (path for path in sources if path not in loose):
-        yield source, stack.enter_context(open_download(source, without=target))
+    names_collide = len({path.name for path in paths}) < len(paths)
+    files = []
+    for path in paths:
+        file = notebook_file(path)
+        if names_collide:
+            file = replace(file, parts=(path.absolute().parent.name, *file.parts))
+        files.append(file)
+    return Download(files)
 
 
 def _settings(root: Path) -> Settings:
@@ -126,32 +160,49 @@ def _settings(root: Path) -> Settings:
         return Settings(adaptation=read_adaptation(root) or Adaptation())
 
 
-def _report(collection: Collection, given: argparse.Namespace) -> Iterator[str]:
+def _report(collection: Collection, args: argparse.Namespace) -> Iterator[str]:
+    """Yield the lines to print: warnings, which start with "!", and then a summary."""
     yield from (f"! {problem}" for problem in collection.problems)
-    if unused := collection.unused_times():
-        yield f"! {given.times} has times that match no submission: {'; '.join(unused)}"
-    untimed = (path for path in collection.delivered if not (path / TIME).exists())
-    if late := [path.parent.name for path in untimed if read_origin(path).marked_late]:
-        if given.times:
-            yield (
-                f"! Canvas marked these late, but {given.times} has no usable time for: {', '.join(late)}. "
-                "Add or correct their entries, and collect again. Canvas lists 100 submissions per page."
-            )
-        else:
-            yield (
-                f"! Canvas marked these late, but gives no times: {', '.join(late)}. In your browser, save "
-                "/api/v1/courses/COURSE/assignments/ASSIGNMENT/submissions?per_page=100 from Canvas, "
-                "and pass that file as --times."
-            )
-    assignments = {path.name for path in collection.delivered}
-    roster = collection.roster if len(assignments) == 1 and not given.student else None
-    if roster and (absent := roster.absent(StudentFolders(given.to), *assignments)):
+    yield from _time_warnings(collection, args.times)
+
+    if absent := _absent_students(collection):
         yield f"No submission so far from: {'; '.join(absent)}"
     if replaced := collection.outcomes["replaced"]:
         yield f"Replaced the submissions of: {', '.join(replaced)}"
     if not collection.notebooks:
-        lab = f" for lab {collection.only}" * bool(collection.only)
-        yield f"Nothing can be graded: no student's notebook{lab} was found."
-    counts = ", ".join(f"{len(students)} {what}" for what, students in collection.outcomes.items())
-    yield f"{counted(sum(map(len, collection.outcomes.values())), 'submission')} in {given.to}: {counts}."
+        for_lab = f" for lab {collection.only}" if collection.only else ""
+        yield f"Nothing can be graded: no student's notebook{for_lab} was found."
+
+    total = sum(len(students) for students in collection.outcomes.values())
+    counts = ", ".join(f"{len(students)} {outcome}" for outcome, students in collection.outcomes.items())
+    yield f"{counted(total, 'submission')} in {args.to}: {counts}."
     yield collection.ledger.totals()
+
+
+def _time_warnings(collection: Collection, times_file: Path | None) -> Iterator[str]:
+    if unused := collection.unused_times():
+        yield f"! {times_file} has times that match no submission: {'; '.join(unused)}"
+
+    untimed = (path for path in collection.delivered if not (path / TIME).exists())
+    late = [path.parent.name for path in untimed if read_origin(path).marked_late]
+    if not late:
+        return
+    if times_file:
+        yield (
+            f"! Canvas marked these late, but {times_file} has no usable time for: {', '.join(late)}. "
+            "Add or correct their entries, and collect again. Canvas lists 100 submissions per page."
+        )
+    else:
+        yield (
+            f"! Canvas marked these late, but gives no times: {', '.join(late)}. In your browser, save "
+            "/api/v1/courses/COURSE/assignments/ASSIGNMENT/submissions?per_page=100 from Canvas, "
+            "and pass that file as --times."
+        )
+
+
+def _absent_students(collection: Collection) -> list[str]:
+    """Return the roster's students without a submission, if this run collected one lab of a whole class."""
+    assignments = {path.name for path in collection.delivered}
+    if not collection.roster or collection.student or len(assignments) != 1:
+        return []
+    return collection.roster.absent(StudentFolders(collection.target), assignments.pop())

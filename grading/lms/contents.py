@@ -1,4 +1,8 @@
-"""Detect notebooks by content, regardless of file name, including inside nested archives."""
+"""Detect notebooks by content, regardless of file name, including inside nested archives.
+
+A *download* is a class's submissions. A file's `depth` is the number of archives around it, not counting the
+download itself. A *manifest* is the JSON file that ``labkit hand-in`` adds to a student's zip archive.
+"""
 
 from __future__ import annotations
 
@@ -31,6 +35,13 @@ ARCHIVE_FILES_MAX = 5_000
 ARCHIVE_DEPTH_MAX = 3
 """Limits on each archive inside a download. Nested archives count towards the outer archive's limits."""
 START_BYTES = 1024
+"""How much of a file is read to detect its format."""
+METADATA_BYTES_MAX = 4 * START_BYTES
+ZIP_MAGIC = (b"PK\3\4", b"PK\5\6")
+TAR_MAGIC = b"ustar"
+TAR_MAGIC_OFFSET = 257
+NOTEBOOK_SUFFIX = re.compile(r"(?i)\.ipynb(?:\.json|\.txt)?$")
+NOTEBOOK_KEY = re.compile(rb'"(?:cell_type|nbformat)"\s*:')
 DECOMPRESSORS: dict[bytes, Callable[..., Any]] = {
     b"\x1f\x8b": gzip.open,
     b"BZh": bz2.open,
@@ -50,40 +61,55 @@ class Examiner:
 
     def __init__(self, scratch: Path) -> None:
         self._scratch = scratch
-        self._total = self._unpacked = self._members = 0
+        self._total_bytes = 0
+        # These two start again from 0 for each top-level file.
+        self._unpacked_bytes = 0
+        self._member_count = 0
 
     def examine(self, files: Iterable[File]) -> list[File]:
         """Return the files with ``content`` set. Archives that contain notebooks are expanded into members.
 
         Raises CourseError if the notebooks' total size exceeds ``download.TOTAL_BYTES_MAX``.
         """
-        found, self._total = [], 0
+        self._total_bytes = 0
+        examined = []
         for file in files:
-            self._unpacked = self._members = 0
+            self._unpacked_bytes = self._member_count = 0
             try:
-                inner = self._examined(file, 0)
+                inner_files = self._examined(file, 0)
             except _OverLimit as error:
-                inner = [replace(file, content=Content(problem=f"{error}; unpack it and collect the folder"))]
-            found += [replace(one, outer=file) for one in inner]
-        return found
+                inner_files = [
+                    replace(file, content=Content(problem=f"{error}; unpack it and collect the folder"))
+                ]
+            examined += [replace(inner, outer=file) for inner in inner_files]
+        return examined
 
     def _examined(self, file: File, depth: int) -> list[File]:
-        name = file.parts[-1]
+        """Return the file with its content, or else its members if it is an archive of notebooks."""
         try:
             start = file.read(START_BYTES, True)
             if _is_archive(start):
                 return self._members_of(file, depth) or [replace(file, content=Content())]
-            if kind := next((kind for magic, kind in UNSUPPORTED.items() if start.startswith(magic)), ""):
-                raise ValueError(f"{kind} archives are not supported; unpack it and collect the folder")
-            if ARCHIVE_SUFFIX.search(name) and not _is_json(start):
-                raise ValueError("it is not a readable archive")
-            if may_be_program(name):
-                return [replace(file, content=self._program(file, depth))]
-            is_named = bool(re.search(r"(?i)\.ipynb(?:\.json|\.txt)?$", name))
-            content = self._notebook(file, is_named, depth) if is_named or _is_json(start) else Content()
+            content = self._content(file, start, depth)
         except ValueError as error:
             content = Content(problem=str(error).rstrip("."))
         return [replace(file, content=content)]
+
+    def _content(self, file: File, start: bytes, depth: int) -> Content:
+        """Identify a file that is not a supported archive. Raises ValueError if it is unusable."""
+        name = file.parts[-1]
+        for magic, kind in UNSUPPORTED.items():
+            if start.startswith(magic):
+                raise ValueError(f"{kind} archives are not supported; unpack it and collect the folder")
+        if ARCHIVE_SUFFIX.search(name) and not _is_json(start):
+            raise ValueError("it is not a readable archive")
+
+        if may_be_program(name):
+            return self._program(file, depth)
+        has_notebook_name = bool(NOTEBOOK_SUFFIX.search(name))
+        if has_notebook_name or _is_json(start):
+            return self._notebook(file, depth, has_notebook_name=has_notebook_name)
+        return Content()
 
     def _program(self, file: File, depth: int) -> Content:
         """Copy a Python file to the scratch folder.
@@ -93,82 +119,94 @@ class Examiner:
         """
         data = file.read(FILE_BYTES_MAX + 1, True)
         if _is_json(data):  # a notebook that was saved under the wrong name
-            return self._notebook(file, False, depth)
-        self._count(len(data) * bool(depth))
-        copy = Path(mkdtemp(dir=self._scratch), "the file")
-        copy.write_bytes(data)
+            return self._notebook(file, depth, has_notebook_name=False)
+        if depth > 0:
+            self._add_to_unpacked(len(data))
+        copy = self._save_copy(data)
         self._add_to_total(len(data))
         return Content(program=copy)
 
+    def _save_copy(self, data: bytes) -> Path:
+        copy = Path(mkdtemp(dir=self._scratch), "the file")  # error messages quote this name
+        copy.write_bytes(data)
+        return copy
+
     def _add_to_total(self, size: int) -> None:
-        self._total += size
-        if self._total > download.TOTAL_BYTES_MAX:
+        self._total_bytes += size
+        if self._total_bytes > download.TOTAL_BYTES_MAX:
             raise CourseError(
                 f"The notebooks of the download unpack to more than {download.TOTAL_BYTES_MAX:,} bytes. "
                 "Nothing was collected."
             )
 
-    def _notebook(self, file: File, is_named: bool, depth: int) -> Content:
+    def _notebook(self, file: File, depth: int, *, has_notebook_name: bool) -> Content:
+        """Read a possible notebook. Without a notebook's name, it may also be a manifest or other JSON."""
         data = file.read()
-        self._count(len(data) * bool(depth))
-        if not is_named and is_manifest(data):
-            self._add_to_total(len(data))
-            return Content(manifest=data)
-        if not is_named and not re.search(rb'"(?:cell_type|nbformat)"\s*:', data.replace(b"\0", b"")):
-            return Content()
+        if depth > 0:
+            self._add_to_unpacked(len(data))
+        if not has_notebook_name:
+            if is_manifest(data):
+                self._add_to_total(len(data))
+                return Content(manifest=data)
+            if not NOTEBOOK_KEY.search(data.replace(b"\0", b"")):  # UTF-16 has zeros between the letters
+                return Content()
+
         self._add_to_total(len(data))
-        copy = Path(mkdtemp(dir=self._scratch), "the file")
-        copy.write_bytes(data)
+        copy = self._save_copy(data)
         cells = read_notebook(copy)
-        exercises = {id for cell in cells for id in (exercise_of(cell.id), *answered_in(cell.source)) if id}
-        return Content(copy, lab_in(cells), frozenset(exercises))
+        exercises: set[str | None] = set()
+        for cell in cells:
+            exercises.add(exercise_of(cell.id))
+            exercises.update(answered_in(cell.source))
+        return Content(copy, lab_in(cells), frozenset(filter(None, exercises)))
 
     def _members_of(self, file: File, depth: int) -> list[File]:
         """Examine an archive's members. Return [] if none is a notebook, as in a Word document."""
         if depth >= ARCHIVE_DEPTH_MAX:
             raise ValueError(f"it is an archive inside {ARCHIVE_DEPTH_MAX} others")
         data = file.read(ARCHIVE_BYTES_MAX)
-        self._count(len(data) * bool(depth))
+        if depth > 0:
+            self._add_to_unpacked(len(data))
         try:
-            members = list(islice(self._listed(data), ARCHIVE_FILES_MAX + 1))
+            members = list(islice(self._archive_entries(data), ARCHIVE_FILES_MAX + 1))
         except DAMAGE as error:
             raise ValueError("it is a damaged archive") from error
-        self._members += len(members)
-        if self._members > ARCHIVE_FILES_MAX:
+        self._member_count += len(members)
+        if self._member_count > ARCHIVE_FILES_MAX:
             raise _OverLimit(f"it is an archive of more than {ARCHIVE_FILES_MAX:,} files")
-        found = [
-            inner
-            for one in filter(None, members)
-            for inner in self._examined(
-                replace(file, parts=file.parts + one.parts, read=one.read, stream=None), depth + 1
-            )
-        ]
-        return [_detached(one) for one in found] if any(one.is_notebook for one in found) else []
 
-    def _listed(self, data: bytes) -> Iterator[File | None]:
+        examined = []
+        for entry in filter(None, members):
+            inner = replace(file, parts=file.parts + entry.parts, read=entry.read, stream=None)
+            examined += self._examined(inner, depth + 1)
+        if not any(inner.is_notebook for inner in examined):
+            return []
+        return [_detached(inner) for inner in examined]
+
+    def _archive_entries(self, data: bytes) -> Iterator[File | None]:
+        """Yield an archive's members. None is a skipped entry, which still counts towards the limit."""
         if data.startswith(b"PK"):
             yield from in_archive(zipfile.ZipFile(io.BytesIO(data)), Download())
             return
-        if opener := next(
-            (opener for magic, opener in DECOMPRESSORS.items() if data.startswith(magic)), None
-        ):
-            with opener(io.BytesIO(data)) as stream:
-                data = stream.read(ARCHIVE_BYTES_MAX + 1)
-            self._count(len(data))
-        if not _is_tar(data):
-            yield File((), partial(_read_bytes, memoryview(data)))
-            return
-        with tarfile.open(fileobj=io.BytesIO(data), mode="r:") as archive:
-            for entry in archive:
-                if entry.isreg() and not entry.issparse():
-                    view = memoryview(data)[entry.offset_data : entry.offset_data + entry.size]
-                    yield member(entry.name, partial(_read_bytes, view))
-                else:
-                    yield None if entry.isdir() else member(entry.name, partial(refuse, "it is a link"))
 
-    def _count(self, size: int) -> None:
-        self._unpacked += size
-        if self._unpacked > ARCHIVE_BYTES_MAX:
+        data = self._decompressed(data)
+        if _is_tar(data):
+            yield from _tar_entries(data)
+        else:  # a single compressed file, which has no name of its own
+            yield File((), partial(_read_bytes, memoryview(data)))
+
+    def _decompressed(self, data: bytes) -> bytes:
+        for magic, opener in DECOMPRESSORS.items():
+            if data.startswith(magic):
+                with opener(io.BytesIO(data)) as stream:
+                    unpacked: bytes = stream.read(ARCHIVE_BYTES_MAX + 1)
+                self._add_to_unpacked(len(unpacked))
+                return unpacked
+        return data
+
+    def _add_to_unpacked(self, size: int) -> None:
+        self._unpacked_bytes += size
+        if self._unpacked_bytes > ARCHIVE_BYTES_MAX:
             raise _OverLimit(f"it is an archive that unpacks to more than {ARCHIVE_BYTES_MAX:,} bytes")
 
 
@@ -185,27 +223,41 @@ def is_one_students(path: Path) -> bool:
         return path.is_file() and path.suffix.lower() != ".zip"
 
 
+def _tar_entries(data: bytes) -> Iterator[File | None]:
+    with tarfile.open(fileobj=io.BytesIO(data), mode="r:") as archive:
+        for entry in archive:
+            if entry.isreg() and not entry.issparse():
+                view = memoryview(data)[entry.offset_data : entry.offset_data + entry.size]
+                yield member(entry.name, partial(_read_bytes, view))
+            elif entry.isdir():
+                yield None
+            else:
+                yield member(entry.name, partial(refuse, "it is a link"))
+
+
 def _detached(file: File) -> File:
     """Return a copy of `file` that holds no reference to its archive. Small metadata files stay readable."""
     if file.is_notebook or not file.parts[-1].endswith((".txt", ".yml")):
         return replace(file, read=partial(refuse, "it has been examined"))
     try:
-        return replace(file, read=partial(_read_bytes, memoryview(file.read(4 * START_BYTES))))
+        data = memoryview(file.read(METADATA_BYTES_MAX))
+        return replace(file, read=partial(_read_bytes, data))
     except ValueError as error:
         return replace(file, read=partial(refuse, f"{error} inside another archive"))
 
 
-def _read_bytes(data: memoryview, limit: int = NOTEBOOK_BYTES_MAX, is_start: bool = False) -> bytes:
-    require_size(0 if is_start else len(data), limit)
+def _read_bytes(data: memoryview, limit: int = NOTEBOOK_BYTES_MAX, truncate: bool = False) -> bytes:
+    if not truncate:
+        require_size(len(data), limit)
     return bytes(data[:limit])
 
 
 def _is_archive(start: bytes) -> bool:
-    return start.startswith((b"PK\3\4", b"PK\5\6", *DECOMPRESSORS)) or _is_tar(start)
+    return start.startswith((*ZIP_MAGIC, *DECOMPRESSORS)) or _is_tar(start)
 
 
 def _is_tar(start: bytes) -> bool:
-    return start[257:262] == b"ustar" and not _is_json(start[:START_BYTES])
+    return start.startswith(TAR_MAGIC, TAR_MAGIC_OFFSET) and not _is_json(start[:START_BYTES])
 
 
 def _is_json(start: bytes) -> bool:

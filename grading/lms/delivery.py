@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import shutil
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import count
 from pathlib import Path
@@ -22,6 +23,7 @@ from grading.content.course import CourseLab
 from grading.lms.uploads import joined, listed
 
 PREVIOUS = ".previous"
+"""The subfolder of a student's folder that holds the backups of replaced submissions."""
 TIME = "timestamp.txt"
 
 
@@ -51,35 +53,36 @@ class Delivery:
 
         Raises ValueError if the existing submission is newer.
         """
-        outcome = "new"
-        if self.folder.exists():
-            if _contents(self.folder) == _contents(self.staged):
-                return self._leave_unchanged()
-            old = self._read(self.folder)
-            self._keep_other_notebooks(old)
-            new = self._read(self.staged)
-            is_same = answers_digest(old) == answers_digest(new)
-            self._inherit(old, self._graded_digest(old) == self._graded_digest(new))
-            if _contents(self.folder) == _contents(self.staged):
-                return self._leave_unchanged()
-            if not self.is_correction and self._is_outdated(old, is_same):
-                raise ValueError(f"{self.folder.parent.name} already has a later submission")
-            backups = (self.folder.parent / PREVIOUS / f"{self.lab.name}-{n}" for n in count(1))
-            backup = next(path for path in backups if not path.exists())
-            backup.parent.mkdir(exist_ok=True)
-            self.folder.rename(backup)
-            outcome = "replaced"
-        self.folder.parent.mkdir(exist_ok=True)
-        origin_path(self.staged).replace(origin_path(self.folder))
-        self.staged.rename(self.folder)
-        return outcome
+        if not self.folder.exists():
+            self._move_into_place()
+            return "new"
+        if _contents(self.folder) == _contents(self.staged):
+            return self._leave_unchanged()
+
+        old = self._read(self.folder)
+        self._keep_other_notebooks(old)
+        new = self._read(self.staged)
+        has_same_answers = answers_digest(old) == answers_digest(new)
+        has_same_graded_answers = self._graded_digest(old) == self._graded_digest(new)
+        self._inherit(old, has_same_graded_answers)
+        # The notebooks and metadata that were just copied may have been the only difference.
+        if _contents(self.folder) == _contents(self.staged):
+            return self._leave_unchanged()
+
+        if not self.is_correction and self._is_outdated(old, has_same_answers):
+            raise ValueError(f"{self.folder.parent.name} already has a later submission")
+        self._back_up()
+        self._move_into_place()
+        return "replaced"
 
     def note_unreadable(self) -> None:
         """Warn in the existing submission's metadata that a newer upload had no usable notebook."""
-        old, new = self._read(self.folder), self._read(self.staged)
-        backups = (self.folder.parent / PREVIOUS).glob(f"{self.lab.name}-*")
-        was_replaced = not new.origin.upload_number and not all(map(notebook_files, backups))
-        if self._is_outdated(old, is_same=False):
+        old = self._read(self.folder)
+        new = self._read(self.staged)
+        # Without an upload number, a backup that has no notebook is taken to be this upload, seen again.
+        was_replaced = not new.origin.upload_number and not all(map(notebook_files, self._backups()))
+
+        if self._is_outdated(old, has_same_answers=False):
             return
         if not old.notebooks:
             write_origin(self.folder, replace(old.origin, uncollected=new.origin.uncollected))
@@ -92,9 +95,24 @@ class Delivery:
 
     def _leave_unchanged(self) -> str:
         """Keep the submission and its time, but take over any new local results."""
-        for notebook in notebook_files(self.folder) if (manifests := manifests_in(self.staged)) else ():
-            save_manifest(manifests.values(), notebook)
+        if manifests := manifests_in(self.staged):
+            for notebook in notebook_files(self.folder):
+                save_manifest(manifests.values(), notebook)
         return "unchanged"
+
+    def _move_into_place(self) -> None:
+        self.folder.parent.mkdir(exist_ok=True)
+        origin_path(self.staged).replace(origin_path(self.folder))
+        self.staged.rename(self.folder)
+
+    def _back_up(self) -> None:
+        paths = (self.folder.parent / PREVIOUS / f"{self.lab.name}-{number}" for number in count(1))
+        backup = next(path for path in paths if not path.exists())
+        backup.parent.mkdir(exist_ok=True)
+        self.folder.rename(backup)
+
+    def _backups(self) -> Iterator[Path]:
+        return (self.folder.parent / PREVIOUS).glob(f"{self.lab.name}-*")
 
     def _read(self, folder: Path) -> Submission:
         return read_submission(Location("", self.lab.name, self.lab.id, folder), self.lab)
@@ -108,72 +126,76 @@ class Delivery:
 
     def _keep_other_notebooks(self, old: Submission) -> None:
         """Copy each notebook from the `old` submission, unless the student has resubmitted that notebook."""
-        present = {one.number for one in self._read(self.staged).notebooks}
-        kept = [one.path for one in old.notebooks if one.number not in present]
-        for path in kept:
-            names = (self.staged / f"{path.stem}{' (earlier)' * n}.ipynb" for n in count())
-            copy = next(name for name in names if not name.exists())
+        resubmitted = {notebook.number for notebook in self._read(self.staged).notebooks}
+        missing = [notebook.path for notebook in old.notebooks if notebook.number not in resubmitted]
+        for path in missing:
+            copy = self.staged / f"{path.stem}.ipynb"
+            while copy.exists():
+                copy = copy.with_stem(f"{copy.stem} (earlier)")
             shutil.copyfile(path, copy)
             save_manifest(manifests_in(path.parent).values(), copy)
-        if kept:
+        if missing:
             origin = read_origin(self.staged)
             note = "the latest submission lacks some notebooks, so these were taken from the one before"
             write_origin(self.staged, replace(origin, notes="; ".join(filter(None, [origin.notes, note]))))
 
-    def _inherit(self, old: Submission, is_same: bool) -> None:
+    def _inherit(self, old: Submission, has_same_answers: bool) -> None:
         """Copy the student's identifiers from the `old` submission to the staged one.
 
         A staged submission without a reliable time also inherits the old time in two cases: the answers are
-        unchanged (`is_same`), or the submission is an instructor's correction.
+        unchanged (`has_same_answers`), or the submission is an instructor's correction.
         """
-        new, before = self._read(self.staged), old.origin
-        history = "" if self.is_correction else before.history_notes if is_same else self._compared(old, new)
-        known = new.origin if new.origin.known_as else before
-        origin = replace(
-            new.origin if new.origin.service else before,
-            name=(known.name if known.known_as else "") or new.origin.name or before.name,
-            email=new.origin.email or before.email,
-            known_as=known.known_as,
-            section=new.origin.section or before.section,
-            notes=new.origin.notes,
-            time_notes=new.origin.time_notes,
-            history_notes=history,
-            due=new.origin.due or before.due,
-            uncollected="",
-        )
-        has_time = (self.staged / TIME).exists() and not self.is_home
-        if not has_time and (is_same or self.is_correction):
-            if (self.folder / TIME).is_file():
+        new = self._read(self.staged)
+        origin = _merged_origin(old.origin, new.origin)
+        origin = replace(origin, history_notes=self._history_notes(old, new, has_same_answers))
+
+        has_reliable_time = (self.staged / TIME).exists() and not self.is_home
+        if not has_reliable_time and (has_same_answers or self.is_correction):
+            has_old_time = (self.folder / TIME).is_file()
+            if has_old_time:
                 shutil.copyfile(self.folder / TIME, self.staged / TIME)
-            if (self.folder / TIME).is_file() or not self.has_times:
-                has_new_doubt = self.has_times and origin.time_notes
-                origin = origin if has_new_doubt else replace(origin, time_notes=before.time_notes)
+            # With a times file, the old warnings remain only if the old time does and there are no new ones.
+            if not self.has_times or (has_old_time and not origin.time_notes):
+                origin = replace(origin, time_notes=old.origin.time_notes)
         write_origin(self.staged, origin)
 
-    def _compared(self, old: Submission, new: Submission) -> str:
-        """Return warnings about replacing `old` with `new`, which has different answers."""
+    def _history_notes(self, old: Submission, new: Submission, has_same_answers: bool) -> str:
+        """Return the warnings about replacing `old` with `new`."""
+        if self.is_correction:
+            return ""
+        if has_same_answers:
+            return old.origin.history_notes
+
         notes = []
-        if lost := sorted(_answered(old) - _answered(new)):
+        if lost := sorted(_answered_exercises(old) - _answered_exercises(new)):
             notes.append(f"the submission that it replaced answers {listed(lost)}, and this one does not")
         if old.notebooks and new.handed_in and new.handed_in == old.handed_in:
             notes.append("its answers have changed, but its time has not; is the times file current?")
         return joined(notes)
 
-    def _is_outdated(self, old: Submission, is_same: bool) -> bool:
+    def _is_outdated(self, old: Submission, has_same_answers: bool) -> bool:
         """Return True if the staged submission is older than `old`, the one already collected."""
         new = self._read(self.staged)
-        if new.origin.upload_number != old.origin.upload_number and new.origin.upload_number:
+        # Canvas numbers its uploads in increasing order.
+        if new.origin.upload_number and new.origin.upload_number != old.origin.upload_number:
             return new.origin.upload_number < old.origin.upload_number
-        if (is_same and self._documents(old) == self._documents(new)) or not old.notebooks:
+
+        is_same_work = has_same_answers and self._documents(old) == self._documents(new)
+        if is_same_work or not old.notebooks:
             return False
         if new.handed_in and old.handed_in and new.handed_in != old.handed_in:
             return new.handed_in < old.handed_in
-        backups = map(self._read, (self.folder.parent / PREVIOUS).glob(f"{self.lab.name}-*"))
-        earlier = [(answers_digest(one), self._documents(one)) for one in backups]
-        return (answers_digest(new), self._documents(new)) in earlier
+        return self._matches_a_backup(new)
+
+    def _matches_a_backup(self, submission: Submission) -> bool:
+        """Return True if the same work was collected before, and has been replaced since."""
+        backups = map(self._read, self._backups())
+        replaced_work = [(answers_digest(backup), self._documents(backup)) for backup in backups]
+        return (answers_digest(submission), self._documents(submission)) in replaced_work
 
     def _documents(self, submission: Submission) -> set[str]:
-        return {text for one in submission.notebooks for text in own_documents(self.lab, one)}
+        """Return the prose that the student wrote, such as a project's design document."""
+        return {text for notebook in submission.notebooks for text in own_documents(self.lab, notebook)}
 
 
 def write_origin(folder: Path, origin: Origin) -> None:
@@ -181,10 +203,29 @@ def write_origin(folder: Path, origin: Origin) -> None:
     origin_path(folder).write_text(json.dumps(origin.encoded()), encoding="utf-8")
 
 
-def _answered(submission: Submission) -> set[str]:
-    return {exercise for one in submission.notebooks for exercise, _ in one.content.written}
+def _merged_origin(old: Origin, new: Origin) -> Origin:
+    """Return the `new` metadata, with any identifiers that only the `old` submission has."""
+    # A name that comes with further identifiers, as from a roster, is preferred.
+    identified = new if new.known_as else old
+    preferred_name = identified.name if identified.known_as else ""
+    return replace(
+        new if new.service else old,
+        name=preferred_name or new.name or old.name,
+        email=new.email or old.email,
+        known_as=identified.known_as,
+        section=new.section or old.section,
+        notes=new.notes,
+        time_notes=new.time_notes,
+        due=new.due or old.due,
+        uncollected="",
+    )
+
+
+def _answered_exercises(submission: Submission) -> set[str]:
+    return {exercise for notebook in submission.notebooks for exercise, _ in notebook.content.written}
 
 
 def _contents(folder: Path) -> list[bytes]:
+    """Return the contents of a submission's files, regardless of their names and without local results."""
     paths = set(fingerprints.submitted_files(folder)).difference(manifests_in(folder))
     return sorted(map(fingerprints.content_of, paths))

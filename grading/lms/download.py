@@ -1,6 +1,9 @@
 """List the files in a download of submissions, which is a zip archive or a folder.
 
 To prevent path traversal, archive members are read into memory, never extracted to their stored paths.
+
+A folder may hold the students' home directories, as on a JupyterHub. Then only the lab files in each copy of
+the course are listed, and the time when a file was last written serves as its submission time.
 """
 
 from __future__ import annotations
@@ -33,6 +36,8 @@ COURSE_DEPTH_MAX = 3
 UTF8_NAMES = 0x800
 """The flag bit indicating that a zip entry's name is encoded in UTF-8 (APPNOTE.TXT, 4.4.4)."""
 LOGIN_FILES = (".bashrc", ".bash_profile", ".profile", ".zshrc")
+HOMES_FOLDER = re.compile(r"(?i)homes?\d*|users")
+"""Matches the usual names of a folder that contains home directories."""
 
 
 @contextmanager
@@ -44,9 +49,10 @@ def open_download(source: Path, *, without: Path | None = None) -> Iterator[Down
     download = Download()
     if source.is_dir():
         listing = _Listing(download, without.resolve() if without else None)
-        download.files = _limited(source, listing.files(source.resolve()))
+        download.files = _sorted_within_limit(source, listing.files(source.resolve()))
         yield download
         return
+
     if not source.is_file():
         raise CourseError(f"{source} is not a zip archive, a folder or a notebook.")
     try:
@@ -54,10 +60,11 @@ def open_download(source: Path, *, without: Path | None = None) -> Iterator[Down
     except (zipfile.BadZipFile, OSError, ValueError, NotImplementedError) as error:
         raise CourseError(f"{source} is not a readable zip archive ({error}). Download it again.") from None
     with archive:
-        download.files = _limited(source, in_archive(archive, download))
-        tops = {parts[0] for entry in archive.infolist() if (parts := split(_entry_name(entry)))}
-        empty = sorted(tops - {file.parts[0] for file in download.files})
-        download.problems += [_empty(name) for name in empty if not is_ignored(name)]
+        download.files = _sorted_within_limit(source, in_archive(archive, download))
+        paths = (split(_entry_name(entry)) for entry in archive.infolist())
+        top_level_names = {parts[0] for parts in paths if parts}
+        empty = sorted(top_level_names - {file.parts[0] for file in download.files})
+        download.problems += [_empty_folder_problem(name) for name in empty if not is_ignored(name)]
         yield download
 
 
@@ -79,23 +86,25 @@ def in_archive(archive: zipfile.ZipFile, download: Download) -> Iterator[File]:
     Hidden and tool-generated files are skipped and counted in ``download.ignored``.
     """
     for entry in archive.infolist():
-        if not entry.filename.endswith(("/", "\\")):
-            file = member(_entry_name(entry), partial(_read_entry, archive, entry))
-            download.ignored += file is None
-            if file:
-                yield replace(file, stream=partial(_open_entry, archive, entry))
+        if entry.filename.endswith(("/", "\\")):
+            continue
+        file = member(_entry_name(entry), partial(_read_entry, archive, entry))
+        if file is None:
+            download.ignored += 1
+        else:
+            yield replace(file, stream=partial(_open_entry, archive, entry))
 
 
-def _limited(source: Path, files: Iterable[File]) -> list[File]:
-    found = []
+def _sorted_within_limit(source: Path, files: Iterable[File]) -> list[File]:
+    accepted = []
     for file in files:
-        found.append(file)
-        if len(found) > FILES_MAX:
+        accepted.append(file)
+        if len(accepted) > FILES_MAX:
             raise CourseError(f"{source} has more than {FILES_MAX:,} files. Nothing was collected.")
-    return sorted(found, key=lambda file: file.parts)
+    return sorted(accepted, key=lambda file: file.parts)
 
 
-def _empty(name: str) -> str:
+def _empty_folder_problem(name: str) -> str:
     return f"{name}/ was not collected: it is empty, or has only hidden files"
 
 
@@ -108,15 +117,16 @@ def _entry_name(entry: zipfile.ZipInfo) -> str:
 
 
 def _read_entry(
-    archive: zipfile.ZipFile, entry: zipfile.ZipInfo, limit: int = NOTEBOOK_BYTES_MAX, is_start: bool = False
+    archive: zipfile.ZipFile, entry: zipfile.ZipInfo, limit: int = NOTEBOOK_BYTES_MAX, truncate: bool = False
 ) -> bytes:
-    with _open_entry(archive, entry, None if is_start else limit) as file:
-        return file.read(limit if is_start else entry.file_size + 1)
+    with _open_entry(archive, entry, None if truncate else limit) as file:
+        return file.read(limit if truncate else entry.file_size + 1)
 
 
 @contextmanager
 def _open_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, limit: int | None) -> Iterator[IO[bytes]]:
-    if stat.S_ISLNK(entry.external_attr >> 16):
+    unix_mode = entry.external_attr >> 16
+    if stat.S_ISLNK(unix_mode):
         raise ValueError("it is a link")
     # Guard against zip bombs: zipfile limits the output of each read only for these two compression methods.
     if entry.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
@@ -140,33 +150,52 @@ class _Listing:
     skipped: Path | None
 
     def files(self, source: Path) -> Iterator[File]:
-        courses = {path: _courses(path) for path in _subfolders(source) if path != self.skipped}
-        is_named_home = bool(re.fullmatch(r"(?i)homes?\d*|users", source.name))
+        courses = {path: _course_copies(path) for path in _subfolders(source) if path != self.skipped}
+        may_be_copied_homes = all(_has_course_as_child(path, copies) for path, copies in courses.items())
         try:
             children = self._children(source)
         except OSError as error:
             raise CourseError(f"{source} cannot be read: {error.strerror}.") from error
+
         for path in children:
-            has_login = path in courses and any(os.path.lexists(path / name) for name in LOGIN_FILES)
-            has_owner = path in courses and path.lstat().st_uid != source.lstat().st_uid
-            if has_login or (_looks_like_home(path, courses.get(path, [])) and (is_named_home or has_owner)):
-                found = list(_in_home(path, courses[path]))
-                problem = f"{path.name}/ was not collected: this home directory has no course notebooks"
+            if path in courses and _is_home(path, courses[path]):
+                yield from self._home_files(path, courses[path])
             else:
-                found, problem = _limited(source, self._walk(path, (normal(path.name),))), _empty(path.name)
-                is_one_course = len({file.parts[1:2] for file in found if file.parts[1:]}) == 1
-                if is_one_course and courses.get(path) and all(map(_is_directly_in, courses.items())):
-                    found = [_as_if_in_home(file, source) for file in found]
-            self.download.problems += [problem] * (not found)
-            yield from found
+                yield from self._all_files(path, may_be_copied_homes and path in courses)
+
+    def _home_files(self, home: Path, courses: list[Path]) -> list[File]:
+        files = list(_in_home(home, courses))
+        if not files:
+            problem = f"{home.name}/ was not collected: this home directory has no course notebooks"
+            self.download.problems.append(problem)
+        return files
+
+    def _all_files(self, path: Path, may_be_copied_home: bool) -> list[File]:
+        """List a top-level file or folder of the download."""
+        source = path.parent
+        files = _sorted_within_limit(source, self._walk(path, (normal(path.name),)))
+        if not files:
+            self.download.problems.append(_empty_folder_problem(path.name))
+
+        child_names = {file.parts[1] for file in files if len(file.parts) > 1}
+        if may_be_copied_home and len(child_names) == 1:  # the folder holds nothing but the course
+            return [_as_if_in_home(file, source) for file in files]
+        return files
 
     def _children(self, folder: Path) -> list[Path]:
-        children = sorted(path for path in folder.iterdir() if path != self.skipped)
-        for path in (path for path in children if is_ignored(path.name)):
-            self.download.ignored += sum(len(names) for *_, names in os.walk(path)) if _is_folder(path) else 1
-        return [path for path in children if not is_ignored(path.name)]
+        """Return a folder's visible entries, and count the files in the ignored ones."""
+        visible = []
+        for path in sorted(folder.iterdir()):
+            if path == self.skipped:
+                continue
+            if is_ignored(path.name):
+                self.download.ignored += _file_count(path)
+            else:
+                visible.append(path)
+        return visible
 
     def _walk(self, path: Path, parts: tuple[str, ...]) -> Iterator[File]:
+        """Yield the files at or below `path`. A folder that cannot be listed gives an unreadable "*"."""
         if not _is_folder(path):
             yield File(parts, partial(_read_file, path, None), stream=partial(_open_file, path, None))
         elif len(parts) >= DEPTH_MAX:
@@ -181,11 +210,25 @@ class _Listing:
                 yield from self._walk(child, (*parts, normal(child.name)))
 
 
-def _courses(folder: Path, depth: int = COURSE_DEPTH_MAX) -> list[Path]:
+def _course_copies(folder: Path, depth: int = COURSE_DEPTH_MAX) -> list[Path]:
     """Return the copies of the course that are at most `depth` levels below `folder`."""
-    if os.path.exists(folder / ".labkit") and _is_folder(folder / "labs") and depth < COURSE_DEPTH_MAX:
+    is_course = os.path.exists(folder / ".labkit") and _is_folder(folder / "labs")
+    is_starting_folder = depth == COURSE_DEPTH_MAX
+    if is_course and not is_starting_folder:
         return [folder]
-    return [course for inner in _subfolders(folder) for course in _courses(inner, depth - 1)] if depth else []
+    if depth == 0:
+        return []
+    return [course for inner in _subfolders(folder) for course in _course_copies(inner, depth - 1)]
+
+
+def _is_home(folder: Path, courses: list[Path]) -> bool:
+    """Return True if a folder with these copies of the course is a user's home directory."""
+    has_login_files = any(os.path.lexists(folder / name) for name in LOGIN_FILES)
+    has_own_user = folder.lstat().st_uid != folder.parent.lstat().st_uid
+    is_among_homes = bool(HOMES_FOLDER.fullmatch(folder.parent.name))
+    if has_login_files:
+        return True
+    return _looks_like_home(folder, courses) and (is_among_homes or has_own_user)
 
 
 def _looks_like_home(folder: Path, courses: list[Path]) -> bool:
@@ -194,21 +237,22 @@ def _looks_like_home(folder: Path, courses: list[Path]) -> bool:
     A folder qualifies if it contains exactly one copy of the course, or has a copy as a direct child. Several
     copies at deeper levels suggest that the folder holds the work of a whole class.
     """
-    return len(courses) == 1 or _is_directly_in((folder, courses))
+    return len(courses) == 1 or _has_course_as_child(folder, courses)
 
 
-def _is_directly_in(entry: tuple[Path, list[Path]]) -> bool:
-    folder, courses = entry
+def _has_course_as_child(folder: Path, courses: list[Path]) -> bool:
     return any(course.parent == folder for course in courses)
 
 
 def _in_home(home: Path, courses: Iterable[Path]) -> Iterator[File]:
     """Yield the files ``COURSE/labs/NN_name/*.ipynb`` and a project's ``*.py``, and nothing else."""
-    for lab in (lab for course in courses for lab in _subfolders(course / "labs")):
-        programs = python_files(lab) if os.path.lexists(lab / PROJECT_FILE) else []
-        for path in [*sorted(lab.glob("[!.]*.ipynb")), *programs]:
-            read = partial(_read_file, path, home.lstat().st_uid)
-            yield File(path.relative_to(home.parent).parts, read, _changed(path))
+    for course in courses:
+        for lab in _subfolders(course / "labs"):
+            programs = python_files(lab) if os.path.lexists(lab / PROJECT_FILE) else []
+            notebooks = sorted(lab.glob("[!.]*.ipynb"))
+            for path in [*notebooks, *programs]:
+                read = partial(_read_file, path, home.lstat().st_uid)
+                yield File(path.relative_to(home.parent).parts, read, _changed(path))
 
 
 def _as_if_in_home(file: File, source: Path) -> File:
@@ -229,6 +273,12 @@ def _is_folder(path: Path) -> bool:
     return os.path.isdir(path) and not os.path.islink(path)
 
 
+def _file_count(path: Path) -> int:
+    if not _is_folder(path):
+        return 1
+    return sum(len(file_names) for _, _, file_names in os.walk(path))
+
+
 def _subfolders(folder: Path) -> list[Path]:
     try:
         return sorted(path for path in folder.iterdir() if not is_ignored(path.name) and _is_folder(path))
@@ -237,14 +287,15 @@ def _subfolders(folder: Path) -> list[Path]:
 
 
 def _read_file(
-    path: Path, owner: int | None, limit: int = NOTEBOOK_BYTES_MAX, is_start: bool = False
+    path: Path, owner: int | None, limit: int = NOTEBOOK_BYTES_MAX, truncate: bool = False
 ) -> bytes:
-    with _open_file(path, owner, None if is_start else limit) as file:
+    with _open_file(path, owner, None if truncate else limit) as file:
         return file.read(min(os.fstat(file.fileno()).st_size, limit))
 
 
 @contextmanager
 def _open_file(path: Path, owner: int | None, limit: int | None) -> Iterator[IO[bytes]]:
+    """Open a regular file, or raise ValueError. `owner` is the required user ID, and `limit` is in bytes."""
     # The file may be replaced with a link or a named pipe at any moment. Windows lacks these flags.
     no_race = getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_NONBLOCK", 0)
     try:

@@ -1,6 +1,7 @@
 """Match grade records to gradebook rows, and report changed or omitted grades.
 
 A record holds one student's results for one lab. The gradebook comes from a learning management system (LMS).
+An *item* is a part of a lab that is marked by hand. It has its own records, which have the key "item".
 """
 
 from __future__ import annotations
@@ -31,16 +32,23 @@ class Export:
     without_submission: list[Record] = field(default_factory=list)
     """Records of manually awarded points for students who have no submission for the lab."""
     keep_existing: bool = False
+    """If True, a grade that is already in the gradebook is never replaced."""
 
     def usable(self, records: Iterable[Record]) -> list[Record]:
         """Return the records that can be exported, and report those where the grader itself failed."""
-        records = list(records)
-        failed = (record for record in records if record.get("failed"))
-        self.problems += [f"{label(record)}: the grader failed; run grade again" for record in failed]
-        usable = [record for record in records if not record.get("failed")]
-        if flagged := [label(record) for record in usable if record["flags"]]:
+        usable = []
+        for record in records:
+            if record.get("failed"):
+                self.problems.append(f"{label(record)}: the grader failed; run grade again")
+            else:
+                usable.append(record)
+
+        flagged = [label(record) for record in usable if record["flags"]]
+        if flagged:
             self.notes.append(f"Review the flags before you release these grades: {'; '.join(flagged)}")
-        for lab, groups in differing([one for one in usable if one["questions"]], lambda one: one["budget"]):
+
+        autograded = [record for record in usable if record["questions"]]
+        for lab, groups in differing(autograded, lambda record: record["budget"]):
             self.notes.append(f"Warning: lab {lab} was graded with different budgets: {groups}.")
         return usable
 
@@ -50,12 +58,14 @@ class Export:
         A student with no submission may still have manually awarded points. Exporting those points requires a
         roster, so they are reported in `problems` instead.
         """
-        for record in self._manual(records):
+        for record in self._manual_records(records):
             self.problems.append(
                 f"the adjustment of {label(record)}: there is no submission; "
                 "correct the name, or create the student's folder and run grade --lab"
             )
-        for record in (record for record in records if "excused" in record):
+
+        excused = [record for record in records if "excused" in record]
+        for record in excused:
             self.notes.append(
                 f"! {record['student']} is excused from {record['item']}. This format cannot say so, and has "
                 "no grade for it. Excuse the student in your gradebook."
@@ -80,16 +90,19 @@ class Export:
                 self.notes.append(f"{label(record)} is Canvas's Test Student, and was left out.")
             else:
                 self.problems.append(f"{label(record)}: {_mismatch(match, roster)}")
+
         matched = {}
-        for at, found in candidates.items():
-            if len(found) > 1:
-                self.problems.append(
-                    f"{' and '.join(map(label, found))}: the same row in {roster.table.name}; "
-                    "remove one with grade --forget"
-                )
+        for row, row_records in candidates.items():
+            if len(row_records) == 1:
+                matched[row] = row_records[0]
             else:
-                matched[at] = found[0]
-        return matched | self._match_manual(list(self._manual(records)), matches.values(), roster)
+                labels = " and ".join(map(label, row_records))
+                self.problems.append(
+                    f"{labels}: the same row in {roster.table.name}; remove one with grade --forget"
+                )
+
+        manual = list(self._manual_records(records))
+        return matched | self._match_manual(manual, matches.values(), roster)
 
     def new_grade(self, record: Record, name: str, existing: str, maximum: float | None) -> float | None:
         """Return the grade to write, or None to keep the `existing` one. Add a note if the two differ."""
@@ -103,22 +116,28 @@ class Export:
         old = number(existing)
         if existing in ("", "-") or (old is not None and points_text(old) == new):
             return True
-        where, was = f"{name}, {subject_of(record)}", existing if old is None else f"{old:g}"
+
+        student_and_subject = f"{name}, {subject_of(record)}"
+        old_text = existing if old is None else f"{old:g}"
         if self.keep_existing:
-            self.notes.append(f"Kept the existing grade of {where}: {was}, not {new}")
+            self.notes.append(f"Kept the existing grade of {student_and_subject}: {old_text}, not {new}")
             return False
-        self.notes.append(f"Changed the existing grade of {where}: {was} -> {new}")
+        self.notes.append(f"Changed the existing grade of {student_and_subject}: {old_text} -> {new}")
         return True
 
     def score(self, record: Record, maximum: float | None) -> float:
         """Return the final score, scaled to `maximum`, the assignment's maximum points in the LMS."""
         if not maximum or maximum == record["max_score"]:
             return final_score(record)
-        note = f"Lab {lab_of(record)} was scaled from {record['max_score']:g} to {maximum:g} points."
-        self.notes += [note] * (note not in self.notes)
+
+        self._note_once(
+            f"Lab {lab_of(record)} was scaled from {record['max_score']:g} to {maximum:g} points."
+        )
         for name, item in record.get("items", {}).items():
-            note = f"! {item['title']} is also out of {maximum:g}. If you meant it, add --item {name}."
-            self.notes += [note] * (item["max"] == maximum and note not in self.notes)
+            if item["max"] == maximum:
+                self._note_once(
+                    f"! {item['title']} is also out of {maximum:g}. If you meant it, add --item {name}."
+                )
         return final_score(record) * maximum / record["max_score"]
 
     def fits(self, record: Record, maximum: float | None) -> bool:
@@ -129,18 +148,26 @@ class Export:
             f"{record['item']}: its maximum is {record['max_score']:g}, but {maximum:g} in the gradebook; "
             "change it there, and download the file again"
         )
-        self.problems += [problem] * (problem not in self.problems)
+        if problem not in self.problems:
+            self.problems.append(problem)
         return False
 
     def note_missing(self, roster: Roster, matched: dict[int, Record], lab: str, item: str = "") -> None:
         """Add a note that lists the students who have no new grade for a lab, or for one of its items."""
-        graded = {at for at, record in matched.items() if has_grade(record) or "excused" in record}
-        if names := [roster.name(row) for at, row in enumerate(roster.rows) if at not in graded]:
-            self.notes.append(f"No grade for {item or f'lab {lab}'}, so left unchanged: {'; '.join(names)}")
+        graded = {index for index, record in matched.items() if has_grade(record) or "excused" in record}
+        names = [roster.name(row) for index, row in enumerate(roster.rows) if index not in graded]
+        if names:
+            subject = item or f"lab {lab}"
+            self.notes.append(f"No grade for {subject}, so left unchanged: {'; '.join(names)}")
 
-    def _manual(self, records: Sequence[Record]) -> Iterator[Record]:
+    def _note_once(self, note: str) -> None:
+        if note not in self.notes:
+            self.notes.append(note)
+
+    def _manual_records(self, records: Sequence[Record]) -> Iterator[Record]:
+        """Yield the manually awarded points of students without a submission, for the labs in `records`."""
         labs = {lab_of(record) for record in records if "item" not in record}
-        return (one for one in self.without_submission if lab_of(one) in labs and has_grade(one))
+        return (record for record in self.without_submission if lab_of(record) in labs and has_grade(record))
 
     def _match_manual(
         self, manual: Sequence[Record], others: Iterable[Match], roster: Roster
@@ -149,21 +176,26 @@ class Export:
 
         A row is used only if no other record could belong to it.
         """
-        matches, matched = match_class(manual, roster), {}
-        claims = Counter(at for match in (*others, *matches.values()) for at in match.rows)
+        matches = match_class(manual, roster)
+        claims_by_row: Counter[int] = Counter()
+        for match in (*others, *matches.values()):
+            claims_by_row.update(match.rows)
+
+        matched = {}
         for record in manual:
-            what, match = f"the adjustment of {label(record)}", matches[label(record)]
+            adjustment = f"the adjustment of {label(record)}"
+            match = matches[label(record)]
             if match.row is None or match.doubt:
-                self.problems.append(f"{what}: no submission, and {_mismatch(match, roster)}")
+                self.problems.append(f"{adjustment}: no submission, and {_mismatch(match, roster)}")
                 continue
             name = roster.name(roster.rows[match.row])
-            if claims[match.row] > 1:
+            if claims_by_row[match.row] > 1:
                 self.problems.append(
-                    f"{what}: {name} is graded under another name; use the student_id in summary.csv"
+                    f"{adjustment}: {name} is graded under another name; use the student_id in summary.csv"
                 )
             else:
                 matched[match.row] = record
-                self.notes.append(f"{name} has no submission, and gets only {what}.")
+                self.notes.append(f"{name} has no submission, and gets only {adjustment}.")
                 self.notes += [f"! {name}: {flag}" for flag in record["flags"]]
         return matched
 
@@ -172,9 +204,9 @@ def match_class(records: Sequence[Record], roster: Roster) -> dict[str, Match]:
     """Return each record's roster match, keyed by "student/assignment". Labs are matched separately."""
     matches: dict[str, Match] = {}
     for lab in sorted(set(map(lab_of, records))):
-        own = [record for record in records if lab_of(record) == lab]
-        found = roster.match([(record["student"], _origin(record)) for record in own])
-        matches |= zip(map(label, own), found, strict=True)
+        lab_records = [record for record in records if lab_of(record) == lab]
+        lab_matches = roster.match([(record["student"], _origin(record)) for record in lab_records])
+        matches |= zip(map(label, lab_records), lab_matches, strict=True)
     return matches
 
 
@@ -193,5 +225,5 @@ def _is_test_student(record: Record, roster: Roster) -> bool:
     Both the submitter's name and the roster are checked, because a gradebook may omit that account.
     """
     origin = _origin(record)
-    is_named_so = origin.service == "canvas" and heading_key(origin.name) in CANVAS_TEST_STUDENT
-    return is_named_so or roster.is_test_student(record["student"], origin)
+    has_test_name = origin.service == "canvas" and heading_key(origin.name) in CANVAS_TEST_STUDENT
+    return has_test_name or roster.is_test_student(record["student"], origin)

@@ -86,7 +86,9 @@ def member(name: str, read: Callable[..., bytes]) -> File | None:
     parts = split(name)
     if ".." in parts or name.startswith(("/", "\\")):
         return File(parts or ("_",), partial(refuse, "its path leads outside the archive"))
-    return File(parts, read) if parts and not any(map(is_ignored, parts)) else None
+    if not parts or any(map(is_ignored, parts)):
+        return None
+    return File(parts, read)
 
 
 def split(name: str) -> tuple[str, ...]:

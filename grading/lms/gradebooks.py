@@ -1,4 +1,9 @@
-"""Fill in a Canvas gradebook or a Moodle grading worksheet, and write nbgrader's CSV."""
+"""Fill in a Canvas gradebook or a Moodle grading worksheet, and write nbgrader's CSV.
+
+A *record* holds one student's results for one *subject*. A subject is a lab, or an *item* of a lab that is
+marked by hand, such as a report. Each function returns an ``Export``: the rows to write, and notes for the
+instructor. A note that starts with "!" needs their attention.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +11,6 @@ import html
 import re
 from collections.abc import Sequence
 from datetime import datetime
-from itertools import product
 
 from grading.classroom.record import EXCUSED, Record, has_grade, lab_of, subject_of
 from grading.classroom.report import NBGRADER, comments, nbgrader_row, policy_notes
@@ -21,50 +25,23 @@ SPLIT_NAME = ("LastName", "FirstName")
 CANVAS_COLUMNS = ("Student", "ID", "SIS User ID", "SIS Login ID", "Integration ID", "Root Account", "Section")
 CANVAS_TOTAL = re.compile(r"(Current|Final) (Score|Points|Grade)|Override (Score|Grade|Status)")
 """Canvas takes a column for a total, and does not import it, if its heading contains such a phrase."""
+CANVAS_ASSIGNMENT = re.compile(r"(?P<title>.*?) ?\(\d+\)")
+"""Matches a heading that ends in an assignment id, as in "Lab 01 (77)". This excludes totals."""
+THOUSANDS_SEPARATOR = re.compile(r"(?<=\d)[., ](?=\d{3}[.,]\d)")
 MOODLE_COMMENT = re.compile(r"feedback|comment|kommentar|comentari", re.IGNORECASE)
 FORMULA_START = re.compile(r'(?<![^;\t\r\n])[ "]*[=+@-][ "=+@-]*')
+"""Matches the start of a formula, wherever a spreadsheet could begin a new cell."""
 
 
 def canvas(
     records: Sequence[Record], roster: Roster, heading: str = "", export: Export | None = None
 ) -> Export:
     """Export a Canvas gradebook: the roster's identifying columns, and one column per lab or item."""
-    table, export = roster.table, export or Export()
-    is_split = table.column("Student") is None and all(table.column(name) is not None for name in SPLIT_NAME)
-    columns = (*SPLIT_NAME, *CANVAS_COLUMNS[1:]) if is_split else CANVAS_COLUMNS
-    for name in (columns[0], "ID"):
-        table.require(name)
-    known = {name: at for name in columns if (at := table.column(name)) is not None}
-    possible = next((row for row in table.rows if "pointspossible" in map(heading_key, row)), None)
-    header, maxima = list(known), ["    Points Possible", *[""] * (len(known) - 1)]
-    body = [[row[at] for at in known.values()] for row in roster.rows]
-    for subject, own in _by_subject(records, only_one=bool(heading)).items():
-        lab, item = lab_of(own[0]), own[0].get("item", "")
-        column = _canvas_column(table, own[0], heading or item)
-        maximum = None if column is None else _maximum(table, possible[column] if possible else "")
-        header.append(table.header[column] if column is not None else heading or item or f"Lab {lab}")
-        maxima.append(points_text(maximum or own[0]["max_score"]))
-        export.notes.append(f"{item or f'Lab {lab}'} is in the column {header[-1]!r}.")
-        if total := CANVAS_TOTAL.search(header[-1]):
-            export.notes.append(
-                f"! Canvas will not import the column {header[-1]!r}, because its heading contains "
-                f"{total[0]!r}. Choose another title, in Canvas and in course.toml or --column."
-            )
-        matched = export.match(own, roster)
-        for at, row in enumerate(body):
-            name, before = roster.name(roster.rows[at]), "" if column is None else roster.rows[at][column]
-            points = None
-            if at in matched and before.upper() == EXCUSED:
-                export.notes.append(f"{name} stays excused from {subject}.")
-            elif at in matched and "excused" in matched[at]:
-                before = EXCUSED if export.replaces(matched[at], name, before, EXCUSED) else before
-            elif at in matched:
-                points = export.new_grade(matched[at], name, before, maximum)
-            row.append(_canvas_grade(before) if points is None else points_text(points))
-        export.note_missing(roster, matched, lab, item)
-        if column is None:
-            export.notes.append(f"{table.name} has no column for {subject}; Canvas will offer to create one.")
-    export.rows = [header, maxima, *body]
+    export = export or Export()
+    gradebook = _CanvasGradebook(roster, export)
+    for subject, subject_records in _by_subject(records, only_one=bool(heading)).items():
+        gradebook.add_column(subject, subject_records, heading)
+    export.rows = [gradebook.header, gradebook.maxima, *gradebook.student_rows]
     return export
 
 
@@ -72,59 +49,179 @@ def moodle(
     records: Sequence[Record], worksheet: Roster, heading: str = "", export: Export | None = None
 ) -> Export:
     """Export a Moodle worksheet, changing only the grades and the empty feedback comments."""
-    table, export = worksheet.table, export or Export()
+    export = export or Export()
     if not worksheet.is_moodle:
         raise CourseError(
-            f"{table.name} is not a grading worksheet: its first column must hold identifiers such as "
-            '"Participant 657742". Download it from the assignment\'s page in Moodle.'
+            f"{worksheet.table.name} is not a grading worksheet: its first column must hold identifiers "
+            'such as "Participant 657742". Download it from the assignment\'s page in Moodle.'
         )
-    ((subject, own),) = _by_subject(records, only_one=True).items()
-    grade, last = table.require(heading) if heading else _moodle_grade_column(table), len(table.header) - 1
-    commented = [at for at in range(grade + 2, last + 1) if MOODLE_COMMENT.search(table.header[at])]
-    editable = table.column("Grade can be changed")
-    matched, export.rows = export.match(own, worksheet), [table.header]
-    for at, row in enumerate(map(list, worksheet.rows)):
-        record, name = matched.get(at), worksheet.name(row)
-        for column in commented:
-            row[column] = Verbatim(row[column])
-        if record and _has_later_due_date(record, due_in(table, row)):
-            export.notes.append(
-                f"! {name} was graded as late, but has a later due date in {table.name}. "
-                "Collect again with that file as --times, and run grade."
-            )
-        if record and "excused" in record:
-            export.notes.append(
-                f"! {name} is excused from {subject}. A worksheet cannot say so, and keeps the grade "
-                f"{row[grade] or 'empty'}. Exclude this grade in Moodle's gradebook."
-            )
-        elif record and editable is not None and row[editable].casefold() == "no":
-            export.notes.append(f"{name} keeps the grade for {subject}, because it is locked in Moodle.")
-        elif record:
-            maximum = row[grade + 1] if grade < last else ""
-            points = export.new_grade(record, name, row[grade], _maximum(table, maximum))
-            if points is not None:
-                row[grade] = f"{points:.2f}".replace(".", "," if "," in maximum else ".")
-            if commented and (points is not None or not has_grade(record)):
-                row[commented[-1]] = _merged_comment(export, name, row[commented[-1]], _comment(record))
-        export.rows.append(row)
-    export.note_missing(worksheet, matched, lab_of(own[0]), own[0].get("item", ""))
-    if not commented and any(map(_comment, matched.values())):
-        export.notes.append(f"{table.name} has no column for feedback comments, so they were left out.")
+    [(subject, subject_records)] = _by_subject(records, only_one=True).items()
+    _MoodleWorksheet(worksheet, subject, heading, export).fill_in(subject_records)
     return export
 
 
 def nbgrader(records: Sequence[Record], export: Export | None = None) -> Export:
     """Export the records in the format of ``nbgrader export``."""
     export = export or Export()
-    rows = (nbgrader_row(record, "") for record in export.without_roster(records))
-    export.rows = [list(NBGRADER), *([str(value) for value in row.values()] for row in rows)]
+    rows = [list(NBGRADER)]
+    for record in export.without_roster(records):
+        rows.append([str(value) for value in nbgrader_row(record, "").values()])
+    export.rows = rows
     return export
 
 
-def _has_later_due_date(record: Record, listed: str) -> bool:
+class _CanvasGradebook:
+    """Builds the gradebook to import, a column at a time. `roster` is the gradebook that Canvas exported."""
+
+    def __init__(self, roster: Roster, export: Export) -> None:
+        self._roster = roster
+        self._table = roster.table
+        self._export = export
+
+        columns = _canvas_identity_columns(roster.table)
+        self.header = list(columns)
+        self.maxima = ["    Points Possible"] + [""] * (len(columns) - 1)
+        self.student_rows: list[list[str]] = []
+        for row in roster.rows:
+            self.student_rows.append([row[column] for column in columns.values()])
+
+    def add_column(self, subject: str, records: Sequence[Record], heading: str) -> None:
+        """Add the grades for one subject. `heading` is the column that the instructor chose, or ""."""
+        first_record = records[0]
+        lab = lab_of(first_record)
+        item = first_record.get("item", "")
+        title = item or f"Lab {lab}"
+
+        column = _canvas_column(self._table, first_record, heading or item)
+        if column is None:
+            maximum = None
+            self._add_heading(title, heading or title)
+        else:
+            maximum = _maximum(self._table, self._points_possible(column))
+            self._add_heading(title, self._table.header[column])
+        self.maxima.append(points_text(maximum or first_record["max_score"]))
+
+        record_by_row = self._export.match(records, self._roster)
+        for index, row in enumerate(self._roster.rows):
+            existing = "" if column is None else row[column]
+            grade = self._new_grade(record_by_row.get(index), self._roster.name(row), existing, maximum)
+            self.student_rows[index].append(_canvas_grade(existing) if grade is None else grade)
+
+        self._export.note_missing(self._roster, record_by_row, lab, item)
+        if column is None:
+            self._export.notes.append(
+                f"{self._table.name} has no column for {subject}; Canvas will offer to create one."
+            )
+
+    def _add_heading(self, title: str, heading: str) -> None:
+        self.header.append(heading)
+        self._export.notes.append(f"{title} is in the column {heading!r}.")
+        if total := CANVAS_TOTAL.search(heading):
+            self._export.notes.append(
+                f"! Canvas will not import the column {heading!r}, because its heading contains "
+                f"{total[0]!r}. Choose another title, in Canvas and in course.toml or --column."
+            )
+
+    def _points_possible(self, column: int) -> str:
+        for row in self._table.rows:
+            if "pointspossible" in map(heading_key, row):
+                return row[column]
+        return ""
+
+    def _new_grade(
+        self, record: Record | None, name: str, existing: str, maximum: float | None
+    ) -> str | None:
+        """Return the text for a student's cell, or None to keep the `existing` grade."""
+        if record is None:
+            return None
+        if existing.upper() == EXCUSED:
+            self._export.notes.append(f"{name} stays excused from {subject_of(record)}.")
+            return None
+        if "excused" in record:
+            return EXCUSED if self._export.replaces(record, name, existing, EXCUSED) else None
+        points = self._export.new_grade(record, name, existing, maximum)
+        return None if points is None else points_text(points)
+
+
+class _MoodleWorksheet:
+    """Fills in the worksheet of one subject. `heading` names its grade column, or is "" to detect it."""
+
+    def __init__(self, worksheet: Roster, subject: str, heading: str, export: Export) -> None:
+        self._roster = worksheet
+        self._table = table = worksheet.table
+        self._subject = subject
+        self._export = export
+
+        self._grade_column = table.require(heading) if heading else _moodle_grade_column(table)
+        self._maximum_column = self._grade_column + 1
+        later_columns = range(self._maximum_column + 1, len(table.header))
+        self._comment_columns = [
+            column for column in later_columns if MOODLE_COMMENT.search(table.header[column])
+        ]
+        self._editable_column = table.column("Grade can be changed")
+
+    def fill_in(self, records: Sequence[Record]) -> None:
+        """Set the export's rows to those of the worksheet, with the grades from `records`."""
+        export = self._export
+        record_by_row = export.match(records, self._roster)
+        export.rows = [self._table.header]
+        for index, original_row in enumerate(self._roster.rows):
+            row = list(original_row)
+            for column in self._comment_columns:
+                row[column] = Verbatim(row[column])  # existing comments are written back unescaped
+            if record := record_by_row.get(index):
+                self._update_row(row, record, self._roster.name(original_row))
+            export.rows.append(row)
+
+        export.note_missing(self._roster, record_by_row, lab_of(records[0]), records[0].get("item", ""))
+        if not self._comment_columns and any(map(_comment, record_by_row.values())):
+            export.notes.append(
+                f"{self._table.name} has no column for feedback comments, so they were left out."
+            )
+
+    def _update_row(self, row: list[str], record: Record, name: str) -> None:
+        notes = self._export.notes
+        if _has_later_due_date(record, due_in(self._table, row)):
+            notes.append(
+                f"! {name} was graded as late, but has a later due date in {self._table.name}. "
+                "Collect again with that file as --times, and run grade."
+            )
+
+        if "excused" in record:
+            existing = row[self._grade_column] or "empty"
+            notes.append(
+                f"! {name} is excused from {self._subject}. A worksheet cannot say so, and keeps the grade "
+                f"{existing}. Exclude this grade in Moodle's gradebook."
+            )
+        elif self._is_locked(row):
+            notes.append(f"{name} keeps the grade for {self._subject}, because it is locked in Moodle.")
+        else:
+            self._write_grade_and_comment(row, record, name)
+
+    def _is_locked(self, row: Sequence[str]) -> bool:
+        return self._editable_column is not None and row[self._editable_column].casefold() == "no"
+
+    def _write_grade_and_comment(self, row: list[str], record: Record, name: str) -> None:
+        has_maximum = self._maximum_column < len(self._table.header)
+        maximum_text = row[self._maximum_column] if has_maximum else ""
+        maximum = _maximum(self._table, maximum_text)
+        points = self._export.new_grade(record, name, row[self._grade_column], maximum)
+        if points is not None:
+            decimal_mark = "," if "," in maximum_text else "."
+            row[self._grade_column] = f"{points:.2f}".replace(".", decimal_mark)
+
+        is_grade_withheld = points is None and has_grade(record)
+        if self._comment_columns and not is_grade_withheld:
+            column = self._comment_columns[-1]
+            row[column] = _merged_comment(self._export, name, row[column], _comment(record))
+
+
+def _has_later_due_date(record: Record, gradebook_due: str) -> bool:
     """Return True if a late student's due date in the gradebook is after the one used for grading."""
-    due = datetime.fromisoformat(record["due"]) if record.get("days_late") else None
-    return due is not None and moment(listed, due.tzinfo) > due
+    if not record.get("days_late"):
+        return False
+    due = datetime.fromisoformat(record["due"])
+    return moment(gradebook_due, due.tzinfo) > due
 
 
 def _canvas_grade(text: str) -> str:
@@ -142,13 +239,16 @@ def _merged_comment(export: Export, name: str, existing: str, comment: str) -> s
 
 def _as_html(text: str) -> str:
     """Escape a comment as HTML for Moodle, including characters that could start a spreadsheet formula."""
-    escaped = html.escape(text, quote=False)
-    return FORMULA_START.sub(lambda found: "".join(f"&#{ord(c)};" for c in found[0]), escaped)
+    return FORMULA_START.sub(_character_references, html.escape(text, quote=False))
+
+
+def _character_references(match: re.Match[str]) -> str:
+    return "".join(f"&#{ord(character)};" for character in match[0])
 
 
 def _maximum(table: Table, text: str) -> float:
     """Parse an assignment's maximum points, which may have a thousands separator."""
-    maximum = number(re.sub(r"(?<=\d)[., ](?=\d{3}[.,]\d)", "", text))
+    maximum = number(THOUSANDS_SEPARATOR.sub("", text))
     if maximum is None or maximum < 0:
         raise CourseError(
             f"{table.name} gives the assignment's maximum points as {text!r}, which is not a number. "
@@ -158,47 +258,87 @@ def _maximum(table: Table, text: str) -> float:
 
 
 def _by_subject(records: Sequence[Record], *, only_one: bool) -> dict[str, list[Record]]:
-    labs: dict[str, list[Record]] = {}
+    """Group the records by subject. With `only_one`, raise CourseError if there are several subjects."""
+    groups: dict[str, list[Record]] = {}
     for record in sorted(records, key=lambda record: record["assignment"]):
-        labs.setdefault(subject_of(record), []).append(record)
-    if only_one and len(labs) > 1:
-        numbers = ", ".join(lab_of(own[0]) for own in labs.values())
+        groups.setdefault(subject_of(record), []).append(record)
+    if only_one and len(groups) > 1:
+        numbers = ", ".join(lab_of(group[0]) for group in groups.values())
         raise CourseError(f"There are grades for labs {numbers}. Choose one with --lab.")
-    return labs
+    return groups
+
+
+def _canvas_identity_columns(table: Table) -> dict[str, int]:
+    """Map the headings that identify a student to their indexes. The name and the ID are required."""
+    has_split_name = all(table.column(heading) is not None for heading in SPLIT_NAME)
+    headings = list(CANVAS_COLUMNS)
+    if has_split_name and table.column("Student") is None:
+        headings = [*SPLIT_NAME, *CANVAS_COLUMNS[1:]]
+    table.require(headings[0])
+    table.require("ID")
+
+    columns = {}
+    for heading in headings:
+        column = table.column(heading)
+        if column is not None:
+            columns[heading] = column
+    return columns
 
 
 def _canvas_column(table: Table, record: Record, heading: str) -> int | None:
-    """Return the index of the column with this heading or, without a heading, of the record's lab, or None.
+    """Return the index of the assignment with this heading or, without one, of the record's lab, or None.
 
-    Only headings that end in an assignment id, as in "Lab 01 (77)", are considered. This excludes totals.
+    Raises CourseError if several columns match.
     """
-    lab, items = lab_of(record), record.get("items", {})
-    titles = {
-        at: found[1]
-        for at, text in enumerate(table.header)
-        if (found := re.fullmatch(r"(.*?) ?\(\d+\)", text))
-    }
-    if heading:
-        wanted = heading_key(heading)
-        found_at = [at for at in titles if wanted in (heading_key(titles[at]), heading_key(table.header[at]))]
-    else:
-        pattern = rf"\blab[\W_]*0?{int(lab)}(?![\da-z])"
-        found_at = [at for at, title in titles.items() if re.search(pattern, title, re.IGNORECASE)]
-        reserved = {heading_key(item["title"]) for item in items.values()}
-        found_at = [at for at in found_at if heading_key(titles[at]) not in reserved]
-        for at, name in product(found_at, items):
-            if heading_key(name) in heading_key(titles[at]):
-                raise CourseError(
-                    f"The column {titles[at]!r} could be for lab {lab} or for its item {name}. Make it the "
-                    f"item's title in course.toml, or name the lab's column with --lab {lab} --column NAME."
-                )
-    if len(found_at) > 1:
-        names = " or ".join(repr(table.header[at]) for at in found_at)
-        subject, option = record.get("item", f"Lab {lab}"), " --item ITEM" * ("item" in record)
+    columns = _columns_with_heading(table, heading) if heading else _columns_of_lab(table, record)
+    if len(columns) > 1:
+        lab = lab_of(record)
+        names = " or ".join(repr(table.header[column]) for column in columns)
+        subject = record.get("item", f"Lab {lab}")
+        option = " --item ITEM" if "item" in record else ""
         raise CourseError(
             f"{subject} could be the column {names}. Choose one with --lab {lab}{option} --column NAME."
         )
-    return found_at[0] if found_at else None
+    return columns[0] if columns else None
+
+
+def _assignment_titles(table: Table) -> dict[int, str]:
+    """Return the title of each Canvas assignment, by column index."""
+    titles = {}
+    for column, heading in enumerate(table.header):
+        if match := CANVAS_ASSIGNMENT.fullmatch(heading):
+            titles[column] = match["title"]
+    return titles
+
+
+def _columns_with_heading(table: Table, heading: str) -> list[int]:
+    """Return the assignments that have this heading, with or without their id."""
+    return [
+        column
+        for column, title in _assignment_titles(table).items()
+        if heading_key(heading) in (heading_key(title), heading_key(table.header[column]))
+    ]
+
+
+def _columns_of_lab(table: Table, record: Record) -> list[int]:
+    """Return the assignments whose titles mention the record's lab, except those of the lab's items."""
+    lab = lab_of(record)
+    items = record.get("items", {})
+    item_titles = {heading_key(item["title"]) for item in items.values()}
+    lab_mention = re.compile(rf"\blab[\W_]*0?{int(lab)}(?![\da-z])", re.IGNORECASE)  # "Lab 1", not "Lab 1b"
+
+    columns = []
+    for column, title in _assignment_titles(table).items():
+        if not lab_mention.search(title) or heading_key(title) in item_titles:
+            continue
+        for name in items:
+            if heading_key(name) in heading_key(title):
+                raise CourseError(
+                    f"The column {title!r} could be for lab {lab} or for its item {name}. Make it the "
+                    f"item's title in course.toml, or name the lab's column with --lab {lab} --column NAME."
+                )
+        columns.append(column)
+    return columns
 
 
 def _moodle_grade_column(table: Table) -> int:
@@ -209,10 +349,10 @@ def _moodle_grade_column(table: Table) -> int:
     """
     if (column := table.column("Grade")) is not None:
         return column
-    for at in reversed(range(2, len(table.header))):
-        values = {row[at] for row in table.rows}
+    for candidate in reversed(range(2, len(table.header))):
+        values = {row[candidate] for row in table.rows}
         if len(values) == 1 and number(values.pop()):
-            return at - 1
+            return candidate - 1
     raise CourseError(f"{table.name} has no column 'Grade'. Name the column with --column.")
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import io
 import re
 from collections.abc import Iterator
-from functools import partial
 from typing import IO, Any
 
 import yaml
@@ -27,22 +26,30 @@ ADVICE_IF_NESTED = "Pass Gradescope's zip file itself to collect, or unpack it f
 def read_metadata(file: File) -> dict[str, Any]:
     """Return the entries by folder name. Raises CourseError if the file is unreadable or too large."""
     try:
-        with file.stream(BYTES_MAX) if file.stream else io.BytesIO(file.read()) as stream:
-            text = bytearray()
-            for line in _without_results(stream):
-                text += line
-                if len(text) > KEPT_BYTES_MAX:
-                    raise ValueError(f"it has more than {KEPT_BYTES_MAX:,} bytes besides the results")
+        text = _read_without_results(file)
         try:
-            entries = _load(bytes(text))
+            entries = _load(text)
         except yaml.composer.ComposerError:  # an alias refers to a part that was dropped
             entries = _load(file.read())
     except (ValueError, yaml.YAMLError, RecursionError) as error:
         advice = ADVICE if file.stream else ADVICE_IF_NESTED
-        raise CourseError(f"{file.path} cannot be read: {' '.join(str(error).split())}. {advice}") from None
+        reason = " ".join(str(error).split())
+        raise CourseError(f"{file.path} cannot be read: {reason}. {advice}") from None
     if not isinstance(entries, dict):
         raise CourseError(f"{file.path} does not list any submissions. Export them from Gradescope again.")
     return entries
+
+
+def _read_without_results(file: File) -> bytes:
+    """Read the file line by line, and leave out the autograder's output. Raises ValueError."""
+    opened = file.stream(BYTES_MAX) if file.stream else io.BytesIO(file.read())
+    text = bytearray()
+    with opened as stream:
+        for line in _without_results(stream):
+            text += line
+            if len(text) > KEPT_BYTES_MAX:
+                raise ValueError(f"it has more than {KEPT_BYTES_MAX:,} bytes besides the results")
+    return bytes(text)
 
 
 def _load(text: bytes) -> Any:
@@ -52,12 +59,13 @@ def _load(text: bytes) -> Any:
 
 def _without_results(stream: IO[bytes]) -> Iterator[bytes]:
     """Yield the lines outside the results. A key's value is indented further, or is a list at its level."""
-    in_value: tuple[bytes, ...] = ()
-    for line in iter(partial(stream.readline, KEPT_BYTES_MAX + 1), b""):
-        if line.startswith(in_value) and len(line) <= KEPT_BYTES_MAX:
+    skipped_prefixes: tuple[bytes, ...] = ()
+    while line := stream.readline(KEPT_BYTES_MAX + 1):
+        if line.startswith(skipped_prefixes) and len(line) <= KEPT_BYTES_MAX:
             continue
         if key := RESULTS.match(line):
-            in_value = (key[1] + b" ", key[1] + b"-", b"\n", b"\r")
+            indent = key[1]
+            skipped_prefixes = (indent + b" ", indent + b"-", b"\n", b"\r")
         elif line.rstrip() not in DOCUMENT_MARKERS:
-            in_value = ()
+            skipped_prefixes = ()
             yield line

@@ -1,7 +1,8 @@
 """Attribute each downloaded file to a student, based on its path.
 
 A layout is a naming scheme, such as Canvas's file names or one folder per student. A download may mix several
-layouts.
+layouts. A *service* is a system such as Canvas or Moodle, which generates the names in its downloads. An
+``Upload`` is a file together with its student.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from dataclasses import replace
 
 from grading.classroom.identity import Origin
 from grading.lms.files import File
-from grading.lms.named_folders import COPY_SUFFIX, LAYOUT, NamedFolders
+from grading.lms.named_folders import COPY_SUFFIX, LAYOUT, NamedFolders, Parts
 from grading.lms.pattern import Pattern
 from grading.lms.services import AMBIGUOUS_CANVAS, CANVAS, GRADESCOPE_METADATA, MOODLE, Services
 from grading.lms.uploads import Upload, listed
@@ -41,23 +42,57 @@ def attribute(
     """
     if pattern:
         return pattern.text, _with_distinct_names(pattern.uploads(files))
-    services, rest = Services(files, source), []
-    files = [replace(f, changed=None, doubt="") if f.doubt and services.read(f)[1] else f for f in files]
-    uploads = [Upload(file, file.parts[0], layout="home directories") for file in files if file.changed]
-    files = [file for file in files if not file.changed]
-    containers: dict[tuple[str, ...], set[str]] = {}
+
+    services = Services(files, source)
+    files = [_without_guessed_time(file, services) for file in files]
+    in_homes = [file for file in files if file.changed]
+    elsewhere = [file for file in files if not file.changed]
+
+    uploads = [Upload(file, file.parts[0], layout="home directories") for file in in_homes]
+    uploads += _attribute_by_name(elsewhere, services, course_names, is_on_roster)
+    return _layout_names(uploads), _with_distinct_names(_without_shared_ids(uploads))
+
+
+def _without_guessed_time(file: File, services: Services) -> File:
+    """Undo the guess that a file is in a copied home directory, if a service generated its path."""
+    if not file.doubt:
+        return file
+    _, service_uploads = services.read(file)
+    return replace(file, changed=None, doubt="") if service_uploads else file
+
+
+def _attribute_by_name(
+    files: Sequence[File],
+    services: Services,
+    course_names: Collection[str],
+    is_on_roster: Callable[[str], bool],
+) -> list[Upload]:
+    """Attribute files by the names that a service generated, or else by the names that people chose."""
+    uploads = []
+    unattributed = []
+    layouts_by_folder: dict[Parts, set[str]] = {}  # the folders around a service's submissions
     for file in files:
-        depth, found = services.read(file)
-        uploads += found
-        rest += [file] * (not found)
-        for length in range(depth + 1) if found else ():
-            containers.setdefault(file.parts[:length], set()).add(found[0].layout)
-    for upload in NamedFolders(course_names, containers, is_on_roster).uploads(rest):
-        *folder, name = upload.file.parts
-        is_index = name == "index.html" and "Brightspace" in containers.get(tuple(folder), ())
-        uploads.append(Upload(upload.file, is_metadata=True) if is_index else upload)
-    layouts = dict.fromkeys(one.layout for one in uploads if one.layout and one.file.is_notebook)
-    return ", ".join(layouts) or LAYOUT, _with_distinct_names(_without_shared_ids(uploads))
+        depth, service_uploads = services.read(file)
+        if not service_uploads:
+            unattributed.append(file)
+            continue
+        uploads += service_uploads
+        for length in range(depth + 1):
+            layouts_by_folder.setdefault(file.parts[:length], set()).add(service_uploads[0].layout)
+
+    for upload in NamedFolders(course_names, layouts_by_folder, is_on_roster).uploads(unattributed):
+        file = upload.file
+        is_in_brightspace = "Brightspace" in layouts_by_folder.get(file.parts[:-1], ())
+        if is_in_brightspace and file.parts[-1] == "index.html":
+            uploads.append(Upload(file, is_metadata=True))
+        else:
+            uploads.append(upload)
+    return uploads
+
+
+def _layout_names(uploads: Sequence[Upload]) -> str:
+    layouts = [upload.layout for upload in uploads if upload.layout and upload.file.is_notebook]
+    return ", ".join(dict.fromkeys(layouts)) or LAYOUT
 
 
 def _without_shared_ids(uploads: Sequence[Upload]) -> list[Upload]:
@@ -65,32 +100,35 @@ def _without_shared_ids(uploads: Sequence[Upload]) -> list[Upload]:
 
     For example, ``ada_1_2027_a`` and ``ben_1_2027_a`` both look like Canvas file names with the user ID 1.
     """
-    names: dict[tuple[str, str], set[str]] = {}
-    for origin in (upload.origin for upload in uploads):
-        if origin.id and origin.service in ("canvas", "brightspace"):
-            names.setdefault((origin.service, origin.id), set()).add(origin.name)
-    found = []
+    names_by_id: dict[tuple[str, str], set[str]] = {}
     for upload in uploads:
         origin = upload.origin
-        if len(sharing := names.get((origin.service, origin.id), set())) > 1:
-            doubt = f"{listed(sorted(sharing))} have the same number {origin.id}, so it was not used as an ID"
-            found.append(
-                replace(upload, origin=Origin(origin.name, marked_late=origin.marked_late, notes=doubt))
-            )
+        if origin.id and origin.service in ("canvas", "brightspace"):
+            names_by_id.setdefault((origin.service, origin.id), set()).add(origin.name)
+
+    checked = []
+    for upload in uploads:
+        origin = upload.origin
+        names = sorted(names_by_id.get((origin.service, origin.id), ()))
+        if len(names) > 1:
+            doubt = f"{listed(names)} have the same number {origin.id}, so it was not used as an ID"
+            without_id = Origin(origin.name, marked_late=origin.marked_late, notes=doubt)
+            checked.append(replace(upload, origin=without_id))
         else:
-            found.append(upload)
-    return found
+            checked.append(upload)
+    return checked
 
 
 def _with_distinct_names(uploads: Sequence[Upload]) -> list[Upload]:
     """Disambiguate students with the same name by appending their Moodle participant number or section."""
-    people: dict[str, set[str]] = {}
+    suffixes_by_name: dict[str, set[str]] = {}
     for upload in uploads:
-        people.setdefault(upload.student.casefold(), set()).add(_distinction(upload))
+        suffixes_by_name.setdefault(upload.student.casefold(), set()).add(_distinction(upload))
+
     distinct = []
     for upload in uploads:
         suffix = _distinction(upload)
-        if upload.student and suffix and len(people[upload.student.casefold()]) > 1:
+        if upload.student and suffix and len(suffixes_by_name[upload.student.casefold()]) > 1:
             origin = replace(upload.origin, name=upload.origin.name or upload.student)
             distinct.append(replace(upload, student=f"{upload.student}_{suffix}", origin=origin))
         else:
@@ -99,6 +137,9 @@ def _with_distinct_names(uploads: Sequence[Upload]) -> list[Upload]:
 
 
 def _distinction(upload: Upload) -> str:
+    """Return the suffix that would tell this student from a namesake, or "" if an ID already does."""
     origin = upload.origin
+    if origin.service == "moodle":
+        return origin.id
     has_id = origin.email or any(not text.startswith("name:") for text in origin.known_as)
-    return origin.id if origin.service == "moodle" else "" if has_id else origin.section
+    return "" if has_id else origin.section

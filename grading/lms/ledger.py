@@ -30,30 +30,37 @@ class Ledger:
     def __init__(self, messages: list[str]) -> None:
         self._messages = messages
         self._fates: dict[int, tuple[File, Fate]] = {}
+        """The outcomes by ``id(file)``. Each entry holds on to its file, so that the id is not reused."""
         self.hidden = 0
         """The number of hidden or tool-generated files, which are counted but not tracked individually."""
 
     def enter(self, uploads: Iterable[Upload], fate: Fate) -> None:
         """Record an outcome for these files, unless a higher ``Fate`` value is already recorded."""
-        for file in (upload.file.outer or upload.file for upload in uploads):
-            self._fates[id(file)] = file, max(fate, self._fates.get(id(file), (file, fate))[1])
+        for upload in uploads:
+            file = upload.file.outer or upload.file  # an archive counts as one file
+            _, earlier_fate = self._fates.get(id(file), (file, fate))
+            self._fates[id(file)] = (file, max(fate, earlier_fate))
 
     def reject(self, uploads: Sequence[Upload], reason: str) -> None:
         """Mark files as rejected, and add a message that lists them with the reason."""
         self.enter(uploads, Fate.NAMED)
-        paths = list(
-            dict.fromkeys(one.file.path for one in sorted(uploads, key=lambda u: not u.file.is_notebook))
-        )
-        most = max(10, sum(one.file.is_notebook for one in uploads))
-        self.say(f"{listed(paths, most)} {'were' if paths[1:] else 'was'} not collected: {reason}")
+        notebooks = [upload.file.path for upload in uploads if upload.file.is_notebook]
+        others = [upload.file.path for upload in uploads if not upload.file.is_notebook]
+        paths = notebooks + others
+
+        names = listed(paths, most=max(10, len(notebooks)))  # never omit a notebook
+        verb = "were" if len(set(paths)) > 1 else "was"
+        self.say(f"{names} {verb} not collected: {reason}")
 
     def say(self, message: str) -> None:
         """Add a message for the instructor, unless it is a duplicate."""
-        self._messages += [message] * (message not in self._messages)
+        if message not in self._messages:
+            self._messages.append(message)
 
     def totals(self) -> str:
         """Return the file counts that ``collect`` prints as its last line."""
-        counts = Counter(fate for _, fate in self._fates.values()) + Counter({Fate.IGNORED: self.hidden})
+        counts = Counter(fate for _, fate in self._fates.values())
+        counts[Fate.IGNORED] += self.hidden
         return (
             f"{counted(counts.total(), 'file')}: {counts[Fate.COLLECTED]} collected, "
             f"{counts[Fate.ATTRIBUTED]} attributed but not needed, {counts[Fate.IGNORED]} ignored, "

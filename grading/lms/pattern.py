@@ -15,9 +15,15 @@ IDENTITIES = ("id", "email", "login", "student", "name", "group")
 PLACEHOLDERS = (*IDENTITIES, "section", "time")
 WILDCARDS_MAX = 8
 TOKEN = re.compile(r"(\{[^{}]*\}|\*+)")
+"""Matches a wildcard, which is a placeholder or an asterisk."""
+REDUNDANT_ENDING = re.compile(r"(?:/\*+)?(?:\.ipynb|\.zip)?$")
+"""Matches an ending such as "/*.ipynb", which every pattern accepts anyway."""
 TIME = re.compile(r"(\d{4})\D?(\d\d)\D?(\d\d)\D?(\d\d)\D?(\d\d)(?:\D?(\d\d))?(Z?)")
+"""Matches year, month, day, hour, minute, and optionally seconds and "Z", with any separators."""
 FORMS = {"id": r"(?=[^\W_]*\d)[^\W_]+", "time": r"\d{4}\D?\d\d\D?\d\d(?:\D?\d\d){0,3}Z?"}
+"""The regular expressions of the placeholders that do not match all text. An ID must contain a digit."""
 SUFFIXES = r"(?: ?\(\d+\))?(?:\.(?:ipynb|json|txt|zip|tar|tgz|gz|pdf|html|py))*"
+"""What may follow the pattern in a name: a copy's number, as in " (2)", and file extensions."""
 
 
 class Pattern:
@@ -25,50 +31,68 @@ class Pattern:
 
     def __init__(self, text: str) -> None:
         self.text = text
-        tokens = TOKEN.split(re.sub(r"(?:/\*+)?(?:\.ipynb|\.zip)?$", "", normal(text).strip("/"), count=1))
-        names = [token[1:-1] for token in tokens[1::2] if token[0] == "{"]
-        if set(names) - set(PLACEHOLDERS) or re.search("[{}]", "".join(tokens[::2])):
-            known = ", ".join(f"{{{name}}}" for name in PLACEHOLDERS)
-            raise CourseError(f"The pattern {text!r} has an unknown placeholder. Use {known} and *.")
-        if set(names).isdisjoint(IDENTITIES):
-            raise CourseError(
-                f"The pattern {text!r} does not identify the student. Add {{student}} or {{id}}."
-            )
-        if len(set(names)) < len(names) or len(tokens[1::2]) > WILDCARDS_MAX or "" in tokens[2:-1:2]:
-            raise CourseError(
-                f"The pattern {text!r} may have each placeholder once, and up to {WILDCARDS_MAX} "
-                "placeholders and asterisks, with a separator between them."
-            )
-        self._regex = _compiled(tokens)
+        template = REDUNDANT_ENDING.sub("", normal(text).strip("/"), count=1)
+        tokens = TOKEN.split(template)  # literal, wildcard, literal, ..., literal
+        literals = tokens[::2]
+        wildcards = tokens[1::2]
+        _validate(text, literals, wildcards)
+        self._regex = _compiled(literals, wildcards)
 
     def uploads(self, files: Sequence[File]) -> list[Upload]:
         """Return an ``Upload`` for each file, with an empty ``student`` if the path does not match."""
         return list(map(self._upload, files))
 
     def _upload(self, file: File) -> Upload:
-        found = self._regex.match(file.path)
-        if not found:
+        match = self._regex.match(file.path)
+        if not match:
             return Upload(file, layout=self.text, problem=f"it does not match the pattern {self.text}")
-        fields = dict.fromkeys(PLACEHOLDERS, "") | {
-            key: text.strip() for key, text in found.groupdict().items()
-        }
+
+        captured = match.groupdict()
+        fields = {name: captured.get(name, "").strip() for name in PLACEHOLDERS}
         student = next((fields[name] for name in IDENTITIES if fields[name]), "")
-        kinds = {"id": fields["id"], "login": fields["login"], "name": fields["student"]}
-        known_as = tuple(f"{kind}:{text}" for kind, text in kinds.items() if text)
+        identifiers = {"id": fields["id"], "login": fields["login"], "name": fields["student"]}
+        known_as = tuple(f"{kind}:{text}" for kind, text in identifiers.items() if text)
         origin = Origin(fields["name"], fields["email"], known_as=known_as, section=fields["section"])
-        time = fields["time"]
-        if parts := TIME.fullmatch(time):
-            time = "{}-{}-{} {}:{}:{}{}".format(*parts.groups("00"))
-        return Upload(file, student, origin, time, self.text, entry=found[0])
+        return Upload(file, student, origin, _iso_time(fields["time"]), layout=self.text, entry=match[0])
 
 
-def _compiled(tokens: Sequence[str]) -> re.Pattern[str]:
-    parts = []
-    for at, token in enumerate(tokens):
-        if at % 2 == 0:
-            parts.append(re.escape(token))
-        elif token[0] == "*":
-            parts.append("[^/]*?")
-        else:
-            parts.append(f"(?P<{token[1:-1]}>{FORMS.get(token[1:-1], '[^/]+?')})")
-    return re.compile(f"{''.join(parts)}(?i:{SUFFIXES})(?:/|$)")
+def _validate(text: str, literals: Sequence[str], wildcards: Sequence[str]) -> None:
+    names = [wildcard.strip("{}") for wildcard in wildcards if wildcard.startswith("{")]
+    has_stray_brace = re.search("[{}]", "".join(literals))
+    if has_stray_brace or not set(names).issubset(PLACEHOLDERS):
+        known = ", ".join(f"{{{name}}}" for name in PLACEHOLDERS)
+        raise CourseError(f"The pattern {text!r} has an unknown placeholder. Use {known} and *.")
+    if set(names).isdisjoint(IDENTITIES):
+        raise CourseError(f"The pattern {text!r} does not identify the student. Add {{student}} or {{id}}.")
+
+    has_repeats = len(set(names)) < len(names)
+    lacks_separator = "" in literals[1:-1]
+    if has_repeats or lacks_separator or len(wildcards) > WILDCARDS_MAX:
+        raise CourseError(
+            f"The pattern {text!r} may have each placeholder once, and up to {WILDCARDS_MAX} "
+            "placeholders and asterisks, with a separator between them."
+        )
+
+
+def _compiled(literals: Sequence[str], wildcards: Sequence[str]) -> re.Pattern[str]:
+    regex = re.escape(literals[0])
+    for wildcard, literal in zip(wildcards, literals[1:], strict=True):
+        regex += _wildcard_regex(wildcard) + re.escape(literal)
+    return re.compile(f"{regex}(?i:{SUFFIXES})(?:/|$)")
+
+
+def _wildcard_regex(wildcard: str) -> str:
+    if wildcard.startswith("*"):
+        return "[^/]*?"
+    name = wildcard.strip("{}")
+    form = FORMS.get(name, "[^/]+?")
+    return f"(?P<{name}>{form})"
+
+
+def _iso_time(text: str) -> str:
+    """Rewrite a time such as "20270201-2359" in ISO format. Return any other text unchanged."""
+    match = TIME.fullmatch(text)
+    if not match:
+        return text
+    year, month, day, hour, minute, second, zone = match.groups(default="00")
+    return f"{year}-{month}-{day} {hour}:{minute}:{second}{zone}"

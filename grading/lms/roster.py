@@ -1,4 +1,8 @@
-"""Read a class roster: a Canvas gradebook, a Moodle grading worksheet or a plain CSV list."""
+"""Read a class roster: a Canvas gradebook, a Moodle grading worksheet or a plain CSV list.
+
+An *identifier* is a pair of a kind and a value, such as ("login", "ada"). A ``Person`` has the identifiers of
+one student, and an ``Origin`` has those that came with a submission.
+"""
 
 from __future__ import annotations
 
@@ -38,33 +42,41 @@ NOT_STUDENTS = ("pointspossible", "studenttest", "teststudent")
 """The normalized names of a Canvas gradebook's non-student rows."""
 PARTICIPANT = re.compile(r"[^\d@]+?(\d+)")
 """Matches a Moodle identifier such as "Participant 657742". The prefix depends on the site's language."""
+PARTICIPANT_PREFIX_MIN = 5
+"""The shortest prefix of a Moodle identifier, so that student IDs such as S001 do not qualify."""
+WORKSHEET_COLUMNS_MIN = 6
 
 
 class Roster:
     """The students in a CSV file. Raises CourseError if no column identifies them."""
 
     def __init__(self, path: Path | Table) -> None:
-        self.table = table = path if isinstance(path, Table) else read_table(path, _is_header)
-        name = table.column(*NAMES)
-        self._name = [name] if name is not None else self._columns("First name", "Last name")
-        self.is_moodle = bool(table.rows) and table.column("SIS User ID") is None and self._has_participants()
-        self._kinds = {at: kind for kind, names in ID_COLUMNS.items() for at in self._columns(*names)}
-        self._kinds |= dict.fromkeys(self._columns(*EMAILS), "email")
-        if self.is_moodle:
-            self._kinds[0] = "moodle"
-        elif self._is_canvas():
-            self._kinds[table.require("ID")] = "canvas"
-        if not self._name and not self._kinds:
+        self.table = path if isinstance(path, Table) else read_table(path, _is_header)
+        self._name_columns = self._find_name_columns()
+        self.is_moodle = self._is_moodle_worksheet()
+        self._kind_by_column = self._find_identifier_columns()
+        self._alias_columns = self._columns(*ALIASES)
+        if not self._name_columns and not self._kind_by_column:
             raise CourseError(
-                f"{table.name} has no column that identifies students, such as Name, Email or ID. "
-                f"It has: {', '.join(table.header)}."
+                f"{self.table.name} has no column that identifies students, such as Name, Email or ID. "
+                f"It has: {', '.join(self.table.header)}."
             )
-        self._aliases = self._columns(*ALIASES)
-        rows = [row for row in table.rows if self.person(row).identifiers]
-        self.rows = [row for row in rows if not self._is_added_by_canvas(row)]
-        self.people = list(map(self.person, self.rows))
-        self._test_students = [self.person(row) for row in rows if self._is_added_by_canvas(row)]
-        self._names = Directory((str(at), [self.name(row)]) for at, row in enumerate(self.rows))
+
+        self.rows: list[list[str]] = []
+        """The table's rows that are real students."""
+        self.people: list[Person] = []
+        """The identifiers in each of `rows`."""
+        self._test_students: list[Person] = []
+        for row in self.table.rows:
+            person = self.person(row)
+            if not person.identifiers:
+                continue
+            if self._is_added_by_canvas(row):
+                self._test_students.append(person)
+            else:
+                self.rows.append(row)
+                self.people.append(person)
+        self._names = Directory((str(index), [self.name(row)]) for index, row in enumerate(self.rows))
 
     def person(self, row: Sequence[str]) -> Person:
         """Return a Person with all the identifiers in a row."""
@@ -72,30 +84,34 @@ class Roster:
 
     def name(self, row: Sequence[str]) -> str:
         """Return the display name for a row: the full name, or else the first identifier."""
-        return self._full_name(row) or next(filter(None, (row[at] for at in self._kinds)), "")
+        identifiers = (row[column] for column in self._kind_by_column if row[column])
+        return self._full_name(row) or next(identifiers, "")
 
     def email(self, row: Sequence[str]) -> str:
         """Return the email address in a row, or "" if there is none."""
-        columns = sorted(self._kinds, key=lambda at: self._kinds[at] != "email")
-        return next((row[at] for at in columns if "@" in row[at]), "")
+        emails_first = sorted(
+            self._kind_by_column, key=lambda column: self._kind_by_column[column] != "email"
+        )
+        return next((row[column] for column in emails_first if "@" in row[column]), "")
 
     def group(self, row: Sequence[str]) -> str:
         """Return the name of the student's submission group, or "" if the row does not specify a group."""
-        return next((row[at] for at in self._columns(*GROUPS) if row[at] != "-"), "")
+        return next((row[column] for column in self._columns(*GROUPS) if row[column] != "-"), "")
 
     def match(self, students: Iterable[tuple[str, Origin]]) -> list[Match]:
         """Match students to rows. Pass the whole class, so that nobody is given another student's row."""
-        first: dict[tuple[str, ...], int] = {}
-        for at, row in enumerate(self.rows):
-            first.setdefault(tuple(row), at)
-        unique = set(first.values())  # duplicate rows count only once
-        rows = [person if at in unique else Person(()) for at, person in enumerate(self.people)]
-        return match([Person.submitting(student, origin) for student, origin in students], rows)
+        seen_rows: set[tuple[str, ...]] = set()
+        candidates = []
+        for row, person in zip(self.rows, self.people, strict=True):
+            # A duplicate row gets no identifiers, so it keeps its index but matches nobody.
+            candidates.append(Person(()) if tuple(row) in seen_rows else person)
+            seen_rows.add(tuple(row))
+        return match([Person.submitting(student, origin) for student, origin in students], candidates)
 
     def find(self, student: str, origin: Origin) -> list[list[str]]:
         """Return the candidate rows for one student. Unlike `match`, ignore other students' matches."""
-        (found,) = self.match([(student, origin)])
-        return [self.rows[at] for at in found.rows]
+        (result,) = self.match([(student, origin)])
+        return [self.rows[index] for index in result.rows]
 
     def is_test_student(self, student: str, origin: Origin) -> bool:
         """Return True if a submission is from Test Student, the dummy account of Canvas's Student View."""
@@ -109,44 +125,76 @@ class Roster:
     def _columns(self, *names: str) -> list[int]:
         return [column for column in map(self.table.column, names) if column is not None]
 
+    def _find_name_columns(self) -> list[int]:
+        """Return the column of the full name, or else those of the first and last name."""
+        full_name = self.table.column(*NAMES)
+        return self._columns("First name", "Last name") if full_name is None else [full_name]
+
+    def _find_identifier_columns(self) -> dict[int, str]:
+        """Map each column that holds an identifier, other than a name, to the identifier's kind."""
+        kinds = {}
+        for kind, headings in (ID_COLUMNS | {"email": EMAILS}).items():
+            for column in self._columns(*headings):
+                kinds[column] = kind
+        if self.is_moodle:
+            kinds[0] = "moodle"
+        elif self._is_canvas():
+            kinds[self.table.require("ID")] = "canvas"
+        return kinds
+
     def _is_canvas(self) -> bool:
         """Return True if the ID column holds Canvas IDs. A Section column alone is not enough evidence."""
-        has_heading = bool(self._columns("SIS User ID", "SIS Login ID")) or (
-            bool(self._columns("Section")) and self.table.header[:2] == ["Student", "ID"]
-        )
-        has_points = any(heading_key(row[0]) == "pointspossible" for row in self.table.rows[:3])
-        return (has_heading or has_points) and bool(self._columns("ID"))
+        if not self._columns("ID"):
+            return False
+        if self._columns("SIS User ID", "SIS Login ID"):
+            return True
+        if self._columns("Section") and self.table.header[:2] == ["Student", "ID"]:
+            return True
+        return any(heading_key(row[0]) == "pointspossible" for row in self.table.rows[:3])
 
-    def _has_participants(self) -> bool:
+    def _is_moodle_worksheet(self) -> bool:
         """Return True if the table looks like a Moodle grading worksheet.
 
         A worksheet has more than five columns, and its first column holds values such as "Participant 123".
         """
-        words = {re.sub(r"\d+$", "", row[0]).casefold() for row in self.table.rows}
-        is_numbered = len(words) == 1 and all(PARTICIPANT.fullmatch(row[0]) for row in self.table.rows)
-        is_labelled = heading_key(self.table.header[0]) == "identifier" or self._name[:1] != [0]
-        # Require a long prefix such as "Participant", so that student IDs such as S001 do not qualify.
-        is_word = all(len(word) > 4 for word in words)
-        return is_numbered and is_labelled and is_word and len(self.table.header) > 5
+        header = self.table.header
+        if len(header) < WORKSHEET_COLUMNS_MIN or self._columns("SIS User ID"):
+            return False
+        starts_with_name = self._name_columns[:1] == [0]
+        if starts_with_name and heading_key(header[0]) != "identifier":
+            return False
+
+        first_cells = [row[0] for row in self.table.rows]
+        if not all(map(PARTICIPANT.fullmatch, first_cells)):
+            return False
+        prefixes = {re.sub(r"\d+$", "", cell).casefold() for cell in first_cells}
+        return len(prefixes) == 1 and len(prefixes.pop()) >= PARTICIPANT_PREFIX_MIN
 
     def _full_name(self, row: Sequence[str]) -> str:
-        return " ".join(row[at] for at in self._name).strip()
+        return " ".join(row[column] for column in self._name_columns).strip()
 
     def _identifiers(self, row: Sequence[str]) -> Iterator[tuple[str, str]]:
         yield "name", self._full_name(row)
-        if len(self._name) == 2 and all(row[at] for at in self._name):
-            yield "name", ", ".join(row[at] for at in reversed(self._name))
-        for at, kind in self._kinds.items():
-            number = PARTICIPANT.fullmatch(row[at]) if kind == "moodle" else None
-            yield kind, number[1] if number else row[at].removeprefix("#")  # Brightspace writes #ID
-        for at in self._aliases:
-            yield from (("alias", alias) for alias in re.split(r"[;|]", row[at]))
+        name_parts = [row[column] for column in self._name_columns]
+        if len(name_parts) == 2 and all(name_parts):
+            first_name, last_name = name_parts
+            yield "name", f"{last_name}, {first_name}"
+
+        for column, kind in self._kind_by_column.items():
+            participant = PARTICIPANT.fullmatch(row[column]) if kind == "moodle" else None
+            if participant:
+                yield kind, participant[1]
+            else:
+                yield kind, row[column].removeprefix("#")  # Brightspace writes #ID
+
+        for column in self._alias_columns:
+            for alias in re.split(r"[;|]", row[column]):
+                yield "alias", alias
 
     def _is_added_by_canvas(self, row: Sequence[str]) -> bool:
         return heading_key(row[0]) in NOT_STUDENTS or heading_key(self._full_name(row)) in NOT_STUDENTS
 
 
 def _is_header(row: Sequence[str]) -> bool:
-    return not {heading_key(name) for name in (*NAMES, *EMAILS, *IDS, "Last name")}.isdisjoint(
-        map(heading_key, row)
-    )
+    known_headings = {heading_key(heading) for heading in (*NAMES, *EMAILS, *IDS, "Last name")}
+    return any(heading_key(cell) in known_headings for cell in row)

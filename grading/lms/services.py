@@ -1,6 +1,7 @@
 """Parse the file names from Canvas, Moodle, Gradescope, Blackboard, Brightspace and GitHub Classroom.
 
 These systems are called services here. Each encodes the student's identity in the paths of its downloads.
+The result of parsing is an ``Upload``: a file with its student, identifiers and submission time.
 """
 
 from __future__ import annotations
@@ -53,8 +54,13 @@ GRADESCOPE = re.compile(r"submission_\d+")
 GRADESCOPE_METADATA = "submission_metadata.yml"
 GITHUB_SUFFIX = "-submissions"
 """GitHub Classroom's ``gh classroom clone student-repos`` creates ASSIGNMENT-submissions/ASSIGNMENT-USER/."""
+RECEIPT_NAME = re.compile(r"\W*\w[^\s:]* ?: *(?P<name>.*) \((?P<login>.+)\)")
+"""Matches the first line of a Blackboard receipt in any language, such as "Name: Ada Lovelace (ada)"."""
+RECEIPT_START_BYTES = 1000
+UPLOAD_NUMBER_DIGITS_MAX = 18
 
 Parts = tuple[str, ...]
+"""The components of a path inside the download."""
 
 
 class Services:
@@ -63,19 +69,22 @@ class Services:
     def __init__(self, files: Sequence[File], source: str = "") -> None:
         self._source = source
         self._by_path = {file.parts: file for file in files}
-        self._metadata: dict[Parts, dict[str, Any]] = {}
-        self._unreadable: dict[Parts, str] = {}
+
+        # Each of these is keyed by the folder that directly contains the submissions.
+        self._gradescope_metadata: dict[Parts, dict[str, Any]] = {}
+        self._gradescope_errors: dict[Parts, str] = {}
+        self._gradescope_folders: set[Parts] = set()
         self._canvas_names: dict[Parts, list[re.Match[str]]] = {}
-        self._prefixes: dict[Parts, set[str]] = {}
-        self._exports: set[Parts] = set()
+        self._blackboard_prefixes: dict[Parts, set[str]] = {}
+
         for file in files:
             for depth, part in enumerate(file.parts):
-                if found := BLACKBOARD.fullmatch(part):
-                    self._prefixes.setdefault(file.parts[:depth], set()).add(found["prefix"])
-                elif found := CANVAS.fullmatch(part):
-                    self._canvas_names.setdefault(file.parts[:depth], []).append(found)
+                if match := BLACKBOARD.fullmatch(part):
+                    self._blackboard_prefixes.setdefault(file.parts[:depth], set()).add(match["prefix"])
+                elif match := CANVAS.fullmatch(part):
+                    self._canvas_names.setdefault(file.parts[:depth], []).append(match)
                 elif GRADESCOPE.fullmatch(part):
-                    self._exports.add(file.parts[:depth])
+                    self._gradescope_folders.add(file.parts[:depth])
         self._canvas_folders = {
             path for path, names in self._canvas_names.items() if _is_canvas_download(path, names)
         }
@@ -88,18 +97,19 @@ class Services:
         """
         for depth, part in enumerate(file.parts):
             folder = file.parts[:depth]
-            if found := MOODLE.fullmatch(part):
-                uploads = [_moodle(file, found)]
-            elif found := BLACKBOARD.fullmatch(part):
-                uploads = [self._blackboard(file, folder, found)]
-            elif found := BRIGHTSPACE.fullmatch(part):
-                uploads = [_brightspace(file, found)]
-            elif (found := CANVAS.fullmatch(part)) and self._is_canvas(file, depth):
-                uploads = [_canvas(file, found)]
+            if match := MOODLE.fullmatch(part):
+                uploads = [_moodle(file, match)]
+            elif match := BLACKBOARD.fullmatch(part):
+                uploads = [self._blackboard(file, folder, match)]
+            elif match := BRIGHTSPACE.fullmatch(part):
+                uploads = [_brightspace(file, match)]
+            elif (match := CANVAS.fullmatch(part)) and self._is_canvas(file, depth):
+                uploads = [_canvas(file, match)]
             else:
                 uploads = self._gradescope(file, depth) or self._github(file, depth)
             if uploads:
-                name = found["rest"] or "" if found and depth == len(file.parts) - 1 else ""
+                is_file_name = depth == len(file.parts) - 1
+                name = _uploaded_name(match) if is_file_name else ""
                 return depth, [replace(upload, name=name, entry="/".join(folder)) for upload in uploads]
         return 0, []
 
@@ -108,59 +118,111 @@ class Services:
         is_file = depth + 1 >= len((file.outer or file).parts)
         return is_file and file.parts[:depth] in self._canvas_folders
 
-    def _blackboard(self, file: File, folder: Parts, found: re.Match[str]) -> Upload:
-        prefix, name, doubt = found["prefix"], "", ""
-        receipt = self._by_path.get((*folder, f"{prefix}_attempt_{found['time']}.txt"))
-        line = re.match(r"\W*\w[^\s:]* ?: *(.*) \((.+)\)", _start_of(receipt)) if receipt else None
-        if line and prefix.endswith(f"_{line[2]}"):
-            name, login = line[1], line[2]
-        else:  # the assignment's name and the user name may both contain underscores
-            others = self._prefixes[folder]
-            ends = [at + 1 for at, letter in enumerate(prefix[:-1]) if letter == "_"]
-            shared = [end for end in ends if all(other.startswith(prefix[:end]) for other in others)]
-            login = prefix[max(shared if len(others) > 1 else [], default=ends[0]) :]
-            doubt = f"Blackboard's receipt is missing, so the user name {login} is a guess" * ("_" in login)
-        day, clock = found["time"][:10], found["time"][11:].replace("-", ":")
+    def _blackboard(self, file: File, folder: Parts, match: re.Match[str]) -> Upload:
+        prefix = match["prefix"]
+        receipt = self._by_path.get((*folder, f"{prefix}_attempt_{match['time']}.txt"))
+        submitter = RECEIPT_NAME.match(_receipt_start(receipt)) if receipt else None
+
+        name = ""
+        doubt = ""
+        if submitter and prefix.endswith(f"_{submitter['login']}"):
+            name = submitter["name"]
+            login = submitter["login"]
+        else:
+            login = _guess_blackboard_login(prefix, self._blackboard_prefixes[folder])
+            if "_" in login:
+                doubt = f"Blackboard's receipt is missing, so the user name {login} is a guess"
+
+        year, month, day, hour, minute, second = match["time"].split("-")
         origin = Origin(name, id=login, service="blackboard", notes=doubt)
-        return Upload(file, login, origin, f"{day} {clock}", "Blackboard")
+        return Upload(file, login, origin, f"{year}-{month}-{day} {hour}:{minute}:{second}", "Blackboard")
 
     def _gradescope(self, file: File, depth: int) -> list[Upload]:
         """Attribute a file in a Gradescope export to its submitters, with one upload per group member."""
-        folder, part = file.parts[:depth], file.parts[depth]
+        folder = file.parts[:depth]
+        name = file.parts[depth]
         metadata = self._by_path.get((*folder, GRADESCOPE_METADATA))
-        if metadata and file.parts == metadata.parts and folder in self._exports:
+        if metadata and file.parts == metadata.parts and folder in self._gradescope_folders:
             return [Upload(file, is_metadata=True)]
-        if not GRADESCOPE.fullmatch(part) or not file.parts[depth + 1 :]:
+        if not GRADESCOPE.fullmatch(name) or not _is_folder_at(file, depth):
             return []
+
         if not metadata:
+            is_named_by_student = depth > 0 and len(name) < len("submission_100")  # as in ada/submission_2/
             problem = f"it looks like Gradescope's export, but {GRADESCOPE_METADATA} is missing"
-            is_students_own = depth and len(part) < len("submission_100")
-            return [] if is_students_own else [Upload(file, problem=problem)]
-        if folder not in self._metadata and folder not in self._unreadable:
-            try:
-                self._metadata[folder] = read_metadata(metadata)
-            except CourseError as error:
-                if all(parts[:depth] == folder for parts in self._by_path):
-                    raise
-                self._unreadable[folder] = str(error)
-        if folder in self._unreadable:
-            return [Upload(file, problem=self._unreadable[folder])]
-        entry = self._metadata[folder].get(part)
-        people = entry.get(":submitters") if isinstance(entry, dict) else None
-        uploads = []
-        for person in (one for one in people if isinstance(one, dict)) if isinstance(people, list) else ():
-            name, email, id = (str(person.get(key) or "") for key in (":name", ":email", ":sid"))
-            time = str(self._metadata[folder][part].get(":created_at") or "")
-            origin = Origin(name, email, id, "gradescope")
-            uploads.append(Upload(file, email.lower() or id or name, origin, time, "Gradescope"))
-        return uploads or [Upload(file, layout="Gradescope")]
+            return [] if is_named_by_student else [Upload(file, problem=problem)]
+
+        self._load_gradescope_metadata(folder, metadata)
+        if folder in self._gradescope_errors:
+            return [Upload(file, problem=self._gradescope_errors[folder])]
+        return _gradescope_uploads(file, self._gradescope_metadata[folder].get(name))
+
+    def _load_gradescope_metadata(self, folder: Parts, metadata: File) -> None:
+        """Read an export's metadata once. An error is fatal only if the download contains nothing else."""
+        if folder in self._gradescope_metadata or folder in self._gradescope_errors:
+            return
+        try:
+            self._gradescope_metadata[folder] = read_metadata(metadata)
+        except CourseError as error:
+            if all(parts[: len(folder)] == folder for parts in self._by_path):
+                raise
+            self._gradescope_errors[folder] = str(error)
 
     def _github(self, file: File, depth: int) -> list[Upload]:
-        parent, part = file.parts[depth - 1] if depth else self._source, file.parts[depth]
-        login = part.removeprefix(f"{parent.removesuffix(GITHUB_SUFFIX)}-")
-        if not parent.endswith(GITHUB_SUFFIX) or login in (part, "") or not file.parts[depth + 1 :]:
+        parent = file.parts[depth - 1] if depth else self._source
+        if not parent.endswith(GITHUB_SUFFIX) or not _is_folder_at(file, depth):
+            return []
+
+        assignment = parent.removesuffix(GITHUB_SUFFIX)
+        repository = file.parts[depth]
+        login = repository.removeprefix(f"{assignment}-")
+        if not login or login == repository:
             return []
         return [Upload(file, login, Origin(id=login, service="github"), layout="GitHub Classroom")]
+
+
+def _is_folder_at(file: File, depth: int) -> bool:
+    return depth < len(file.parts) - 1
+
+
+def _uploaded_name(match: re.Match[str] | None) -> str:
+    """Return the part of a service's file name that the student chose, or ""."""
+    if match is None:
+        return ""
+    return match["rest"] or ""
+
+
+def _guess_blackboard_login(prefix: str, all_prefixes: set[str]) -> str:
+    """Return the LOGIN in ASSIGNMENT_LOGIN, where both parts may contain underscores.
+
+    The assignment is the longest start that all students share, or else ends at the first underscore.
+    """
+    login_starts = [index + 1 for index, character in enumerate(prefix[:-1]) if character == "_"]
+    if len(all_prefixes) > 1:
+        for start in reversed(login_starts):
+            if all(other.startswith(prefix[:start]) for other in all_prefixes):
+                return prefix[start:]
+    return prefix[login_starts[0] :]
+
+
+def _gradescope_uploads(file: File, entry: Any) -> list[Upload]:
+    """Return an upload for each submitter in a metadata entry, or one without a student if it names none."""
+    uploads = []
+    for submitter in _gradescope_submitters(entry):
+        name = str(submitter.get(":name") or "")
+        email = str(submitter.get(":email") or "")
+        student_id = str(submitter.get(":sid") or "")
+        time = str(entry.get(":created_at") or "")
+        origin = Origin(name, email, student_id, "gradescope")
+        uploads.append(Upload(file, email.lower() or student_id or name, origin, time, "Gradescope"))
+    return uploads or [Upload(file, layout="Gradescope")]
+
+
+def _gradescope_submitters(entry: Any) -> list[dict[str, Any]]:
+    """Return the well-formed submitters in a metadata entry, which may be any YAML value."""
+    if not isinstance(entry, dict) or not isinstance(entry.get(":submitters"), list):
+        return []
+    return [submitter for submitter in entry[":submitters"] if isinstance(submitter, dict)]
 
 
 def _is_canvas_download(folder: Parts, names: Sequence[re.Match[str]]) -> bool:
@@ -170,39 +232,63 @@ def _is_canvas_download(folder: Parts, names: Sequence[re.Match[str]]) -> bool:
     """
     if not folder or is_class_folder(ARCHIVE_SUFFIX.sub("", folder[-1])):
         return True
-    people = [one for one in names if one["anonymous"] or may_identify(one["name"].casefold())]
-    ids = {one["id"] or one["anonymous"] for one in people if not DATE.fullmatch(one["file"] or "")}
-    return len(ids) > 1 or any(len(id) > 2 and not DATE.fullmatch(id) for id in ids)
+    user_ids = {name["id"] or name["anonymous"] for name in names if _is_plausible_canvas_name(name)}
+    if len(user_ids) > 1:
+        return True
+    # A single ID counts only if it cannot be a lab's number or a date.
+    return any(len(user_id) > 2 and not DATE.fullmatch(user_id) for user_id in user_ids)
 
 
-def _canvas(file: File, found: re.Match[str]) -> Upload:
-    if re.match(AMBIGUOUS_CANVAS, found.string[len(found["name"] or "") :]):
+def _is_plausible_canvas_name(match: re.Match[str]) -> bool:
+    names_a_person = bool(match["anonymous"]) or may_identify(match["name"].casefold())
+    return names_a_person and not DATE.fullmatch(match["file"] or "")
+
+
+def _canvas(file: File, match: re.Match[str]) -> Upload:
+    name = match["name"] or ""
+    if re.match(AMBIGUOUS_CANVAS, match.string[len(name) :]):
         return Upload(file, layout="Canvas")
-    is_late = "LATE_" in found.string[: found.start("id" if found["id"] else "anonymous")]
-    student = f"{found['name']}_{found['id']}" if found["id"] else f"anon_{found['anonymous']}"
-    return_as = f"{student}_{found['file']}_feedback.html" if found["file"] else ""
-    origin = Origin(found["name"] or "", "", found["id"] or "", "canvas", return_as, is_late)
-    number = int((found["file"] or "0")[:18])
-    return Upload(file, student, replace(origin, upload_number=number), layout="Canvas")
+
+    if match["id"]:
+        student = f"{name}_{match['id']}"
+        id_start = match.start("id")
+    else:
+        student = f"anon_{match['anonymous']}"
+        id_start = match.start("anonymous")
+
+    file_id = match["file"]
+    origin = Origin(
+        name,
+        id=match["id"] or "",
+        service="canvas",
+        return_as=f"{student}_{file_id}_feedback.html" if file_id else "",
+        marked_late="LATE_" in match.string[:id_start],
+        upload_number=int(file_id[:UPLOAD_NUMBER_DIGITS_MAX]) if file_id else 0,
+    )
+    return Upload(file, student, origin, layout="Canvas")
 
 
-def _moodle(file: File, found: re.Match[str]) -> Upload:
-    name, id = found["name"], found["id"]
-    return_as = f"{name}_{id}_assignsubmission_file_feedback.html"
-    return Upload(file, name, Origin(name, id=id, service="moodle", return_as=return_as), layout="Moodle")
+def _moodle(file: File, match: re.Match[str]) -> Upload:
+    name = match["name"]
+    return_as = f"{name}_{match['id']}_assignsubmission_file_feedback.html"
+    origin = Origin(name, id=match["id"], service="moodle", return_as=return_as)
+    return Upload(file, name, origin, layout="Moodle")
 
 
-def _brightspace(file: File, found: re.Match[str]) -> Upload:
-    name, time = found["name"], found["time"]
-    if (when := written_time(time)) and not is_whole_day(when):  # ``grade`` flags an unreadable time
-        time = f"{when:%Y-%m-%d %H:%M}"
-    doubt = f"{name} may be a Brightspace group, whose members are not known" * (" - " in name)
-    origin = Origin(name, id=found["id"], service="brightspace", notes=doubt)
-    return Upload(file, f"{name}_{found['id']}", origin, time, "Brightspace")
+def _brightspace(file: File, match: re.Match[str]) -> Upload:
+    time = match["time"]
+    parsed_time = written_time(time)
+    if parsed_time and not is_whole_day(parsed_time):  # ``grade`` flags an unreadable time
+        time = f"{parsed_time:%Y-%m-%d %H:%M}"
+
+    name = match["name"]
+    doubt = f"{name} may be a Brightspace group, whose members are not known" if " - " in name else ""
+    origin = Origin(name, id=match["id"], service="brightspace", notes=doubt)
+    return Upload(file, f"{name}_{match['id']}", origin, time, "Brightspace")
 
 
-def _start_of(file: File) -> str:
+def _receipt_start(file: File) -> str:
     try:
-        return file.read(1000, True).decode(errors="replace")
+        return file.read(RECEIPT_START_BYTES, True).decode(errors="replace")
     except ValueError:
         return ""

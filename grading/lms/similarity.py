@@ -18,31 +18,57 @@ from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
 
 REFERENCE = "_reference"
+"""The name of the reference solution's file, which the detector compares like a submission."""
+NAME_CHARS_MAX = 60
 
 
 def write_code(lab: CourseLab, records: Sequence[Record], folder: Path) -> Iterator[str]:
     """Write ``starter/starter.py`` and a file in ``submissions/`` for each program. Yield status messages."""
     if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
         raise CourseError(f"{folder} already exists. Delete it, or name a new folder.")
-    cells = (cell for part in lab.parts for cell in part.cells if cell.kind != "markdown")
-    _write(folder / "starter" / "starter.py", [lab.lab.given_source, *(cell.released for cell in cells)])
-    solutions = dict.fromkeys(cell.solved for cell in lab.exercises.values())
-    _write(folder / "submissions" / f"{REFERENCE}.py", solutions)
-    taken, programs = {REFERENCE}, _programs(records)
+    _write_course_code(lab, folder)
+
+    programs = _programs(records)
+    taken_names = {REFERENCE}
     for members in programs:
-        first, students = members[0], [record["student"] for record in members]
-        author = first.get("origin", {}).get("group") or first["student"]
-        name = re.sub(rf"[^{word_characters(author)}.-]", "_", author).lstrip(".-")[:60]
-        while not name or folded(name) in taken:
-            name += "_"
-        taken.add(folded(name))
-        if not _write(folder / "submissions" / f"{name}.py", _sources(first)):
-            yield f"! {name}.py has a syntax error, so a detector may skip it or a part of it."
-        if students != [name]:
-            yield f"{name}.py is the code of {', '.join(students)}."
+        name = _unused_name(members[0], taken_names)
+        taken_names.add(folded(name))
+        yield from _write_submission(folder, name, members)
+
     if absent := [record["student"] for record in records if not record.get("code")]:
         yield f"No code of their own, so left out: {'; '.join(absent)}"
     yield f"Wrote {counted(len(programs), 'submission')}, the reference and the starter code to {folder}"
+
+
+def _write_course_code(lab: CourseLab, folder: Path) -> None:
+    """Write the starter code and the reference solution."""
+    starter = [lab.lab.given_source]
+    for part in lab.parts:
+        starter += [cell.released for cell in part.cells if cell.kind != "markdown"]
+    _write(folder / "starter" / "starter.py", starter)
+
+    solutions = dict.fromkeys(cell.solved for cell in lab.exercises.values())
+    _write(folder / "submissions" / f"{REFERENCE}.py", solutions)
+
+
+def _unused_name(record: Record, taken_names: set[str]) -> str:
+    """Return a safe file name for the record's group or student. `taken_names` are case-folded."""
+    author = record.get("origin", {}).get("group") or record["student"]
+    name = re.sub(rf"[^{word_characters(author)}.-]", "_", author)
+    name = name.lstrip(".-")[:NAME_CHARS_MAX]
+    while not name or folded(name) in taken_names:
+        name += "_"
+    return name
+
+
+def _write_submission(folder: Path, name: str, members: Sequence[Record]) -> Iterator[str]:
+    """Write the program that these students share, and yield status messages."""
+    is_valid = _write(folder / "submissions" / f"{name}.py", _sources(members[0]))
+    if not is_valid:
+        yield f"! {name}.py has a syntax error, so a detector may skip it or a part of it."
+    students = [record["student"] for record in members]
+    if students != [name]:
+        yield f"{name}.py is the code of {', '.join(students)}."
 
 
 def _programs(records: Sequence[Record]) -> list[list[Record]]:
@@ -63,8 +89,9 @@ def _write(path: Path, sources: Iterable[str]) -> bool:
     with replacing(path) as file:
         for source in sources:
             try:
-                text = as_python(source)[0]
+                text, _ = as_python(source)
             except (SyntaxError, ValueError, RecursionError, MemoryError):
-                text, is_valid = source, False
+                text = source
+                is_valid = False
             file.write(f"# %%\n{text.rstrip()}\n\n")
     return is_valid

@@ -1,4 +1,8 @@
-"""Choose student folders so that each person keeps the same folder and no two people share a folder."""
+"""Choose student folders so that each person keeps the same folder and no two people share a folder.
+
+Submissions are stored as ``STUDENT/ASSIGNMENT/``. Each has an ``Origin``: the submitter's identifiers, and
+the *service*, such as Canvas or Moodle, that it came from.
+"""
 
 from __future__ import annotations
 
@@ -15,6 +19,9 @@ from grading.classroom.results import one_student
 from grading.lms.files import normal
 
 NAME_BYTES_MAX = 150
+HASH_CHARS = 8
+UNSAFE_CHARACTER = re.compile(r'[/\\:*?"<>|]|^[.\s-]|[.\s]$')
+"""Matches a character that is unsafe anywhere in a file name, at its start, or at its end."""
 
 
 class StudentFolders:
@@ -23,18 +30,23 @@ class StudentFolders:
     def __init__(self, target: Path) -> None:
         self.origins: dict[str, dict[str, Origin]] = {}
         """The metadata of each known submission, keyed by student folder and then by assignment."""
-        self._by_id: dict[tuple[str, str], set[str]] = {}
+        self._folders_by_id: dict[tuple[str, str], set[str]] = {}
         for path in sorted(path for path in target.glob("[!.]*/[!.]*") if path.is_dir()):
             self.reserve(path.parent.name, read_origin(path), path.name)
-        known = [(student, origin) for student, own in self.origins.items() for origin in own.values()]
-        self._everyone = Directory((student, identifiers(student, origin)) for student, origin in known)
+
+        known = []
+        for student, origins in self.origins.items():
+            known += [(student, origin) for origin in origins.values()]
+        self._earlier_students = Directory(
+            (student, identifiers(student, origin)) for student, origin in known
+        )
         self._from_services = {student for student, origin in known if origin.service}
 
     def reserve(self, student: str, origin: Origin, assignment: str) -> None:
         """Register the existing or planned folder `student` as belonging to the person in `origin`."""
         self.origins.setdefault(student, {}).setdefault(assignment, origin)
         for key in _ids(Person.submitting(student, origin)):
-            self._by_id.setdefault(key, set()).add(student)
+            self._folders_by_id.setdefault(key, set()).add(student)
 
     def origin(self, student: str, assignment: str) -> Origin:
         """Return the metadata of the student's submission for `assignment`.
@@ -42,46 +54,76 @@ class StudentFolders:
         If there is no such submission, use another of the student's submissions. In that case, drop the
         Moodle participant number, which is valid for only one assignment.
         """
-        own = self.origins[student]
-        origin = own.get(assignment) or max(own.values(), key=lambda one: bool(one.service))
-        return replace(origin, id="") if origin.service == "moodle" and assignment not in own else origin
+        origins = self.origins[student]
+        if assignment in origins:
+            return origins[assignment]
+        origin = max(origins.values(), key=lambda origin: bool(origin.service))
+        return replace(origin, id="") if origin.service == "moodle" else origin
 
     def is_known(self, text: str) -> bool:
         """Return True if `text` is the name, email address or ID of a student from an earlier run."""
-        return bool(self._everyone.find(text)) and not self._everyone.is_guess(text)
+        return bool(self._earlier_students.find(text)) and not self._earlier_students.is_guess(text)
 
     def named(self, text: str) -> str:
         """Return the folder for a name typed by the instructor. An ambiguous name raises CourseError."""
-        return one_student(self._everyone, text) if self.is_known(text) else self._name(text)
+        return one_student(self._earlier_students, text) if self.is_known(text) else self._folder_name(text)
 
     def of(self, student: str, origin: Origin, assignment: str) -> str:
         """Return the name of the student folder for a submission.
 
         Raises ValueError if the submission has no ID and the submitter's name resembles a known student's.
         """
-        name, person = self._name(student), Person.submitting(student, origin)
-        sharing = {other for key in _ids(person) for other in self._by_id.get(key, ())}
-        if same := sorted(other for other in sharing if self._is_same(person, other, assignment)):
-            return name if name in same else same[0]
-        suffix = origin.id or origin.email or origin.section or fingerprints.digest([repr(person)])[:8]
-        if name in self.origins and self._differs(person, origin, name, assignment):
-            return self._name(f"{student}_{suffix}")
-        namesakes = (other for other in self.origins if re.fullmatch(rf"{re.escape(name)}_\d+", other))
-        if origin.service == "moodle" and student == origin.name and any(namesakes):
-            return self._name(f"{student}_{suffix}")
-        if origin.section and (in_section := self._name(f"{student}_{origin.section}")) in self.origins:
-            return in_section
-        is_new_name = not origin.service and name not in self.origins and not _ids(person)
-        if is_new_name and (similar := self._from_services.intersection(self._everyone.find(student))):
-            raise ValueError(f"it may belong to {min(similar)}; collect it separately with --student NAME")
-        if origin.section and student == f"{origin.name}_{origin.section}" and name not in self.origins:
-            # The section was appended to distinguish two students with the same name. If this student already
-            # has a folder under the plain name, keep using it.
-            earlier = self.origins.get(origin.name, {}).values()
-            return origin.name if any(one.section == origin.section for one in earlier) else name
-        return name
+        name = self._folder_name(student)
+        person = Person.submitting(student, origin)
 
-    def _name(self, text: str) -> str:
+        if owned := self._folders_owned_by(person, assignment):
+            return name if name in owned else owned[0]
+
+        is_taken = name in self.origins and self._is_someone_elses(person, origin, name, assignment)
+        if is_taken or self._has_moodle_namesakes(student, origin):
+            return self._folder_name(f"{student}_{_distinguishing_suffix(person, origin)}")
+
+        if origin.section:
+            name_with_section = self._folder_name(f"{student}_{origin.section}")
+            if name_with_section in self.origins:
+                return name_with_section
+
+        if name in self.origins:
+            return name
+        self._refuse_lookalike(student, origin, person)
+        return origin.name if self._has_folder_without_section(student, origin) else name
+
+    def _folders_owned_by(self, person: Person, assignment: str) -> list[str]:
+        candidates: set[str] = set()
+        for key in _ids(person):
+            candidates.update(self._folders_by_id.get(key, ()))
+        return sorted(folder for folder in candidates if self._is_owner(person, folder, assignment))
+
+    def _has_moodle_namesakes(self, student: str, origin: Origin) -> bool:
+        """Return True if a Moodle student's name is already in use with a number, as in "Ada_657742"."""
+        if origin.service != "moodle" or student != origin.name:
+            return False
+        numbered_name = re.escape(self._folder_name(student)) + r"_\d+"
+        return any(re.fullmatch(numbered_name, folder) for folder in self.origins)
+
+    def _refuse_lookalike(self, student: str, origin: Origin, person: Person) -> None:
+        """Raise ValueError if a submitter has only a name, which resembles that of a service's student."""
+        if origin.service or _ids(person):
+            return
+        if similar := self._from_services.intersection(self._earlier_students.find(student)):
+            raise ValueError(f"it may belong to {min(similar)}; collect it separately with --student NAME")
+
+    def _has_folder_without_section(self, student: str, origin: Origin) -> bool:
+        """Return True if `student` is NAME_SECTION, and already has a folder under the plain NAME.
+
+        The section is appended only once a second student with the same name appears.
+        """
+        if not origin.section or student != f"{origin.name}_{origin.section}":
+            return False
+        earlier_origins = self.origins.get(origin.name, {}).values()
+        return any(earlier.section == origin.section for earlier in earlier_origins)
+
+    def _folder_name(self, text: str) -> str:
         """Return the folder name for `text`, spelled like its existing folder if there is one."""
         name = safe_name(text)
         if name in self.origins:
@@ -91,18 +133,22 @@ class StudentFolders:
         spellings = normal(name), normal(legacy)
         return next((other for other in self.origins if normal(other) in spellings), name)
 
-    def _is_same(self, person: Person, student: str, assignment: str) -> bool:
+    def _is_owner(self, person: Person, student: str, assignment: str) -> bool:
         """Return True if shared IDs show that `person` owns the folder `student`.
 
         Students may enter their student ID themselves, so a matching student ID is accepted only if no other
         identifier conflicts.
         """
         other = Person.submitting(student, self.origin(student, assignment))
-        shared, differing = {kind for kind, _ in _ids(person) & _ids(other)}, conflict(person, other)
-        is_proven = shared - {"student", "id"} and differing not in SERVICE_KINDS
-        return bool(is_proven or (shared and not differing))
+        shared_kinds = {kind for kind, _ in _ids(person) & _ids(other)}
+        conflicting_kind = conflict(person, other)
+        reliable_kinds = shared_kinds - {"student", "id"}
+        if reliable_kinds and conflicting_kind not in SERVICE_KINDS:
+            return True
+        return bool(shared_kinds) and not conflicting_kind
 
-    def _differs(self, person: Person, origin: Origin, student: str, assignment: str) -> bool:
+    def _is_someone_elses(self, person: Person, origin: Origin, student: str, assignment: str) -> bool:
+        """Return True if the folder `student` has another section than `origin`, or a conflicting ID."""
         other = self.origin(student, assignment)
         sections = {origin.section, other.section} - {""}
         return len(sections) > 1 or bool(conflict(person, Person.submitting(student, other)))
@@ -118,10 +164,19 @@ def safe_name(text: str) -> str:
 
 
 def _sanitized(text: str, is_allowed: Callable[[str], bool]) -> str:
-    name = re.sub(r'[/\\:*?"<>|]|^[.\s-]|[.\s]$', "_", "".join(c if is_allowed(c) else "_" for c in text))
+    name = "".join(character if is_allowed(character) else "_" for character in text)
+    name = UNSAFE_CHARACTER.sub("_", name)
     name = name.encode()[:NAME_BYTES_MAX].decode(errors="ignore")
     is_usable = name == text and name not in ("", "submitted")
-    return name if is_usable else f"{name}-{fingerprints.digest([text])[:8]}"
+    return name if is_usable else f"{name}-{_short_hash(text)}"
+
+
+def _distinguishing_suffix(person: Person, origin: Origin) -> str:
+    return origin.id or origin.email or origin.section or _short_hash(repr(person))
+
+
+def _short_hash(text: str) -> str:
+    return fingerprints.digest([text])[:HASH_CHARS]
 
 
 def _ids(person: Person) -> set[tuple[str, str]]:

@@ -30,6 +30,8 @@ DUE_HEADING = re.compile(r"(?i)(?<![a-z])(?:due(?:date|at)?|deadline|extensions?
 NO_DATE = ("", "-", "no", "none", "n/a", "false", "0")
 EXTENSION = re.compile(r"Extension granted until:? *(.+?)(?: - |$)")
 """Matches an extension in Moodle's status column. Source: ``col_status`` in mod/assign/gradingtable.php."""
+JSON_START = re.compile(r"\s*(?:while\(1\);|\[\s*[{\]]|\{)")
+"""Matches the start of a response from Canvas's API, as opposed to a CSV file."""
 BETWEEN_PAGES = re.compile(r"(?:\s|while\(1\);)*")
 """Matches the filler before each page of JSON: whitespace, and the ``while(1);`` that Canvas may prepend."""
 
@@ -51,15 +53,14 @@ def read_times(path: Path) -> Roster:
             text = file.read(BYTES_MAX).decode("utf-8-sig", errors="replace")
     except OSError as error:
         raise CourseError(f"{path} cannot be read: {error.strerror}") from error
-    if not re.match(r"\s*(?:while\(1\);|\[\s*[{\]]|\{)", text):
+
+    if not JSON_START.match(text):
         times = Roster(path)
-        times.table.require("Time", *TIME_COLUMNS)
+        times.table.require("Time", *TIME_COLUMNS)  # the error message suggests the first name
         return times
+
     try:
-        rows = [
-            [str(one["user_id"]), str(one["submitted_at"] or ""), str(one.get("cached_due_date") or "")]
-            for one in _submissions(text)
-        ]
+        rows = [_canvas_row(submission) for submission in _submissions(text)]
     except (ValueError, KeyError, TypeError, RecursionError):
         raise CourseError(
             f"{path.name} is not Canvas's list of submissions, in which each has user_id and submitted_at. "
@@ -70,20 +71,30 @@ def read_times(path: Path) -> Roster:
 
 def look_up(times: Roster, students: Mapping[str, Origin]) -> tuple[dict[str, Listed], list[str]]:
     """Return each student's entry in the times file, and the names from the unmatched rows."""
-    column, name = times.table.require(*TIME_COLUMNS), times.table.name
-    found, used = {}, []
+    time_column = times.table.require(*TIME_COLUMNS)
+    entries = {}
+    matched_rows = []
     for student, match in zip(students, times.match(students.items()), strict=True):
-        rows = [times.rows[at] for at in match.rows]
-        used += rows
+        rows = [times.rows[index] for index in match.rows]
+        matched_rows += rows
         if match.row is not None:
-            time = "" if rows[0][column] == "-" else rows[0][column]
-            doubt = f"its time is from {name}, where {match.doubt}" * bool(match.doubt and time)
-            email = "" if match.doubt else times.email(rows[0])
-            found[student] = Listed(time, email, doubt, due_in(times.table, rows[0]))
+            entries[student] = _entry(times, rows[0], time_column, match.doubt)
         elif match.doubt:
-            found[student] = Listed(doubt=f"its time was not taken from {name}, where {match.doubt}")
-    unused = (row for row in times.rows if row not in used and row[column] not in ("", "-"))
-    return found, list(map(times.name, unused))
+            doubt = f"its time was not taken from {times.table.name}, where {match.doubt}"
+            entries[student] = Listed(doubt=doubt)
+
+    unused = [row for row in times.rows if row not in matched_rows and row[time_column] not in ("", "-")]
+    return entries, [times.name(row) for row in unused]
+
+
+def _entry(times: Roster, row: Sequence[str], time_column: int, match_doubt: str) -> Listed:
+    """Read a student's row. If the row may be someone else's, its email address is not used."""
+    time = "" if row[time_column] == "-" else row[time_column]
+    due = due_in(times.table, row)
+    if not match_doubt:
+        return Listed(time, email=times.email(row), due=due)
+    doubt = f"its time is from {times.table.name}, where {match_doubt}" if time else ""
+    return Listed(time, doubt=doubt, due=due)
 
 
 def due_in(table: Table, row: Sequence[str]) -> str:
@@ -95,17 +106,30 @@ def due_in(table: Table, row: Sequence[str]) -> str:
     if (status := table.column("Status")) is not None:
         dates += EXTENSION.findall(row[status])
     dates = [date for date in dates if date.casefold() not in NO_DATE]
-    return max(dates, key=lambda date: parse_time(date)[0] or datetime.max.replace(tzinfo=UTC), default="")
+    return max(dates, key=_unreadable_last, default="")
+
+
+def _unreadable_last(date: str) -> datetime:
+    time, _ = parse_time(date)
+    return time or datetime.max.replace(tzinfo=UTC)
 
 
 def moment(text: str, zone: tzinfo | None) -> datetime:
     """Parse a submission time for sorting. An invalid time becomes the earliest possible datetime."""
-    return parse_time(text, zone)[0] or datetime.min.replace(tzinfo=UTC)
+    time, _ = parse_time(text, zone)
+    return time or datetime.min.replace(tzinfo=UTC)
 
 
 def contradict(one: str, other: str, zone: tzinfo | None) -> bool:
     """Return True if two times differ by a minute or more, which rounding cannot explain."""
     return abs(moment(one, zone) - moment(other, zone)) >= timedelta(minutes=1)
+
+
+def _canvas_row(submission: Any) -> list[str]:
+    user_id = submission["user_id"]
+    time = submission["submitted_at"] or ""
+    due = submission.get("cached_due_date") or ""
+    return [str(user_id), str(time), str(due)]
 
 
 def _submissions(text: str) -> Iterator[Any]:

@@ -18,6 +18,7 @@ class Upload:
     origin: Origin = Origin()  # noqa: RUF009  (immutable)
     time: str = ""
     layout: str = ""
+    """The naming scheme that the file's path follows, such as "Canvas"."""
     name: str = ""
     """The file's name without the prefix that the learning management system (LMS) added."""
     problem: str = ""
@@ -46,15 +47,21 @@ def listed(names: Iterable[str], most: int = 10) -> str:
     >>> listed("abc"), listed("abc", 2)
     ('a, b, c', 'a, b and 1 more')
     """
-    names = list(dict.fromkeys(names))
-    return ", ".join(names[:most]) + f" and {len(names) - most} more" * (len(names) > most)
+    distinct = list(dict.fromkeys(names))
+    text = ", ".join(distinct[:most])
+    if len(distinct) > most:
+        text += f" and {len(distinct) - most} more"
+    return text
 
 
 def has_copies(groups: Iterable[Iterable[File]]) -> bool:
     """Return True if the same course notebook appears in at least two of the file groups."""
     seen: set[str] = set()
     for files in groups:
-        exercises = {id for file in files if file.content for id in file.content.exercises}
+        exercises: set[str] = set()
+        for file in files:
+            if file.content:
+                exercises |= file.content.exercises
         if exercises & seen:
             return True
         seen |= exercises
