@@ -24,15 +24,20 @@ def paths_below(path: Path, is_excluded: Callable[[Path], bool], depth: int = 0)
     if not os.path.isdir(path) or is_students_link or depth > DEPTH_MAX:
         yield path
         return
-    try:
-        children = sorted(child for child in path.iterdir() if not is_ignored(child.name))
-    except OSError:
-        children = []
+
+    children = _visible_children(path)
     if not children:
         yield path / NO_FILE
     for child in children:
         if not is_excluded(child):
             yield from paths_below(child, is_excluded, depth + 1)
+
+
+def _visible_children(folder: Path) -> list[Path]:
+    try:
+        return sorted(child for child in folder.iterdir() if not is_ignored(child.name))
+    except OSError:
+        return []
 
 
 def examined(path: Path, root: Path) -> File:

@@ -1,4 +1,8 @@
-"""The test items of ``--lab-judge``, which report the verdicts of the judge that ``grade`` uses."""
+"""The test items of ``--lab-judge``, which report the verdicts of the judge that ``grade`` uses.
+
+The *judge* runs a lab's checks on a student's code outside the notebook's kernel, and gives partial credit.
+The *host* is where that code runs, such as a sandbox. The *budget* sets how many runs each check makes.
+"""
 
 from __future__ import annotations
 
@@ -6,12 +10,11 @@ import warnings
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from grading.classroom.grade import Grading
-from grading.classroom.record import QuestionResult, Record
+from grading.classroom.record import CheckResult, QuestionResult, Record
 from grading.classroom.report import printable
 from grading.classroom.settings import read_settings
 from grading.classroom.submissions import Submission
@@ -64,7 +67,8 @@ class JudgedLab(pytest.Collector):
     def collect(self) -> Iterator[pytest.Item]:
         for question in self.work.lab.public_points:
             item = JudgedQuestion.from_parent(self, name=f"check {question}")
-            item.judged, item.question = self, question
+            item.judged = self
+            item.question = question
             yield item
 
     def setup(self) -> None:
@@ -89,21 +93,30 @@ class JudgedQuestion(pytest.Item):
         if not has_passed or self.result["points"] < self.result["max"]:
             pytest.fail("\n".join(map(printable, _explanation(self.result))), pytrace=False)
 
-    def reportinfo(self) -> Any:
+    def reportinfo(self) -> tuple[Path, int, str]:
         return self.path, 0, f"{self.name} of {printable(self.judged.work.submission.student)}"
 
 
 def _explanation(result: QuestionResult) -> Iterator[str]:
     """Yield the lines that say which checks lost points, and why."""
     yield f"{result['points']:g} of {result['max']:g} points"
-    if all(check["status"] == "unwritten" for check in result["checks"]):
-        yield result["checks"][0]["what"]
+    checks = result["checks"]
+    if all(check["status"] == "unwritten" for check in checks):
+        yield checks[0]["what"]
         return
-    for check in sorted(result["checks"], key=lambda check: check.get("rank", len(result["checks"]))):
-        if check["status"] == "passed" and check["points"] == check["max"]:
-            continue
-        title = check.get("problem") or check.get("rule") or check["title"]
-        yield f"- {title}"
-        yield from (f"  {line}" for line in check["what"].splitlines() if line.rstrip(".") != title)
-        if "look_at" in check:
-            yield f"  Look at: {check['look_at']}"
+
+    last_rank = len(checks)
+    for check in sorted(checks, key=lambda check: check.get("rank", last_rank)):
+        has_full_points = check["status"] == "passed" and check["points"] == check["max"]
+        if not has_full_points:
+            yield from _check_explanation(check)
+
+
+def _check_explanation(check: CheckResult) -> Iterator[str]:
+    title = check.get("problem") or check.get("rule") or check["title"]
+    yield f"- {title}"
+    for line in check["what"].splitlines():
+        if line.rstrip(".") != title:
+            yield f"  {line}"
+    if "look_at" in check:
+        yield f"  Look at: {check['look_at']}"

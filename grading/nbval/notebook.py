@@ -1,4 +1,9 @@
-"""A pytest collector that runs a submitted notebook under nbval, in a fresh copy of the course."""
+"""A pytest collector that runs a submitted notebook under nbval, in a fresh copy of the course.
+
+A cell's id gives its kind. The student's *program* is made of the answer cells and the code that supports
+them. A *check* cell tests one question, and a *demonstration* only shows something. A *project* is a lab
+whose program may be in Python files, which the submitted notebook embeds.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +52,8 @@ class CheckCell(CourseCheck, LabCell):
 class LabNotebook(CourseNotebook):
     """A pytest collector for one submitted course notebook."""
 
-    cell_class, check_class = LabCell, CheckCell
+    cell_class = LabCell
+    check_class = CheckCell
     runs_in_place = False
     lab: CourseLab
     submitted: Notebook
@@ -82,21 +88,34 @@ class LabNotebook(CourseNotebook):
         self.addfinalizer(self._open.close)
         self._folder = self._open.enter_context(course_copy(self.lab, name))
         hide_installed_solutions(self._folder)
-        # Extract the project's program from the notebook. The byte order mark (BOM) makes labkit read each
-        # file as UTF-8 even if the program declares another encoding.
         if self.lab.project:
-            files = embedded_modules(self.cells)  # ``read`` has removed any that the program may not import
-            files |= {self.lab.project.file: text} if (text := embedded_in(self.cells)) else {}
-            for file, text in files.items():
-                (self._folder / file).write_text(text, encoding="utf-8-sig", errors="replace")
-        # nbval sends no cell ids to the kernel. Save the demonstration cells in a notebook, so that labkit
-        # can recognise them by their source and keep them out of the student's program.
-        demonstrations = [cell for cell in self.cells if kind_of(cell.id) not in PROGRAM_KINDS]
-        cells = [{"id": c.id, "cell_type": c.cell_type, "source": c.source} for c in demonstrations]
-        (self._folder / "submitted.ipynb").write_text(json.dumps({"nbformat": 4, "cells": cells}))
+            self._extract_project_files(self.lab.project.file)
+        self._save_demonstrations()
+
         budget = self.config.option.lab_budget or "small"
         self._open.enter_context(environment(strict=True, cluster="subprocess", budget=budget))
         super().setup()
+
+    def _extract_project_files(self, main_file: str) -> None:
+        """Write the Python files that are embedded in the notebook to the working folder."""
+        files = embedded_modules(self.cells)  # ``read`` has removed any that the program may not import
+        if program := embedded_in(self.cells):
+            files[main_file] = program
+        # The byte order mark makes labkit read each file as UTF-8 even if it declares another encoding.
+        for name, text in files.items():
+            (self._folder / name).write_text(text, encoding="utf-8-sig", errors="replace")
+
+    def _save_demonstrations(self) -> None:
+        """Save the demonstration cells in a notebook, so that labkit keeps them out of the student's program.
+
+        nbval sends no cell ids to the kernel, so labkit has to recognise these cells by their source.
+        """
+        cells = [
+            {"id": cell.id, "cell_type": cell.cell_type, "source": cell.source}
+            for cell in self.cells
+            if kind_of(cell.id) not in PROGRAM_KINDS
+        ]
+        (self._folder / "submitted.ipynb").write_text(json.dumps({"nbformat": 4, "cells": cells}))
 
     def working_folder(self) -> Path:
         return self._folder
@@ -118,10 +137,12 @@ def collector(path: Path, parent: pytest.Collector, course: Path) -> pytest.File
     An unreadable notebook gets a collector that reports the problem.
     """
     try:
-        id = lab_in(read_notebook(path))
-        if id is None and not (id := _lab_of_folder(path, course)):
-            return None
-        lab = adaptation_of(parent.config).weights(id).apply(open_lab(id, course))
+        lab_id = lab_in(read_notebook(path))
+        if lab_id is None:
+            lab_id = _lab_of_folder(path, course)
+            if not lab_id:
+                return None
+        lab = adaptation_of(parent.config).weights(lab_id).apply(open_lab(lab_id, course))
         submitted = read(lab, path.resolve())
     except (ValueError, CourseError) as error:
         unreadable: UnreadableNotebook = UnreadableNotebook.from_parent(parent, path=path)
@@ -136,31 +157,38 @@ def lab_notebook(
     """Return the collector of a notebook that has been read. pytest reports it as `path`."""
     notebook: LabNotebook = LabNotebook.from_parent(parent, path=path, name=nodeid, nodeid=nodeid)
     notebook.label = "/".join(path.parts[-3:])
-    released = [Cell(lab.ids[cell], cell.released) for cell in lab.parts[submitted.number].cells]
-    notebook.lab, notebook.submitted, notebook.cells = lab, submitted, submitted.content.cells
-    notebook.checks = {cell.id: cell.source for cell in released if kind_of(cell.id) == "check"}
-    if lab.project:
-        first = _recording_of_program(lab, notebook.cells)
-        notebook.checks = {id: first + source for id, source in notebook.checks.items()}
-    present = {cell.source.strip() for cell in notebook.cells if cell.cell_type == "code"}
-    setup = (cell for cell in released if kind_of(cell.id) in ("setup", "given"))
-    notebook.first = [cell for cell in setup if cell.source not in present]
+    notebook.lab = lab
+    notebook.submitted = submitted
+    notebook.cells = submitted.content.cells
+
+    # The checks come from the handout, because the student may have edited or deleted them.
+    handout = [Cell(lab.ids[cell], cell.released) for cell in lab.parts[submitted.number].cells]
+    preamble = _recording_of_program(lab, notebook.cells) if lab.project else ""
+    notebook.checks = {cell.id: preamble + cell.source for cell in handout if kind_of(cell.id) == "check"}
+    notebook.first = _missing_setup_cells(handout, notebook.cells)
     return notebook
+
+
+def _missing_setup_cells(handout: Sequence[Cell], submitted: Sequence[Cell]) -> list[Cell]:
+    """Return the handout's setup cells and given code that the student has changed or deleted."""
+    submitted_sources = {cell.source.strip() for cell in submitted if cell.cell_type == "code"}
+    setup_cells = [cell for cell in handout if kind_of(cell.id) in ("setup", "given")]
+    return [cell for cell in setup_cells if cell.source not in submitted_sources]
 
 
 def _students_cells_and_inputs(lab: CourseLab, cells: Sequence[Cell]) -> set[Cell]:
     """Return the program, the cells that the student edited, and the demonstrations that those depend on."""
     chosen: set[Cell] = set()
-    wanted = {"*"}  # a star import may provide any name
+    needed_names = {"*"}  # a star import may provide any name
     for cell in reversed(cells):
         if cell.cell_type != "code" or kind_of(cell.id) == "check":
             continue
         is_edited = cell_digest(cell.source) not in lab.ids_by_digest
-        is_input = not wanted.isdisjoint(Dataflow(parsed(cell.source).text).assigned)
+        is_input = not needed_names.isdisjoint(Dataflow(parsed(cell.source).text).assigned)
         is_question = kind_of(cell.id) == "predict"  # a demonstration raises if its question was not asked
         if is_in_program(cell) or is_edited or is_input or is_question:
             chosen.add(cell)
-            wanted |= names_read(cell)
+            needed_names |= names_read(cell)
     return chosen
 
 
@@ -170,7 +198,8 @@ def _recording_of_program(lab: CourseLab, cells: Sequence[Cell]) -> str:
     The check then sees the whole program, including cells that have not run yet. The result is "" if the
     program is in a file or has not been written.
     """
-    work, milestone = Work(lab, {0: cells}), next(iter(lab.exercises))
+    work = Work(lab, {0: cells})  # a project has a single notebook
+    milestone = next(iter(lab.exercises))
     if work.code is None or work.code.file_text or work.code.unwritten:
         return ""
     program = [cell.source for cell in work.order(milestone).as_checked(milestone) if is_in_program(cell)]
@@ -185,6 +214,8 @@ def _lab_of_folder(path: Path, course: Path) -> str:
     The caller can then report a submitted notebook that contains no course cells, instead of letting the
     notebook pass silently.
     """
-    folder = path.resolve().parent.name
-    is_lab = folder[:2].isdigit() and (course / "labs" / folder).is_dir()
-    return folder[:2] if is_lab and path.resolve().parent.parent.name != "labs" else ""
+    folder = path.resolve().parent
+    lab_id = folder.name[:2]
+    is_named_after_lab = lab_id.isdigit() and (course / "labs" / folder.name).is_dir()
+    is_in_course_copy = folder.parent.name == "labs"
+    return lab_id if is_named_after_lab and not is_in_course_copy else ""

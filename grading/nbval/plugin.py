@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import os
 import warnings
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -42,9 +42,11 @@ ALL_OR_NOTHING = (
 )
 
 PLAN = pytest.StashKey[Plan]()
+"""The submissions that this run grades."""
 TABLE = pytest.StashKey[list[Points]]()
+"""The points of each question that has run."""
 FLAGS = pytest.StashKey[dict[str, tuple[str, ...]]]()
-"""The flags from the test items, by student."""
+"""The flags (warnings for the instructor) from the test items, by student."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -72,11 +74,14 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.stash[PLAN], config.stash[TABLE], config.stash[FLAGS] = Plan(), [], {}
+    config.stash[PLAN] = Plan()
+    config.stash[TABLE] = []
+    config.stash[FLAGS] = {}
     if not _is_active(config):
         if config.option.lab_judge or config.option.students_csv:
             raise pytest.UsageError("--lab-judge and --students-csv need --nbval-lax or --nbval.")
         return
+
     for name in filter(None, [config.option.points_csv, config.option.students_csv]):
         _require_writable(Path(name))
     set_cell_timeout(config)
@@ -118,7 +123,9 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, Any, Any]:
+def pytest_make_collect_report(
+    collector: pytest.Collector,
+) -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
     """Add the submissions to whatever else the session has collected."""
     report = yield
     if isinstance(collector, pytest.Session):
@@ -127,14 +134,17 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, A
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> Generator[None, Any, Any]:
+def pytest_collect_file(
+    file_path: Path, parent: pytest.Collector
+) -> Generator[None, list[pytest.Collector], list[pytest.Collector]]:
     """Replace nbval's collector for a course notebook outside the plan, as in ``NOTEBOOK::check 1.3``."""
     collected = yield
     course = Path(parent.config.option.course)
-    return [
-        collector(file_path, parent, course) or node if isinstance(node, IPyNbFile) else node
-        for node in collected
-    ]
+    nodes = []
+    for node in collected:
+        replacement = collector(file_path, parent, course) if isinstance(node, IPyNbFile) else None
+        nodes.append(replacement or node)
+    return nodes
 
 
 @pytest.hookimpl(wrapper=True)
@@ -154,7 +164,8 @@ class _Recorder:
     """Gathers the results from the reports, which may come from other processes."""
 
     def __init__(self, config: pytest.Config) -> None:
-        self._table, self._flags = config.stash[TABLE], config.stash[FLAGS]
+        self._table = config.stash[TABLE]
+        self._flags = config.stash[FLAGS]
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         if not hasattr(report, "labkit_result"):
@@ -167,21 +178,25 @@ class _Recorder:
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
-def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> Generator[None]:
+def pytest_terminal_summary(
+    terminalreporter: pytest.TerminalReporter, config: pytest.Config
+) -> Generator[None]:
     """Print the tables below pytest's list of failures, and write the CSV files."""
     yield
-    if hasattr(config, "workerinput") or config.option.collectonly:
+    is_xdist_worker = hasattr(config, "workerinput")
+    if is_xdist_worker or config.option.collectonly:
         return
-    plan, results = config.stash[PLAN], tables.in_order(config.stash[TABLE])
+
+    plan = config.stash[PLAN]
+    results = tables.in_order(config.stash[TABLE])
     rows = tables.student_rows(plan, results, config.stash[FLAGS])
     if results:
-        terminalreporter.section("points, from the public checks only")
-        for line in tables.notebook_lines(results):
-            terminalreporter.line(printable(line))
+        _print_section(
+            terminalreporter, "points, from the public checks only", tables.notebook_lines(results)
+        )
     if rows:
-        terminalreporter.section("students")
-        for line in [*_notes(plan), *tables.student_lines(rows, plan.labs)]:
-            terminalreporter.line(printable(line))
+        _print_section(terminalreporter, "students", [*_notes(plan), *tables.student_lines(rows, plan.labs)])
+
     if config.option.points_csv:
         tables.write_points(Path(config.option.points_csv), results)
     has_run = bool(results) or "failed" in terminalreporter.stats
@@ -189,11 +204,18 @@ def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> Gen
         tables.write_students(Path(config.option.students_csv), rows, plan.labs)
 
 
+def _print_section(reporter: pytest.TerminalReporter, title: str, lines: Iterable[str]) -> None:
+    reporter.section(title)
+    for line in lines:
+        reporter.line(printable(line))
+
+
 def _notes(plan: Plan) -> Iterator[str]:
     if plan.unowned:
         yield f"These files were not read, and are in no student's folder: {listed(plan.unowned)}"
-    for id in sorted(set[str]().union(*(student.lab_ids for student in plan.students))):
-        weights = plan.adaptation.weights(id)
+    submitted_labs = {lab_id for student in plan.students for lab_id in student.lab_ids}
+    for lab_id in sorted(submitted_labs):
+        weights = plan.adaptation.weights(lab_id)
         if weights.optional:
             yield f"Optional, and not run: {', '.join(weights.optional)}"
         if weights.points:

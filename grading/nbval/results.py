@@ -1,4 +1,8 @@
-"""A test item's points and flags. They are attached to its report, which xdist forwards."""
+"""A test item's points and flags. They are attached to its report, which xdist forwards.
+
+A *flag* is a warning that the instructor sees next to a student's points. The points come from the notebook's
+check cells or, with ``--lab-judge``, from the judge that ``grade`` uses.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,9 @@ class Points:
     question: str
     points: float
     most: float
+    """The question's maximum points."""
     outcome: str
+    """One of "passed", "failed" and ``ERROR``."""
     student: str = ""
     uses_failing: str = ""
     """The earlier exercises that the check uses and that also fail, such as "1.3, 1.5"."""
@@ -54,9 +60,9 @@ def result_of(item: pytest.Item, report: pytest.TestReport) -> Result | None:
     has_run = report.when == "call"
     has_error = report.when == "setup" and report.failed
     if isinstance(item, JudgedQuestion) and has_run:
-        return _judged(item, report)
+        return _result_from_judge(item, report)
     if isinstance(item, CheckCell) and (has_run or has_error):
-        return _checked(item, report)
+        return _result_from_check_cell(item, report)
     if isinstance(item, LabCell) and has_run and report.failed:
         return Result(item.parent.student, flags=[f"{item.name} of {item.path.name} fails in the kernel"])
     if isinstance(item, Unreadable) and isinstance(item.parent, LabNotebook):
@@ -64,26 +70,38 @@ def result_of(item: pytest.Item, report: pytest.TestReport) -> Result | None:
     return None
 
 
-def _judged(item: JudgedQuestion, report: pytest.TestReport) -> Result:
-    work, record = item.judged.work, item.judged.record
-    notebook = work.label(work.file_name_for(item.question))
-    earned, most = item.result["points"], item.result["max"]
+def _result_from_judge(item: JudgedQuestion, report: pytest.TestReport) -> Result:
+    work = item.judged.work
+    record = item.judged.record
     points = Points(
-        notebook, item.question, round(earned, 6), round(most, 6), report.outcome, record["student"]
+        notebook=work.label(work.file_name_for(item.question)),
+        question=item.question,
+        points=round(item.result["points"], 6),
+        most=round(item.result["max"], 6),
+        outcome=report.outcome,
+        student=record["student"],
     )
     return Result(record["student"], points, record["flags"])
 
 
-def _checked(item: CheckCell, report: pytest.TestReport) -> Result:
+def _result_from_check_cell(item: CheckCell, report: pytest.TestReport) -> Result:
     notebook = item.parent
     if report.when == "setup":
-        earned, outcome = 0.0, ERROR
+        outcome = ERROR
     elif report.passed and not hasattr(report, "wasxfail"):
-        earned, outcome = item.points, "passed"
+        outcome = "passed"
     else:
-        earned, outcome = 0.0, "failed"
-    used = ", ".join(item.uses_failing)
-    points = Points(notebook.label, item.question, earned, item.points, outcome, notebook.student, used)
+        outcome = "failed"
+
+    points = Points(
+        notebook=notebook.label,
+        question=item.question,
+        points=item.points if outcome == "passed" else 0.0,
+        most=item.points,
+        outcome=outcome,
+        student=notebook.student,
+        uses_failing=", ".join(item.uses_failing),
+    )
     flags = []
     if notebook.timed_out:
         flags.append(f"{item.question}: the check exceeded --nbval-cell-timeout, or the kernel died")

@@ -32,12 +32,16 @@ class Plan:
     root: Path = Path()
     students: list[StudentWork] = field(default_factory=list)
     labs: list[CourseLab] = field(default_factory=list)
+    """The labs that appear in the table of students."""
     unowned: list[str] = field(default_factory=list)
+    """The files that belong to no student."""
     claimed: set[Path] = field(default_factory=set)
     with_problems: list[StudentWork] = field(default_factory=list)
     """The students whose problems are reported as a failing test."""
     judge: Judge | None = None
+    """Awards the points with ``--lab-judge``. Without it, the notebooks' check cells do."""
     adaptation: Adaptation = field(default_factory=Adaptation)
+    """The instructor's optional notebooks and changed points, from course.toml."""
 
 
 def argument_path(config: pytest.Config, argument: str) -> Path:
@@ -47,13 +51,14 @@ def argument_path(config: pytest.Config, argument: str) -> Path:
 
 def make_plan(config: pytest.Config) -> Plan:
     """Find and read the submissions among pytest's arguments. Raises CourseError."""
-    option, course = config.option, Path(config.option.course).absolute()
+    option = config.option
+    course = Path(option.course).absolute()
     arguments = _existing_arguments(config)
     if not arguments:
         return Plan()
 
-    labs = {id: open_lab(id, course) for id in all_labs(course)}
-    only = open_lab(option.only_lab, course).id if option.only_lab else ""
+    labs = {lab_id: open_lab(lab_id, course) for lab_id in all_labs(course)}
+    only_lab = open_lab(option.only_lab, course).id if option.only_lab else ""
     folder = find_students(arguments, labs, partial(_is_excluded, config))
     submitters = [student for student in folder.students if _course_files(student, labs)]
     if not submitters and not option.lab_judge:
@@ -63,24 +68,36 @@ def make_plan(config: pytest.Config) -> Plan:
     claimed = _claimed(folder, submitters, labs)
     _refuse_students_options(config, claimed)
 
-    scratch = TemporaryDirectory(prefix="labkit-nbval-")
-    config.add_cleanup(scratch.cleanup)
+    scratch = _scratch_folder(config)
     plan = Plan(folder.root, unowned=folder.unowned, claimed=claimed, adaptation=adaptation_of(config))
-    for id, weights in plan.adaptation.labs.items():
-        labs[id] = weights.apply(labs[id])
+    for lab_id, weights in plan.adaptation.labs.items():
+        labs[lab_id] = weights.apply(labs[lab_id])
     if option.lab_judge:
         budget = option.lab_budget or "hidden"
-        plan.judge = new_judge(
-            course, option.lab_host, budget, arguments, Path(scratch.name), settings_path(config)
-        )
+        plan.judge = new_judge(course, option.lab_host, budget, arguments, scratch, settings_path(config))
         plan.claimed.update(arguments)
-    for student in folder.students:
-        work = read_work(folder, student, labs, only, Path(scratch.name))
-        plan.students.append(work)
-        if work.problems and (option.lab_judge or _course_files(student, labs)):
-            plan.with_problems.append(work)
-    plan.labs = _labs_in_table(plan.students, labs, only)
+
+    _add_students(plan, folder, labs, only_lab, scratch)
+    plan.labs = _labs_in_table(plan.students, labs, only_lab)
     return plan
+
+
+def _scratch_folder(config: pytest.Config) -> Path:
+    """Create a temporary folder that lasts until pytest exits."""
+    scratch = TemporaryDirectory(prefix="labkit-nbval-")
+    config.add_cleanup(scratch.cleanup)
+    return Path(scratch.name)
+
+
+def _add_students(
+    plan: Plan, folder: ClassFolder, labs: Mapping[str, CourseLab], only_lab: str, scratch: Path
+) -> None:
+    for student in folder.students:
+        work = read_work(folder, student, labs, only_lab, scratch)
+        plan.students.append(work)
+        # Without --lab-judge, a folder that has no course files may not be a student's at all.
+        if work.problems and (plan.judge or _course_files(student, labs)):
+            plan.with_problems.append(work)
 
 
 def _existing_arguments(config: pytest.Config) -> list[Path]:
@@ -103,17 +120,19 @@ def _refuse_students_options(config: pytest.Config, claimed: set[Path]) -> None:
         )
 
 
-def _labs_in_table(students: list[StudentWork], labs: Mapping[str, CourseLab], only: str) -> list[CourseLab]:
-    submitted = {id for student in students for id in student.lab_ids}
-    ids = [only] if only else sorted(submitted)
-    return [labs[id] for id in ids if labs[id].public_points]
+def _labs_in_table(
+    students: list[StudentWork], labs: Mapping[str, CourseLab], only_lab: str
+) -> list[CourseLab]:
+    submitted = {lab_id for student in students for lab_id in student.lab_ids}
+    ids = [only_lab] if only_lab else sorted(submitted)
+    return [labs[lab_id] for lab_id in ids if labs[lab_id].public_points]
 
 
 def _is_excluded(config: pytest.Config, path: Path) -> bool:
     """Whether pytest ignores a path. Its defaults must not hide a student, whose login may be "dist"."""
-    is_named = path in (argument_path(config, name) for name in config.option.ignore or ())
+    is_ignored_explicitly = path in (argument_path(config, name) for name in config.option.ignore or ())
     is_skipped_by_default = path.name in SKIPPED_BY_DEFAULT or os.path.exists(path / "pyvenv.cfg")
-    if is_skipped_by_default and not is_named:
+    if is_skipped_by_default and not is_ignored_explicitly:
         return not any(file.suffix in GRADABLE_SUFFIXES for file in paths_below(path, lambda _: False))
     return bool(config.hook.pytest_ignore_collect(collection_path=path, config=config))
 
@@ -138,8 +157,9 @@ class Collectors:
     """Builds the collectors of a plan. They are children of the session, with unique node ids."""
 
     def __init__(self, plan: Plan, session: pytest.Session) -> None:
-        self._plan, self._session = plan, session
-        self._ids: set[str] = set()
+        self._plan = plan
+        self._session = session
+        self._used_node_ids: set[str] = set()
 
     def __iter__(self) -> Iterator[pytest.Collector]:
         for student in self._plan.students:
@@ -147,7 +167,9 @@ class Collectors:
                 yield from self._of_lab(work)
         for student in self._plan.with_problems:
             path = self._plan.root / student.student
-            unreadable = UnreadableNotebook.from_parent(self._session, path=path, nodeid=self._id(path))
+            unreadable = UnreadableNotebook.from_parent(
+                self._session, path=path, nodeid=self._new_node_id(path)
+            )
             unreadable.problem = "\n".join(map(printable, student.problems))
             yield unreadable
 
@@ -156,21 +178,24 @@ class Collectors:
             if submitted.number in work.lab.optional:
                 continue
             path = work.path_of(submitted)
-            notebook = lab_notebook(work.lab, submitted, self._session, path, self._id(path))
-            notebook.student, notebook.label = work.submission.student, work.label(path.name)
+            notebook = lab_notebook(work.lab, submitted, self._session, path, self._new_node_id(path))
+            notebook.student = work.submission.student
+            notebook.label = work.label(path.name)
             yield notebook
         if self._plan.judge and work.submission.notebooks:
             path = self._plan.root / work.submission.student / work.lab.name
-            id = self._id(path)
-            judged = JudgedLab.from_parent(self._session, name=id, path=path, nodeid=id)
-            judged.judge, judged.work = self._plan.judge, work
+            node_id = self._new_node_id(path)
+            judged = JudgedLab.from_parent(self._session, name=node_id, path=path, nodeid=node_id)
+            judged.judge = self._plan.judge
+            judged.work = work
             yield judged
 
-    def _id(self, path: Path) -> str:
+    def _new_node_id(self, path: Path) -> str:
         rootdir = self._session.config.rootpath
         base = rootdir if path.is_relative_to(rootdir) else self._plan.root.parent
-        id = printable(Path(os.path.relpath(path, base)).as_posix()).replace("::", "_")
-        while id in self._ids:  # the members of a group share their files
-            id += "+"
-        self._ids.add(id)
-        return id
+        relative_path = Path(os.path.relpath(path, base)).as_posix()
+        node_id = printable(relative_path).replace("::", "_")
+        while node_id in self._used_node_ids:  # the members of a group share their files
+            node_id += "+"
+        self._used_node_ids.add(node_id)
+        return node_id

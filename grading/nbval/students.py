@@ -1,4 +1,9 @@
-"""Find the students among pytest's arguments. They get their names by the rules of ``collect``."""
+"""Find the students among pytest's arguments. They get their names by the rules of ``labkit-grader collect``.
+
+An ``Upload`` is a file with the student that its path suggests. Its *entry* is the path prefix that named
+the student. A *doubt* is a warning that this guess may be wrong. If a group of files has two copies of the
+same notebook (``has_copies``), it may be the work of several people.
+"""
 
 from __future__ import annotations
 
@@ -85,14 +90,22 @@ def find_students(
     if _belongs_to_one_student(uploads, course_folders):
         uploads = _as_one_student(uploads, root.name)
 
+    located = [(path_by_reader[upload.file.read], upload) for upload in _without_doubtful_names(uploads)]
+    return _group_by_student(located, root, course_folders)
+
+
+def _group_by_student(
+    uploads: Sequence[tuple[Path, Upload]], root: Path, course_folders: Collection[str]
+) -> ClassFolder:
+    """Group (path on disk, upload) pairs by student. Every notebook gets a student, if only a placeholder."""
     students: dict[str, Student] = {}
     unowned = []
-    for upload in _without_doubtful_names(uploads):
+    for path, upload in uploads:
         if upload.file.is_notebook and not upload.student:
             upload = _named_by_path(upload, root, course_folders)
         if upload.student:
             student = students.setdefault(upload.student, Student(upload.student))
-            student.uploads[path_by_reader[upload.file.read]] = upload
+            student.uploads[path] = upload
         elif not upload.is_metadata and upload.file.parts[-1] != NO_FILE:
             unowned.append(upload.file.path)
     by_name = sorted(students.values(), key=lambda student: student.name.casefold())
@@ -121,20 +134,35 @@ def _belongs_to_one_student(uploads: Sequence[Upload], course_folders: Collectio
     work = [upload for upload in uploads if content(upload).lab or content(upload).problem]
     if not work or any(upload.problem for upload in work):
         return False
-    names = {upload.student for upload in work if upload.student}
-    names_nobody = len(names) <= 1 and not any(map(without_versions, names))  # such as "backup"
-    if names_nobody:
+    if _names_nobody(work):
         return not _has_repeated_downloads(work)
-    # Other names in a lab's folder are renamed notebooks. With copies, the layout is LAB/STUDENT.ipynb.
+    return _are_renamed_notebooks(work, course_folders)
+
+
+def _names_nobody(work: Sequence[Upload]) -> bool:
+    """Whether the paths give no student's name, or only one generic name such as "backup"."""
+    names = {upload.student for upload in work if upload.student}
+    return len(names) <= 1 and not any(map(without_versions, names))
+
+
+def _are_renamed_notebooks(work: Sequence[Upload], course_folders: Collection[str]) -> bool:
+    """Whether the apparent students are just names that one person gave to the notebooks in a lab's folder.
+
+    If a notebook is there twice, the layout is LAB/STUDENT.ipynb instead.
+    """
     is_in_course = all(_is_in_course(upload, course_folders) for upload in work)
     renamed_labs = {content(upload).lab for upload in work if upload.student}
-    return is_in_course and len(renamed_labs) == 1 and not has_copies([upload.file] for upload in work)
+    return is_in_course and len(renamed_labs) == 1 and not _repeats_a_notebook(work)
 
 
 def _has_repeated_downloads(work: Sequence[Upload]) -> bool:
     """Whether a browser has numbered several students' files of the same name, as in ``lab (1).zip``."""
     numbered = any(DOWNLOAD_NUMBER.search(upload.file.path) for upload in work)
-    return numbered and has_copies([upload.file] for upload in work)
+    return numbered and _repeats_a_notebook(work)
+
+
+def _repeats_a_notebook(uploads: Sequence[Upload]) -> bool:
+    return has_copies([upload.file] for upload in uploads)
 
 
 def _as_one_student(uploads: Sequence[Upload], student: str) -> list[Upload]:
@@ -145,12 +173,14 @@ def _as_one_student(uploads: Sequence[Upload], student: str) -> list[Upload]:
 
 def _without_doubtful_names(uploads: Sequence[Upload]) -> list[Upload]:
     """Drop the name of a folder that may hold several students, if only one of them would be graded."""
-    doubted: dict[str, list[File]] = {}
+    doubted: dict[str, list[Upload]] = {}
     for upload in uploads:
         is_directly_inside = "/".join(upload.file.parts[:-1]) == upload.entry
-        if is_directly_inside and ADVICE in upload.origin.notes:
-            doubted.setdefault(upload.student, []).append(upload.file)
-    shared = {student for student, files in doubted.items() if has_copies([file] for file in files)}
+        may_be_shared = ADVICE in upload.origin.notes  # the warning about such a folder ends with this advice
+        if is_directly_inside and may_be_shared:
+            doubted.setdefault(upload.student, []).append(upload)
+
+    shared = {student for student, group in doubted.items() if _repeats_a_notebook(group)}
     return [Upload(upload.file) if upload.student in shared else upload for upload in uploads]
 
 

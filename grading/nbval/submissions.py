@@ -1,4 +1,8 @@
-"""Read each student's work as ``grade`` does, from a temporary copy of their files for each lab."""
+"""Read each student's work as ``grade`` does, from a temporary copy of their files for each lab.
+
+A student submits notebooks, or a *hand-in file*: the zip archive that ``labkit hand-in`` writes. A *flag* is
+a warning that the instructor sees next to the student's points.
+"""
 
 from __future__ import annotations
 
@@ -37,23 +41,29 @@ class LabWork:
     def path_of(self, notebook: Notebook) -> Path:
         """Return the path under which a notebook is reported. A hand-in file appears as a folder."""
         if notebook.archive:
-            return self.originals[notebook.archive] / list(self.lab.cells_by_notebook)[notebook.number]
+            return self.originals[notebook.archive] / self._handout_name(notebook.number)
         return self.originals[notebook.path]
 
     def notebook_for(self, question: str) -> Notebook | None:
         """Return the submitted notebook that has the question's check, or None if it is missing."""
-        number = self.lab.parts.index(self.lab.part_of(question))
+        number = self._notebook_number(question)
         return next((notebook for notebook in self.submission.notebooks if notebook.number == number), None)
 
     def file_name_for(self, question: str) -> str:
         """Return the name of the question's notebook: as it was submitted, or else as it was handed out."""
         if notebook := self.notebook_for(question):
             return self.path_of(notebook).name
-        return list(self.lab.cells_by_notebook)[self.lab.parts.index(self.lab.part_of(question))]
+        return self._handout_name(self._notebook_number(question))
 
     def label(self, file_name: str) -> str:
         """Return "student/lab/notebook", which identifies a notebook in the tables."""
         return f"{self.submission.student}/{self.lab.name}/{file_name}"
+
+    def _notebook_number(self, question: str) -> int:
+        return self.lab.parts.index(self.lab.part_of(question))
+
+    def _handout_name(self, notebook_number: int) -> str:
+        return list(self.lab.cells_by_notebook)[notebook_number]
 
 
 @dataclass
@@ -75,6 +85,23 @@ def read_work(
 ) -> StudentWork:
     """Read a student's submissions. If `only` is a lab number, the other labs are left out."""
     work = StudentWork(student.name, notes=list(student.doubts))
+    by_lab = _notebooks_by_lab(work, student, labs, only)
+    for lab_id, paths in sorted(by_lab.items()):
+        lab_work = _read_lab(folder, student, labs[lab_id], paths, Path(mkdtemp(dir=scratch)))
+        work.labs.append(lab_work)
+        if lab_work.submission.problem:
+            work.problems.append(lab_work.submission.problem)
+
+    _add_metadata(work, student, labs.get(only))
+    if not work.labs and not work.problems:
+        work.problems.append(_why_nothing(student, only))
+    return work
+
+
+def _notebooks_by_lab(
+    work: StudentWork, student: Student, labs: Mapping[str, CourseLab], only: str
+) -> dict[str, list[Path]]:
+    """Group the gradable notebooks by lab. Record in `work` the labs seen, and why files were left out."""
     by_lab: dict[str, list[Path]] = {}
     for path, upload in student.notebooks().items():
         lab = lab_of(upload, labs)
@@ -82,22 +109,14 @@ def read_work(
             continue
         if lab:
             work.lab_ids.add(lab.id)
+
         if content(upload).problem:
             work.problems.append(content(upload).problem)
         elif lab is None:
             work.notes.append(f"{path.name} was not graded: it is not a notebook of this course")
         else:
             by_lab.setdefault(lab.id, []).append(path)
-
-    for id, paths in sorted(by_lab.items()):
-        lab_work = _read_lab(folder, student, labs[id], paths, Path(mkdtemp(dir=scratch)))
-        work.labs.append(lab_work)
-        if lab_work.submission.problem:
-            work.problems.append(lab_work.submission.problem)
-    _add_metadata(work, student, labs.get(only))
-    if not work.labs and not work.problems:
-        work.problems.append(_why_nothing(student, only))
-    return work
+    return by_lab
 
 
 def _add_metadata(work: StudentWork, student: Student, only: CourseLab | None) -> None:
@@ -139,9 +158,9 @@ def _read_lab(
 
 def _companions(folder: ClassFolder, student: Student, notebooks: Sequence[Path]) -> Iterator[Path]:
     """Yield the student's Python files and hand-in manifests that are next to these notebooks."""
-    own = folder.own_paths(student)
+    unshared_paths = folder.own_paths(student)
     for parent in dict.fromkeys(path.parent for path in notebooks):
-        if parent in own:
+        if parent in unshared_paths:
             yield from python_files(parent)
             yield from manifests_in(parent)
         else:

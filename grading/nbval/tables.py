@@ -1,4 +1,8 @@
-"""Add up each student's points, and format the tables for the terminal and as CSV."""
+"""Add up each student's points, and format the tables for the terminal and as CSV.
+
+Only the *public* checks count here: those that students can run themselves. A *flag* is a warning that the
+instructor sees next to a student's points.
+"""
 
 from __future__ import annotations
 
@@ -49,24 +53,41 @@ def student_rows(plan: Plan, results: Iterable[Points], flags: dict[str, tuple[s
 
 def _row(plan: Plan, student: StudentWork, earned: Mapping[str, float], run_flags: Sequence[str]) -> Row:
     labs = [lab for lab in plan.labs if lab.id in student.lab_ids] or plan.labs
-    points: dict[str, float | None] = {question: 0.0 for lab in labs for question in lab.public_points}
-    flags = [*student.problems, *student.notes]
+    points = _points_by_question(labs, student, earned)
+    max_points = round(sum(_maximum(plan, lab) for lab in labs), 6)
+
+    flags = []
+    if not_run := [question for question, value in points.items() if value is None]:
+        flags.append(f"no total, because these checks did not run: {listed(not_run)}")
+    flags += student.problems + student.notes
     for work in student.labs:
         flags += [work.submission.doubt, _unchecked_notebooks(work, earned)]
+    flags += run_flags
+
+    distinct_flags = list(dict.fromkeys(filter(None, flags)))
+    return Row(student.student, student.full_name, points, max_points, distinct_flags)
+
+
+def _points_by_question(
+    labs: Sequence[CourseLab], student: StudentWork, earned: Mapping[str, float]
+) -> dict[str, float | None]:
+    """Return each question's points: 0 if it was not submitted, and None if it was, but did not run."""
+    points: dict[str, float | None] = {question: 0.0 for lab in labs for question in lab.public_points}
+    for work in student.labs:
         for question in work.lab.public_points:
-            if question in earned or work.notebook_for(question):
-                points[question] = earned.get(question)
-    if not_run := [question for question, value in points.items() if value is None]:
-        flags.insert(0, f"no total, because these checks did not run: {listed(not_run)}")
-    most = round(sum(_maximum(plan, lab) for lab in labs), 6)
-    distinct_flags = list(dict.fromkeys(filter(None, [*flags, *run_flags])))
-    return Row(student.student, student.full_name, points, most, distinct_flags)
+            if question in earned:
+                points[question] = earned[question]
+            elif work.notebook_for(question):
+                points[question] = None
+    return points
 
 
 def _unchecked_notebooks(work: LabWork, earned: Mapping[str, float]) -> str:
     """Name the missing notebooks that have no flag yet, because their answers are in another notebook."""
-    with_points = [id for id, points in work.lab.public_points.items() if points]
-    unchecked = [id for id in with_points if id not in earned and not work.notebook_for(id)]
+    with_points = [question for question, points in work.lab.public_points.items() if points]
+    unchecked = [
+        question for question in with_points if question not in earned and not work.notebook_for(question)
+    ]
     names = [name for name in map(work.file_name_for, unchecked) if name not in work.submission.doubt]
     if not names or work.submission.problem:
         return ""
@@ -88,11 +109,11 @@ def in_order(results: list[Points]) -> list[Points]:
 def notebook_lines(results: Sequence[Points]) -> Iterator[str]:
     """Yield the total of each notebook, followed by its questions."""
     for notebook, group in groupby(results, key=lambda result: result.notebook):
-        own = list(group)
-        earned = sum(result.points for result in own)
-        most = sum(result.most for result in own)
-        yield f"{earned:5g} of {most:3g}  {notebook}"
-        for result in own:
+        questions = list(group)
+        earned = sum(result.points for result in questions)
+        max_points = sum(result.most for result in questions)
+        yield f"{earned:5g} of {max_points:3g}  {notebook}"
+        for result in questions:
             cause = f"  (uses {result.uses_failing}, which also failed)" if result.uses_failing else ""
             yield f"{result.points:5g} of {result.most:3g}    {result.question}{cause}"
 
@@ -102,11 +123,15 @@ def student_lines(rows: Sequence[Row], labs: Sequence[CourseLab]) -> Iterator[st
     names = [_display_name(row) for row in rows]
     width = min(max(map(len, names), default=0), NAME_WIDTH_MAX)
     for name, row in zip(names, rows, strict=True):
-        line = f"{name:{width}}  {_number(row.total()) or '?':>5} of {row.max_points:3g}"
+        total = _number(row.total()) or "?"
+        line = f"{name:{width}}  {total:>5} of {row.max_points:3g}"
         if len(labs) > 1:
             totals = (f"lab {lab.id}: {_lab_total(row, lab)}" for lab in labs)
             line += f"  ({', '.join(totals)})"
-        yield line + "".join(f"  ! {flag.splitlines()[0]}" for flag in row.flags)
+        for flag in row.flags:
+            first_line = flag.splitlines()[0]
+            line += f"  ! {first_line}"
+        yield line
 
 
 def _lab_total(row: Row, lab: CourseLab) -> str:
