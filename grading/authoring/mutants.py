@@ -17,8 +17,12 @@ from enum import StrEnum, auto
 from typing import NamedTuple
 
 from grading.content.course import CourseLab
-from grading.untrusted.judge import judging
-from labkit.loading.bundle import Section
+from grading.untrusted.judge import LabJudge, judging
+from labkit.judging.verdict import BUDGETS
+from labkit.loading.bundle import Bundle, Section
+
+CONFIRMATION_BUDGET = "small"
+"""The smallest budget that a survivor must pass. With fewer runs, checks miss bugs that depend on timing."""
 
 NEIGHBOURS: dict[type[ast.cmpop], type[ast.cmpop]] = {
     ast.Lt: ast.LtE, ast.LtE: ast.Lt, ast.Gt: ast.GtE, ast.GtE: ast.Gt, ast.Eq: ast.NotEq,
@@ -110,15 +114,27 @@ class Mutant:
 
 
 def survivors(lab: CourseLab, exercise: str, host: str, budget: str) -> Iterator[Mutant]:
-    """Yield the solution's mutants that pass the exercise's checks and its notebook's integration checks."""
+    """Yield the solution's mutants that pass the exercise's checks and its notebook's integration checks.
+
+    `budget` scales the number of runs per check. A mutant that passes is tested again with
+    ``CONFIRMATION_BUDGET``, if that is larger.
+    """
+    budgets = [budget]
+    if BUDGETS[budget] < BUDGETS[CONFIRMATION_BUDGET]:
+        budgets.append(CONFIRMATION_BUDGET)
+
     names = {check.name for check in lab.checks if exercise in lab.exercises_of(check.exercise)}
     with judging(lab, host) as judge:
         for mutant in mutants(lab.exercises[exercise].solved):
             answer = Section(f"exercise {exercise}", mutant.text)
             program = lab.program([*lab.submitted(), answer], [exercise])
-            verdicts = judge.verdicts(program, names, lambda _: "mutants", budget)
-            if all(verdict.status in ("passed", "not exercised") for verdict in verdicts):
+            if all(_survives(judge, program, names, budget_name) for budget_name in budgets):
                 yield mutant
+
+
+def _survives(judge: LabJudge, program: Bundle, check_names: Collection[str], budget: str) -> bool:
+    verdicts = judge.verdicts(program, check_names, lambda _: "mutants", budget)
+    return all(verdict.status in ("passed", "not exercised") for verdict in verdicts)
 
 
 def mutants(text: str, kinds: Collection[Kind] = tuple(Kind)) -> Iterator[Mutant]:
