@@ -3,16 +3,20 @@
 Exercises, checks and hints get ids from their numbers: ``ex-01-3``. Every other cell inherits its id
 from the previous build, so authors never write ids. The cell history (``.cell_history.json``) records
 each id with the hashes of its texts, so rebuilding unchanged sources reproduces the same ids.
+
+The build also adds *derived* cells, whose ids are computed: navigation links, and the outcome cells that
+``collapsing`` splits from experiments. A cell's *released* text is the version that students get.
 """
 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Container, Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from contextlib import suppress
 from difflib import SequenceMatcher
 from itertools import count, pairwise
 from pathlib import Path
+from typing import NamedTuple
 
 from grading.content.source import SourceCell
 from labkit.command.update.cells import cell_digest
@@ -21,55 +25,75 @@ from labkit.notebook.course.cells import OUTCOME_SUFFIX, Cell, exercise_of, kind
 from labkit.notebook.course.links import LINKS_ID
 
 KINDS = {"markdown": "text", "exercise": "ex", "hints": "hint"}
+"""The prefix of a cell's id, for each kind of source cell whose prefix is not simply its kind."""
 SIMILARITY_MIN = 0.5
 """The minimum word-level ``SequenceMatcher`` ratio at which two texts count as versions of one cell."""
 
 Notebooks = Mapping[str, Sequence[SourceCell]]
 """The cells of each notebook of a lab, by file name."""
 Ids = dict[SourceCell, str]
+"""The id of each cell. Each ``_match_*`` function adds the cells that it matches to this dict."""
+
+
+class _CandidateMatch(NamedTuple):
+    """A cell without an id, and how similar it is to the previous build's cell `old_id`."""
+
+    similarity: float
+    cell: SourceCell
+    old_id: str
 
 
 def assign_ids(lab: str, notebooks: Notebooks, folder: Path | None = None) -> Ids:
     """Return an id for each cell, reusing the ids of the lab's previous build in `folder`, if any."""
-    written = {name: _written(cells) for name, cells in notebooks.items()}
-    ids = _inherited_ids(lab, written, folder)
-    cells = [cell for notebook in notebooks.values() for cell in notebook]
-    ids |= {cell: ids[above] + OUTCOME_SUFFIX for above, cell in pairwise(cells) if cell.is_outcome}
-    ids |= {cell: f"text-{lab}-{cell.name}" for cell in cells if cell.is_navigation}
+    authored = {name: _authored_cells(cells) for name, cells in notebooks.items()}
+    ids = _authored_ids(lab, authored, folder)
+
+    cells = _all_cells(notebooks)
+    for above, cell in pairwise(cells):
+        if cell.is_outcome:
+            ids[cell] = ids[above] + OUTCOME_SUFFIX
+    for cell in cells:
+        if cell.is_navigation:
+            ids[cell] = f"text-{lab}-{cell.name}"
     return {cell: ids[cell] for cell in cells}
 
 
-def _inherited_ids(lab: str, notebooks: Notebooks, folder: Path | None) -> Ids:
-    cells = [cell for notebook in notebooks.values() for cell in notebook]
-    ids = {cell: id for cell in cells if (id := _named_id(lab, cell))}
-    built = previous_history(folder) if folder else {}
-    history = {name: _without_derived(one) for name, one in built.items()}
+def _authored_ids(lab: str, notebooks: Notebooks, folder: Path | None) -> Ids:
+    """Return ids for the cells that the author wrote. The most reliable ways to find an id come first."""
+    cells = _all_cells(notebooks)
+    ids = {cell: _numbered_id(lab, cell) for cell in cells if _is_numbered(cell)}
+
+    recorded = previous_history(folder) if folder else {}
+    histories = {name: _without_derived(history) for name, history in recorded.items()}
     for name, notebook in notebooks.items():
-        _match_unchanged(notebook, history.get(name, CellHistory()), ids)
-    known = combined(*(one.digests for one in history.values()))
-    _match_moved(cells, known, ids)
-    for name, notebook in notebooks.items():
-        if folder and any(cell not in ids for cell in notebook):
-            previous = [old for old in _built_cells(folder / name) if not _is_derived(old.id)]
-            _match_similar(notebook, previous, ids)
-            _match_rewritten(notebook, previous, ids)
+        _match_unchanged(notebook, histories.get(name, CellHistory()), ids)
+
+    digests_by_id = combined(*(history.digests for history in histories.values()))
+    _match_moved(cells, digests_by_id, ids)
+    if folder:
+        _match_edited(notebooks, folder, ids)
+
     for cell in cells:
         if cell not in ids:
-            ids[cell] = _unused_id(lab, _kind(cell), {*known, *ids.values()})
+            ids[cell] = _unused_id(lab, _kind(cell), used={*digests_by_id, *ids.values()})
     return ids
 
 
-def _written(cells: Sequence[SourceCell]) -> list[SourceCell]:
+def _all_cells(notebooks: Notebooks) -> list[SourceCell]:
+    return [cell for notebook in notebooks.values() for cell in notebook]
+
+
+def _authored_cells(cells: Sequence[SourceCell]) -> list[SourceCell]:
     return [cell for cell in cells if not (cell.is_outcome or cell.is_navigation)]
 
 
-def _is_derived(id: str) -> bool:
-    """Whether `id` belongs to a cell that the build adds. No other cell may inherit it."""
-    return id.endswith(OUTCOME_SUFFIX) or bool(LINKS_ID.fullmatch(id))
+def _is_derived(cell_id: str) -> bool:
+    """Whether the id belongs to a cell that the build adds. No other cell may inherit it."""
+    return cell_id.endswith(OUTCOME_SUFFIX) or bool(LINKS_ID.fullmatch(cell_id))
 
 
 def _without_derived(history: CellHistory) -> CellHistory:
-    digests = {id: known for id, known in history.digests.items() if not _is_derived(id)}
+    digests = {cell_id: versions for cell_id, versions in history.digests.items() if not _is_derived(cell_id)}
     return CellHistory(history.first_ids, digests)
 
 
@@ -77,14 +101,13 @@ def previous_history(folder: Path) -> dict[str, CellHistory]:
     """Read a lab's cell history. If there is none, derive it from the existing notebooks."""
     if history := read_history(folder):
         return history
-    built = {path.name: _built_cells(path) for path in sorted(folder.glob("*.ipynb"))}
-    return {
-        name: CellHistory(
-            [cell.id for cell in cells], {cell.id: [cell_digest(cell.source)] for cell in cells}
-        )
-        for name, cells in built.items()
-        if cells
-    }
+
+    history = {}
+    for path in sorted(folder.glob("*.ipynb")):
+        if cells := _built_cells(path):
+            digests = {cell.id: [cell_digest(cell.source)] for cell in cells}
+            history[path.name] = CellHistory([cell.id for cell in cells], digests)
+    return history
 
 
 def extended_history(notebooks: Notebooks, ids: Ids, folder: Path) -> dict[str, CellHistory]:
@@ -94,32 +117,52 @@ def extended_history(notebooks: Notebooks, ids: Ids, folder: Path) -> dict[str, 
         old = history.get(name, CellHistory([ids[cell] for cell in cells]))
         digests = {}
         for cell in cells:
-            digest = cell_digest(cell.released)
-            digests[ids[cell]] = [*(one for one in old.digests.get(ids[cell], ()) if one != digest), digest]
+            current = cell_digest(cell.released)
+            earlier = [digest for digest in old.digests.get(ids[cell], ()) if digest != current]
+            digests[ids[cell]] = [*earlier, current]
         history[name] = CellHistory(old.first_ids, combined(digests, old.digests))
     return history
 
 
 def _match_unchanged(cells: Sequence[SourceCell], history: CellHistory, ids: Ids) -> None:
     """Match runs of unchanged cells by diffing. Context distinguishes cells with identical text."""
+    # The diff compares numbered cells by id, and all others by kind and latest text.
+    old_keys = [
+        old_id if exercise_of(old_id) else (kind_of(old_id), digests[-1])
+        for old_id, digests in history.digests.items()
+    ]
+    new_keys = [ids.get(cell) or (_kind(cell), cell_digest(cell.released)) for cell in cells]
+    diff = SequenceMatcher(None, old_keys, new_keys, autojunk=False)
+
     old_ids = list(history.digests)
-    old = [id if exercise_of(id) else (kind_of(id), history.digests[id][-1]) for id in old_ids]
-    new = [ids.get(cell) or (_kind(cell), cell_digest(cell.released)) for cell in cells]
     taken = set(ids.values())
-    for start, new_start, size in SequenceMatcher(None, old, new, autojunk=False).get_matching_blocks():
+    for old_start, new_start, size in diff.get_matching_blocks():
         for offset in range(size):
-            if old_ids[start + offset] not in taken:
-                ids[cells[new_start + offset]] = old_ids[start + offset]
+            old_id = old_ids[old_start + offset]
+            if old_id not in taken:
+                ids[cells[new_start + offset]] = old_id
 
 
-def _match_moved(cells: Sequence[SourceCell], known: Mapping[str, Sequence[str]], ids: Ids) -> None:
+def _match_moved(cells: Sequence[SourceCell], digests_by_id: Mapping[str, Sequence[str]], ids: Ids) -> None:
     """Match cells whose text has occurred anywhere in an earlier build of the lab."""
     for cell in cells:
-        if cell not in ids:
-            digest = cell_digest(cell.released)
-            same = (id for id, digests in known.items() if digest in digests and kind_of(id) == _kind(cell))
-            if id := next((id for id in same if id not in ids.values()), None):
-                ids[cell] = id
+        if cell in ids:
+            continue
+        digest = cell_digest(cell.released)
+        for old_id, old_digests in digests_by_id.items():
+            is_same_cell = digest in old_digests and kind_of(old_id) == _kind(cell)
+            if is_same_cell and old_id not in ids.values():
+                ids[cell] = old_id
+                break
+
+
+def _match_edited(notebooks: Notebooks, folder: Path, ids: Ids) -> None:
+    """Match cells with a new text to the cells of the previous build's notebooks, which are in `folder`."""
+    for name, cells in notebooks.items():
+        if any(cell not in ids for cell in cells):
+            previous = [old for old in _built_cells(folder / name) if not _is_derived(old.id)]
+            _match_similar(cells, previous, ids)
+            _match_rewritten(cells, previous, ids)
 
 
 def _match_similar(cells: Sequence[SourceCell], previous: Sequence[Cell], ids: Ids) -> None:
@@ -128,17 +171,24 @@ def _match_similar(cells: Sequence[SourceCell], previous: Sequence[Cell], ids: I
     A notebook's setup cell always keeps its id.
     """
     taken = set(ids.values())
-    pairs = [
-        (SequenceMatcher(None, old.source.split(), cell.released.split(), autojunk=False).ratio(), cell, old)
-        for cell in cells
-        if cell not in ids
-        for old in previous
-        if old.id not in taken and kind_of(old.id) == _kind(cell)
-    ]
-    for similarity, cell, old in sorted(pairs, key=lambda pair: -pair[0]):
-        if (similarity >= SIMILARITY_MIN or cell.kind == "setup") and cell not in ids and old.id not in taken:
-            ids[cell] = old.id
-            taken.add(old.id)
+    unmatched = [cell for cell in cells if cell not in ids]
+    available = [old for old in previous if old.id not in taken]
+    for similarity, cell, old_id in _ranked_matches(unmatched, available):
+        is_match = similarity >= SIMILARITY_MIN or cell.kind == "setup"
+        if is_match and cell not in ids and old_id not in taken:
+            ids[cell] = old_id
+            taken.add(old_id)
+
+
+def _ranked_matches(cells: Sequence[SourceCell], previous: Sequence[Cell]) -> list[_CandidateMatch]:
+    """Pair each cell with each previous cell of its kind. The most similar pair comes first."""
+    candidates = []
+    for cell in cells:
+        for old in previous:
+            if kind_of(old.id) == _kind(cell):
+                diff = SequenceMatcher(None, old.source.split(), cell.released.split(), autojunk=False)
+                candidates.append(_CandidateMatch(diff.ratio(), cell, old.id))
+    return sorted(candidates, key=lambda candidate: -candidate.similarity)
 
 
 def _match_rewritten(cells: Sequence[SourceCell], previous: Sequence[Cell], ids: Ids) -> None:
@@ -148,25 +198,25 @@ def _match_rewritten(cells: Sequence[SourceCell], previous: Sequence[Cell], ids:
     separately. If the count is the same as in the previous build, those cells inherit the old ids in order.
     """
     taken = set(ids.values())
-    old_gaps = _gaps([(old.id, kind_of(old.id)) for old in previous], taken.__contains__)
-    new_gaps = _gaps([(ids.get(cell, ""), _kind(cell)) for cell in cells], bool)
-    for gap, indexes in new_gaps.items():
-        if len(old_gaps.get(gap, ())) == len(indexes):
-            ids.update(
-                {cells[new]: previous[old].id for old, new in zip(old_gaps[gap], indexes, strict=True)}
-            )
+    old_gaps = _gaps([(old.id, kind_of(old.id)) for old in previous], taken)
+    new_gaps = _gaps([(ids.get(cell, ""), _kind(cell)) for cell in cells], taken)
+    for gap, new_indexes in new_gaps.items():
+        old_indexes = old_gaps.get(gap, [])
+        if len(old_indexes) == len(new_indexes):
+            for old_index, new_index in zip(old_indexes, new_indexes, strict=True):
+                ids[cells[new_index]] = previous[old_index].id
 
 
-def _gaps(cells: Sequence[tuple[str, str]], is_matched: Callable[[str], bool]) -> dict[str, list[int]]:
+def _gaps(cells: Sequence[tuple[str, str]], matched_ids: Container[str]) -> dict[str, list[int]]:
     """Return the indexes of the unmatched cells, grouped by the preceding matched cell and by kind.
 
     `cells` contains (id, kind) pairs.
     """
     gaps: dict[str, list[int]] = {}
     above = ""
-    for index, (id, kind) in enumerate(cells):
-        if is_matched(id):
-            above = id
+    for index, (cell_id, kind) in enumerate(cells):
+        if cell_id in matched_ids:
+            above = cell_id
         else:
             gaps.setdefault(f"{above} {kind}", []).append(index)
     return gaps
@@ -186,12 +236,18 @@ def _kind(cell: SourceCell) -> str:
     return KINDS.get(cell.kind, cell.kind)
 
 
-def _named_id(lab: str, cell: SourceCell) -> str:
-    is_named = cell.name and _kind(cell) in ("ex", "check", "hint")
-    return f"{_kind(cell)}-{lab}-{cell.name.partition('.')[2]}" if is_named else ""
+def _is_numbered(cell: SourceCell) -> bool:
+    return bool(cell.name) and _kind(cell) in ("ex", "check", "hint")
+
+
+def _numbered_id(lab: str, cell: SourceCell) -> str:
+    """Return the id of an exercise, check or hint: ``ex-01-3`` for exercise 1.3."""
+    _, _, number = cell.name.partition(".")
+    return f"{_kind(cell)}-{lab}-{number}"
 
 
 def _unused_id(lab: str, kind: str, used: Container[str]) -> str:
     """Return the first cell id of the given kind that is not in `used`."""
     digests = (hashlib.sha256(f"{lab}/{kind}/{number}".encode()).hexdigest() for number in count(1))
-    return next(id for digest in digests if (id := f"{kind}-{lab}-{digest[:8]}") not in used)
+    candidates = (f"{kind}-{lab}-{digest[:8]}" for digest in digests)
+    return next(cell_id for cell_id in candidates if cell_id not in used)

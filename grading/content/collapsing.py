@@ -34,27 +34,45 @@ def collapsed(part: Part) -> Part:
     assertions about its output (claims) run after the second half.
     """
     pieces = {cell: _pieces(cell) for cell in part.cells}
-    claims = (replace(claim, about=claim.about and pieces[claim.about][-1]) for claim in part.claims)
-    return Part(part.name, tuple(piece for cell in part.cells for piece in pieces[cell]), tuple(claims))
+    cells = [piece for cell in part.cells for piece in pieces[cell]]
+
+    claims = []
+    for claim in part.claims:
+        last_piece = pieces[claim.about][-1] if claim.about else None
+        claims.append(replace(claim, about=last_piece))
+    return Part(part.name, tuple(cells), tuple(claims))
 
 
 def _pieces(cell: SourceCell) -> list[SourceCell]:
+    """Return the cell as it is, the cell with a caption, or its two halves."""
     if cell.kind == "predict":
         return [replace(cell, caption=QUESTION)]
-    statements = _statements(cell.text) if cell.kind in ("run", "chart") else []
-    nodes = [node for statement in statements for node in ast.walk(statement)]
-    if not nodes:
+    if cell.kind not in ("run", "chart"):
         return [cell]
-    definitions = (node for node in nodes if isinstance(node, Definition))
-    is_for_reading = any(not _reveals(one) for one in definitions) or _has_comment(cell.text)
+    statements = _statements(cell.text)
+    if not statements:
+        return [cell]
+
+    is_for_reading = _has_definition_to_read(statements) or _has_comment(cell.text)
     if (cell.kind == "run" or is_for_reading) and _can_split(statements):
         return _split(cell, statements)
     if is_for_reading:
         return [cell]
     if any(map(_reveals, statements)):
         return [replace(cell, caption=OUTCOME)]
-    is_long_chart = cell.kind == "chart" and len(cell.text.splitlines()) > SHORT_CHART_LINES
-    return [replace(cell, caption=CHART) if is_long_chart else cell]
+    if _is_long_chart(cell):
+        return [replace(cell, caption=CHART)]
+    return [cell]
+
+
+def _is_long_chart(cell: SourceCell) -> bool:
+    return cell.kind == "chart" and len(cell.text.splitlines()) > SHORT_CHART_LINES
+
+
+def _has_definition_to_read(statements: list[ast.stmt]) -> bool:
+    """Whether the code defines a function or class that does not reveal a prediction's outcome."""
+    nodes = (node for statement in statements for node in ast.walk(statement))
+    return any(isinstance(node, Definition) and not _reveals(node) for node in nodes)
 
 
 def _statements(text: str) -> list[ast.stmt]:
@@ -65,17 +83,20 @@ def _statements(text: str) -> list[ast.stmt]:
 
 
 def _has_comment(text: str) -> bool:
-    return any(one.type == tokenize.COMMENT for one in tokenize.generate_tokens(io.StringIO(text).readline))
+    tokens = tokenize.generate_tokens(io.StringIO(text).readline)
+    return any(token.type == tokenize.COMMENT for token in tokens)
 
 
-def _called(node: ast.AST) -> str:
+def _called_name(node: ast.AST) -> str:
     """Return the name of the function or method that an AST node calls, or "" if it is not a call."""
     call = node.value if isinstance(node, ast.Expr) else node
-    return ast.unparse(call.func).rpartition(".")[2] if isinstance(call, ast.Call) else ""
+    if not isinstance(call, ast.Call):
+        return ""
+    return ast.unparse(call.func).split(".")[-1]
 
 
 def _reveals(statement: ast.stmt) -> bool:
-    return any(_called(node) in REVEALS for node in ast.walk(statement))
+    return any(_called_name(node) in REVEALS for node in ast.walk(statement))
 
 
 def _can_split(statements: list[ast.stmt]) -> bool:
@@ -84,17 +105,27 @@ def _can_split(statements: list[ast.stmt]) -> bool:
     The call must start its line and be preceded by at least one statement that is not an import.
     """
     *experiment, last = statements
-    only_imports = all(isinstance(one, ast.Import | ast.ImportFrom) for one in experiment)
-    return _called(last) in REVEALS and last.col_offset == 0 and not only_imports
+    only_imports = all(isinstance(statement, ast.Import | ast.ImportFrom) for statement in experiment)
+    return _called_name(last) in REVEALS and last.col_offset == 0 and not only_imports
 
 
 def _split(cell: SourceCell, statements: list[ast.stmt]) -> list[SourceCell]:
-    lines, before, start = cell.text.split("\n"), statements[-2], statements[-1].lineno - 1
-    if isinstance(before, ast.Expr) and _called(before) not in ("print", "display"):
-        # After the split, this expression ends the cell, so add a semicolon to stop IPython from
-        # displaying its value. The ast module's column offsets count UTF-8 bytes.
-        row, column = (before.end_lineno or 0) - 1, before.end_col_offset
-        line = lines[row].encode()
-        lines[row] = (line[:column] + b";" + line[column:].removeprefix(b";")).decode()
-    experiment = replace(cell, text="\n".join(lines[:start]).rstrip())
-    return [experiment, replace(cell, text="\n".join(lines[start:]), caption=OUTCOME, is_outcome=True)]
+    """Split a cell into the experiment and its final ``reveal`` call."""
+    lines = cell.text.split("\n")
+    before_reveal, reveal = statements[-2:]
+    if isinstance(before_reveal, ast.Expr) and _called_name(before_reveal) not in ("print", "display"):
+        # After the split, this expression ends the cell, so IPython would display its value.
+        _add_semicolon(lines, before_reveal)
+
+    reveal_row = reveal.lineno - 1
+    experiment = replace(cell, text="\n".join(lines[:reveal_row]).rstrip())
+    outcome = replace(cell, text="\n".join(lines[reveal_row:]), caption=OUTCOME, is_outcome=True)
+    return [experiment, outcome]
+
+
+def _add_semicolon(lines: list[str], statement: ast.stmt) -> None:
+    """Edit `lines` so that the statement ends with a semicolon."""
+    row = (statement.end_lineno or 0) - 1
+    column = statement.end_col_offset
+    line = lines[row].encode()  # the ast module's column offsets count UTF-8 bytes
+    lines[row] = (line[:column] + b";" + line[column:].removeprefix(b";")).decode()

@@ -4,6 +4,9 @@ A lab consists of two folders with the same name: one in ``labs/`` (the student 
 ``grading/`` (source, hidden checks, test answers). The *given code* is the code that the lab provides in
 ``given.py``. A *part* is one notebook; the checks with a part id, such as 9.E, test its exercises together. A
 *project* is a lab whose answer is one whole program, graded in milestones.
+
+A *check* is a test that awards points. A ``Bundle`` is a program's source: the given code, followed by
+``Section`` objects, such as a student's cells.
 """
 
 from __future__ import annotations
@@ -34,11 +37,11 @@ from labkit.notebook.course.lab import (
     CourseError,
     Lab,
     checks_in,
-    files_of,
     ignored_checks,
     load_lab,
     load_modules,
 )
+from labkit.notebook.course.lab_files import files_of
 from labkit.notebook.program.answers import earlier_labs
 from labkit.notebook.program.project import Project
 
@@ -92,8 +95,8 @@ class CourseLab:
     @cached_property
     def bases(self) -> tuple[tuple[str, Bundle], ...]:
         """The reference programs of the earlier labs that this one builds on."""
-        earlier = (open_lab(id, self.lab.root) for id in earlier_labs(self.lab.given_source))
-        return tuple((lab.id, lab.program(lab.submitted(), [])) for lab in earlier)
+        earlier = (open_lab(lab_id, self.lab.root) for lab_id in earlier_labs(self.lab.given_source))
+        return tuple((lab.id, lab.program(lab.submitted(), exercises=[])) for lab in earlier)
 
     @cached_property
     def checks(self) -> list[Check]:
@@ -113,7 +116,8 @@ class CourseLab:
             )
         public = self.lab.load_checks_modules(given)
         hidden = load_modules(self.files("hidden"), given, public, moved_modules(self.lab.folder))
-        return [c for c in checks_in([*public.values(), *hidden.values()]) if c.runtime == "simulation"]
+        checks = checks_in([*public.values(), *hidden.values()])
+        return [check for check in checks if check.runtime == "simulation"]
 
     @cached_property
     def first_titles(self) -> dict[str, str]:
@@ -147,10 +151,7 @@ class CourseLab:
     @cached_property
     def points(self) -> dict[str, float]:
         """The points of each exercise and part: the sum of its checks' points."""
-        total: dict[str, float] = {}
-        for check in self.checks:
-            total[check.exercise] = total.get(check.exercise, 0) + check.points
-        return total
+        return _points_by_exercise(self.checks)
 
     @cached_property
     def optional(self) -> frozenset[int]:
@@ -160,11 +161,7 @@ class CourseLab:
     @cached_property
     def public_points(self) -> dict[str, float]:
         """The points of each exercise and part, counting only the public checks."""
-        total: dict[str, float] = {}
-        for check in self.checks:
-            if check.name in self.public:
-                total[check.exercise] = total.get(check.exercise, 0) + check.points
-        return total
+        return _points_by_exercise(check for check in self.checks if check.name in self.public)
 
     @cached_property
     def released(self) -> dict[str, str]:
@@ -179,18 +176,21 @@ class CourseLab:
     @cached_property
     def project(self) -> Project | None:
         """The lab's project definition, or None if the lab consists of separate exercises."""
-        for cell in (cell for cell in self.exercises.values() if cell.project):
-            return Project(cell.project, [*exercise_functions(cell)], [*self.exercises], cell.released)
+        for cell in self.exercises.values():
+            if cell.project:
+                classes = list(exercise_functions(cell))
+                milestones = list(self.exercises)
+                return Project(cell.project, classes, milestones, cell.released)
         return None
 
     @cached_property
     def exercises_by_function(self) -> dict[str, list[str]]:
         """A map from each function name to the exercises that ask for a function with that name."""
-        found: dict[str, list[str]] = {}
-        for id, cell in self.exercises.items():
+        by_function: dict[str, list[str]] = {}
+        for exercise, cell in self.exercises.items():
             for name in exercise_functions(cell):
-                found.setdefault(name, []).append(id)
-        return found
+                by_function.setdefault(name, []).append(exercise)
+        return by_function
 
     @cached_property
     def history(self) -> dict[str, CellHistory]:
@@ -200,14 +200,21 @@ class CourseLab:
     @cached_property
     def ids_by_digest(self) -> dict[str, str]:
         """A map from the digest of a cell's text, in this or an earlier release, to the cell's id."""
-        entries = (entry for history in self.history.values() for entry in history.digests.items())
-        return {digest: id for id, digests in entries for digest in digests}
+        ids = {}
+        for history in self.history.values():
+            for cell_id, digests in history.digests.items():
+                for digest in digests:
+                    ids[digest] = cell_id
+        return ids
 
     @cached_property
     def notebook_numbers(self) -> dict[str, int]:
         """A map from each current or former cell id to the zero-based index of its notebook."""
-        histories = enumerate(self.history[name] for name in self.cells_by_notebook)
-        return {id: number for number, history in histories for id in history.digests}
+        numbers = {}
+        for number, name in enumerate(self.cells_by_notebook):
+            for cell_id in self.history[name].digests:
+                numbers[cell_id] = number
+        return numbers
 
     def notebooks(self, *, solved: bool = False) -> dict[str, str]:
         """Return {file name: notebook JSON}. If `solved` is true, include the reference solutions."""
@@ -218,11 +225,11 @@ class CourseLab:
 
     def claims(self, notebook: str, *, solved: bool) -> dict[str, list[Claim]]:
         """Return the author's assertions about a notebook's outputs, by the id of the cell that they test."""
-        found: dict[str, list[Claim]] = {}
+        by_cell: dict[str, list[Claim]] = {}
         for claim in self.parts[self.number_of(notebook)].claims:
             if claim.about and (solved or not claim.needs_solutions):
-                found.setdefault(self.ids[claim.about], []).append(claim)
-        return found
+                by_cell.setdefault(self.ids[claim.about], []).append(claim)
+        return by_cell
 
     def part_of(self, exercise: str) -> Part:
         """Return the notebook that contains the check cell for an exercise or part."""
@@ -250,14 +257,20 @@ class CourseLab:
         left out if the answers are whole node classes. Such answers are self-contained, and the solutions'
         message classes could shadow the student's.
         """
-        mine = set(exercises)
-        kept = [s for s in own if (which := _exercise(s)) is None or which in mine]
-        others = [] if self.are_classes(mine) else [name for name in self.exercises if name not in mine]
-        return Bundle(self.lab.given_source, (*kept, *map(self.solution, others)), self.bases)
+        answered = set(exercises)
+        sections = []
+        for section in own:
+            exercise = _exercise(section)
+            if exercise is None or exercise in answered:
+                sections.append(section)
+
+        if not self.are_classes(answered):
+            sections += [self.solution(name) for name in self.exercises if name not in answered]
+        return Bundle(self.lab.given_source, tuple(sections), self.bases)
 
     def are_classes(self, exercises: Collection[str]) -> bool:
         """Whether `exercises` is not empty and each of them asks for a whole node class."""
-        return bool(exercises) and all(self.exercises[id].is_class for id in exercises)
+        return bool(exercises) and all(self.exercises[exercise].is_class for exercise in exercises)
 
     def solution(self, exercise: str) -> Section:
         """Return the reference solution of one exercise."""
@@ -269,11 +282,11 @@ class CourseLab:
         Deleted setup cells are restored at the start. If `cells` is empty, only the setup cells are returned.
         """
         cells = list(cells)
-        there = {cell.id for cell in cells}
+        present_ids = {cell.id for cell in cells}
         missing = [
-            Cell(id, text)
-            for id, text in self.released.items()
-            if kind_of(id) in ("setup", "given") and id not in there
+            Cell(cell_id, text)
+            for cell_id, text in self.released.items()
+            if kind_of(cell_id) in ("setup", "given") and cell_id not in present_ids
         ]
         return program_cells([*missing, *cells], self.released)
 
@@ -300,10 +313,10 @@ class CourseLab:
 def open_lab(id: str, root: Path = ROOT) -> CourseLab:
     """Return the lab with this number. Raises CourseError if either of its folders is missing."""
     lab = load_lab(id, root)
-    own = sources_of(root) / lab.folder.name
-    if not files_of(own, "source"):
-        raise CourseError(f"lab {lab.id} has no source: {own / 'source.py'} does not exist")
-    return CourseLab(lab, own)
+    grading_folder = sources_of(root) / lab.folder.name
+    if not files_of(grading_folder, "source"):
+        raise CourseError(f"lab {lab.id} has no source: {grading_folder / 'source.py'} does not exist")
+    return CourseLab(lab, grading_folder)
 
 
 def all_labs(root: Path = ROOT) -> list[str]:
@@ -314,6 +327,13 @@ def all_labs(root: Path = ROOT) -> list[str]:
 def sources_of(root: Path) -> Path:
     """Return the folder that contains the sources, hidden checks and settings for the course at `root`."""
     return GRADING if root == PACKED else root / "grading"
+
+
+def _points_by_exercise(checks: Iterable[Check]) -> dict[str, float]:
+    points: dict[str, float] = {}
+    for check in checks:
+        points[check.exercise] = points.get(check.exercise, 0) + check.points
+    return points
 
 
 def _exercise(section: Section) -> str | None:

@@ -31,10 +31,10 @@ def minutes(part: Part) -> float:
     """Return the time to read the prose and the stubs, run the given cells, and write the solutions."""
     texts = (cell.released for cell in part.cells if cell.kind in ("markdown", "exercise"))
     words = sum(len(re.findall(r"\w\S*", text)) for text in texts)
-    given = [cell for cell in part.cells if cell.is_code and cell.kind not in ("exercise", "hints")]
-    cells = sum(not cell.is_outcome for cell in given)
-    writing = sum(_minutes_to_write(cell) for cell in part.cells if cell.kind == "exercise")
-    return words / WORDS_PER_MINUTE + cells * MINUTES_PER_CELL + writing
+    provided_cells = [cell for cell in part.cells if cell.is_code and cell.kind not in ("exercise", "hints")]
+    cells_to_run = sum(not cell.is_outcome for cell in provided_cells)
+    writing_minutes = sum(_minutes_to_write(cell) for cell in part.cells if cell.kind == "exercise")
+    return words / WORDS_PER_MINUTE + cells_to_run * MINUTES_PER_CELL + writing_minutes
 
 
 def duration_text(minutes: float) -> str:
@@ -44,24 +44,37 @@ def duration_text(minutes: float) -> str:
     ['5 min', '95 min', '2 hours', '2.5 hours']
     """
     rounded = max(5, 5 * round(minutes / 5))
-    return f"{rounded} min" if rounded < 120 else f"{round(minutes / 30) / 2:g} hours"
+    if rounded < 120:
+        return f"{rounded} min"
+    hours = round(minutes / 30) / 2
+    return f"{hours:g} hours"
 
 
 def _minutes_to_write(cell: SourceCell) -> int:
-    kind = "project" if cell.project else "open design" if cell.is_class else "guided"
-    return MINUTES_PER_STATEMENT[kind] * (_statements(cell.solved) - _statements(cell.released))
+    """Return the time to write the statements that an exercise's solution adds to its stub."""
+    if cell.project:
+        kind = "project"
+    elif cell.is_class:
+        kind = "open design"
+    else:
+        kind = "guided"
+    added_statements = _statement_count(cell.solved) - _statement_count(cell.released)
+    return MINUTES_PER_STATEMENT[kind] * added_statements
 
 
 @lru_cache(maxsize=1024)
-def _statements(code: str) -> int:
+def _statement_count(code: str) -> int:
     """Count statements, which unlike lines do not depend on formatting.
 
     Imports, docstrings and the `raise` of a stub do not count.
     """
-    return sum(
-        isinstance(node, ast.stmt)
-        and not isinstance(node, ast.Import | ast.ImportFrom)
-        and not (isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant))
-        and not (isinstance(node, ast.Raise) and "NotImplementedError" in ast.unparse(node))
-        for node in ast.walk(ast.parse(code))
-    )
+    return sum(_is_counted(node) for node in ast.walk(ast.parse(code)))
+
+
+def _is_counted(node: ast.AST) -> bool:
+    match node:
+        case ast.Import() | ast.ImportFrom() | ast.Expr(value=ast.Constant()):
+            return False
+        case ast.Raise():
+            return "NotImplementedError" not in ast.unparse(node)
+    return isinstance(node, ast.stmt)

@@ -13,9 +13,10 @@ def require_matching_kit() -> None:
 
     They must match, because the grader's hidden checks import the public checks that ship with ``labkit``.
     """
-    if ROOT != PACKED:
+    if ROOT != PACKED:  # the grader runs from a checkout, not from an installed package
         return
-    kit, grader = metadata.version("labkit"), metadata.version("labkit-grader")
+    kit = metadata.version("labkit")
+    grader = metadata.version("labkit-grader")
     if kit != grader or not PACKED.is_dir():
         raise CourseError(
             f"labkit-grader {grader} needs the labkit package of the same release, but labkit {kit} is "

@@ -1,4 +1,9 @@
-"""The linter for lab sources. Each finding has a file, a line and a one-sentence message."""
+"""The linter for lab sources. Each finding has a file, a line and a one-sentence message.
+
+A ``Part`` is one notebook. A *claim* is an author's assertion about a cell's output. A *project* is a lab
+whose answer is one whole program, graded in *milestones*. A cell's *released* text is the version that
+students get, with stubs in place of solutions.
+"""
 
 from __future__ import annotations
 
@@ -6,6 +11,7 @@ import ast
 import re
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
+from itertools import chain
 from pathlib import Path
 
 from grading.content.source import BEGIN, END, HEADS, Claim, Part, SourceCell, is_mark, read_source
@@ -16,6 +22,7 @@ from labkit.notebook.program.project import Project
 MARKERS = re.compile(r"(BEGIN|END) (SOLUTION|HIDDEN TESTS|MARK SCHEME)|AUTOTEST")
 EXERCISE_ID = re.compile(r"\d{1,2}\.\d{1,2}")
 PART_ID = re.compile(r"\d{1,2}\.[A-Z]\w*")
+ON_START_STUB = re.compile(r"def on_start.*?NotImplementedError\(.Exercise (?P<milestone>[\d.]+):", re.DOTALL)
 LINES_MAX = 25
 CODE_CELLS_IN_A_ROW = 3
 HINTS = 3
@@ -32,38 +39,63 @@ def read_checked(paths: Iterable[Path]) -> list[Part]:
     """Parse and lint a lab's source files. Raises SourceError with all findings."""
     files = list(paths)
     parts = read_source(files)
-    lab = next((part.name[:2] for part in files[0].parents if part.name[:1].isdigit()), "") if files else ""
-    if found := sorted(_all_findings(tuple(parts), lab)):
-        raise SourceError("\n".join(f"{file}:{line}: {what}" for (file, line), what in found))
+    lab = _lab_number(files[0]) if files else ""
+    if findings := sorted(_all_findings(tuple(parts), lab)):
+        raise SourceError("\n".join(f"{file}:{line}: {message}" for (file, line), message in findings))
     return parts
+
+
+def _lab_number(path: Path) -> str:
+    """Return "09" for a file below ``09_raft/``, or "" if the file is not in a lab's folder."""
+    for folder in path.parents:
+        if folder.name[:1].isdigit():
+            return folder.name[:2]
+    return ""
 
 
 @lru_cache(maxsize=64)
 def _all_findings(source: tuple[Part, ...], lab: str) -> frozenset[Finding]:
     """Lint a parsed source. The result is cached, because one command may open a lab many times."""
     parts = list(source)
-    findings = {*_id_findings(parts, lab), *_key_findings(parts), *_findings(parts)}
-    return frozenset({*findings, *_project_findings(parts)})
+    findings = chain(
+        _id_findings(parts, lab),
+        _prediction_key_findings(parts),
+        _notebook_findings(parts),
+        _project_findings(parts),
+    )
+    return frozenset(findings)
+
+
+def _cells_of_kind(parts: list[Part], *kinds: str) -> Iterator[SourceCell]:
+    for part in parts:
+        for cell in part.cells:
+            if cell.kind in kinds:
+                yield cell
+
+
+def _located(cell: SourceCell, messages: Iterable[str]) -> Iterator[Finding]:
+    """Attach the cell's file and line to each message."""
+    for message in messages:
+        yield cell.place, message
 
 
 def _id_findings(parts: list[Part], lab: str) -> Iterator[Finding]:
     seen: set[tuple[str, str]] = set()
-    named = (c for part in parts for c in part.cells if c.kind in ("exercise", "check", "hints"))
-    for cell in named:
-        head = f"{cell.kind}={cell.name}"
+    for cell in _cells_of_kind(parts, "exercise", "check", "hints"):
+        marker = f"{cell.kind}={cell.name}"
         if (cell.kind, cell.name) in seen:
-            yield cell.place, f"duplicate cell {head}; give each cell a unique id"
+            yield cell.place, f"duplicate cell {marker}; give each cell a unique id"
         seen.add((cell.kind, cell.name))
         if lab.isdigit() and cell.name.split(".")[0] != str(int(lab)):
             yield (
                 cell.place,
-                f"{head} is in lab {lab}, so its id must begin with '{int(lab)}.'",
+                f"{marker} is in lab {lab}, so its id must begin with '{int(lab)}.'",
             )
 
 
-def _key_findings(parts: list[Part]) -> Iterator[Finding]:
+def _prediction_key_findings(parts: list[Part]) -> Iterator[Finding]:
     seen: set[str] = set()
-    for cell in (cell for part in parts for cell in part.cells if cell.kind == "predict"):
+    for cell in _cells_of_kind(parts, "predict"):
         for key in re.findall(r"""\bkey=["'](\w+)["']""", cell.text):
             if key in seen:
                 yield cell.place, f"a second question has key={key!r}; keys must be unique within a lab"
@@ -71,44 +103,61 @@ def _key_findings(parts: list[Part]) -> Iterator[Finding]:
 
 
 def _project_findings(parts: list[Part]) -> Iterator[Finding]:
-    exercises = [cell for part in parts for cell in part.cells if cell.kind == "exercise"]
-    for cell in (cell for cell in exercises if cell.project):
+    exercises = list(_cells_of_kind(parts, "exercise"))
+    for cell in exercises:
+        if not cell.project:
+            continue
         if len(parts) > 1 or len(exercises) > 1:
             yield cell.place, "a project must be the only exercise of a lab with one notebook"
-        yield from ((cell.place, what) for what in _lint_project(cell, list(parts[0].exercises)))
+        yield from _located(cell, _lint_project(cell, milestones=list(parts[0].exercises)))
 
 
 def _lint_project(cell: SourceCell, milestones: list[str]) -> Iterator[str]:
     try:
-        classes = [one for one in ast.parse(cell.text).body if isinstance(one, ast.ClassDef)]
+        classes = [node for node in ast.parse(cell.text).body if isinstance(node, ast.ClassDef)]
     except SyntaxError as error:
         yield f"the starter code is not plain Python ({error.msg}); avoid magics and top-level await"
         return
     if not (classes and milestones):
         yield "a project needs a node class in its starter code, and a check cell for each milestone"
         return
+
     if answered_in(cell.text) or any(map(is_mark, cell.text.splitlines())):
         yield "the starter code is handed out as it is; remove @exercise and solution markers"
-    for one in classes:
-        raised = re.search(r"def on_start.*?NotImplementedError\(.Exercise ([\d.]+):", ast.unparse(one), re.S)
-        if not (ast.get_docstring(one) and is_stub(one) and raised and raised[1] in milestones):
+    for node_class in classes:
+        if not _is_starter_class(node_class, milestones):
             yield (
-                f"class {one.name} needs a docstring and on_start, and each of its methods must only "
+                f"class {node_class.name} needs a docstring and on_start, and each of its methods must only "
                 f'raise NotImplementedError("Exercise {milestones[0]}: ...")'
             )
-    project = Project("reference.py", [one.name for one in classes], milestones, cell.text)
+    yield from _lint_reference_program(cell, classes, milestones)
+
+
+def _is_starter_class(node_class: ast.ClassDef, milestones: list[str]) -> bool:
+    """Whether the class is a documented stub whose ``on_start`` names a milestone in its error."""
+    if not (ast.get_docstring(node_class) and is_stub(node_class)):
+        return False
+    stub = ON_START_STUB.search(ast.unparse(node_class))
+    return stub is not None and stub["milestone"] in milestones
+
+
+def _lint_reference_program(
+    cell: SourceCell, classes: list[ast.ClassDef], milestones: list[str]
+) -> Iterator[str]:
+    project = Project("reference.py", [node_class.name for node_class in classes], milestones, cell.text)
     code = project.code([], cell.reference)
     if code.problem or code.unwritten:
-        yield f"{REFERENCE_PROGRAM} must hold the reference solution: {code.problem or 'it is missing'}"
+        problem = code.problem or "it is missing"
+        yield f"{REFERENCE_PROGRAM} must hold the reference solution: {problem}"
 
 
-def _findings(parts: list[Part]) -> Iterator[Finding]:
+def _notebook_findings(parts: list[Part]) -> Iterator[Finding]:
     for part in parts:
         for cell in part.cells:
-            yield from ((cell.place, what) for what in _lint_cell(cell))
-            yield from ((cell.place, what) for what in _lint_related_cells(cell, part))
+            yield from _located(cell, _lint_cell(cell))
+            yield from _located(cell, _lint_related_cells(cell, part))
         for claim in part.claims:
-            yield from ((claim.cell.place, what) for what in _lint_claim(claim))
+            yield from _located(claim.cell, _lint_claim(claim))
         yield from _lint_title(part)
         yield from _lint_consecutive_code(part)
 
@@ -135,9 +184,11 @@ def _lint_prose(cell: SourceCell) -> Iterator[str]:
 def _lint_code(cell: SourceCell) -> Iterator[str]:
     text = cell.released if cell.is_class else cell.text  # a class's solution has no line limit
     lines = text.splitlines()
-    most = LINES_MAX * max(1, sum(line.strip() == BEGIN for line in lines))  # the limit is per function
-    if (length := len(lines) - _docstring_lines(text)) > most:
-        yield f"this code cell has {length} lines, but the limit is {most}; move some code into given.py"
+    solution_blocks = sum(line.strip() == BEGIN for line in lines)
+    limit = LINES_MAX * max(1, solution_blocks)  # the limit is per function
+    length = len(lines) - _docstring_lines(text)
+    if length > limit:
+        yield f"this code cell has {length} lines, but the limit is {limit}; move some code into given.py"
     if cell.kind == "exercise":
         yield from _lint_exercise(cell)
     elif any(is_mark(line) for line in lines):
@@ -146,12 +197,19 @@ def _lint_code(cell: SourceCell) -> Iterator[str]:
 
 def _docstring_lines(source: str) -> int:
     try:
-        nodes = ast.walk(ast.parse(source))
+        tree = ast.parse(source)
     except SyntaxError:  # a cell with IPython magics
         return 0
-    definitions = (n for n in nodes if isinstance(n, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef))
-    docstrings = [node.body[0] for node in definitions if ast.get_docstring(node)]
-    return sum((one.end_lineno or one.lineno) - one.lineno + 1 for one in docstrings)
+
+    total = 0
+    for node in ast.walk(tree):
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef) and ast.get_docstring(
+            node
+        ):
+            docstring = node.body[0]
+            last_line = docstring.end_lineno or docstring.lineno
+            total += last_line - docstring.lineno + 1
+    return total
 
 
 def _lint_claim(claim: Claim) -> Iterator[str]:
@@ -169,38 +227,52 @@ def _lint_claim(claim: Claim) -> Iterator[str]:
 
 
 def _lint_exercise(cell: SourceCell) -> Iterator[str]:
-    marks = [line.strip() for line in cell.text.splitlines() if line.strip() in (BEGIN, END)]
-    if not marks or marks != [BEGIN, END] * (len(marks) // 2):
-        found = " ".join(marks) or "neither"
-        yield f"exercise {cell.name} needs one {BEGIN} and then one {END}; it has {found}"
+    markers = [line.strip() for line in cell.text.splitlines() if line.strip() in (BEGIN, END)]
+    solution_blocks = len(markers) // 2
+    if not markers or markers != [BEGIN, END] * solution_blocks:
+        actual = " ".join(markers) or "neither"
+        yield f"exercise {cell.name} needs one {BEGIN} and then one {END}; it has {actual}"
         return
+
     try:
-        ast.parse(cell.released)
-        body = ast.parse(cell.text).body
+        stub = ast.parse(cell.released)
+        solution = ast.parse(cell.text)
     except SyntaxError as error:
         yield f"exercise {cell.name} is not plain Python ({error.msg}); avoid magics and top-level await"
         return
+
+    statements = stub.body if cell.is_class else solution.body
+    yield from _lint_definitions(cell, statements, solution_blocks)
+
+
+def _lint_definitions(cell: SourceCell, statements: list[ast.stmt], solution_blocks: int) -> Iterator[str]:
+    """Require an exercise to consist of one class, or of one function for each solution block."""
+    decorated = [
+        node for node in statements if isinstance(node, Definition) and len(node.decorator_list) == 1
+    ]
     if cell.is_class:
-        body = ast.parse(cell.released).body
-    functions = [s for s in body if isinstance(s, Definition) and len(s.decorator_list) == 1]
-    if cell.is_class and not len(body) == len(functions) == 1:
-        yield f"exercise {cell.name} must hand out only one class; put the rest between {BEGIN} and {END}"
+        expected_count = 1
+        requirement = f"must hand out only one class; put the rest between {BEGIN} and {END}"
+    else:
+        expected_count = solution_blocks
+        requirement = "must contain only @exercise functions, each with one solution block"
+    if len(statements) != expected_count or len(decorated) != expected_count:
+        yield f"exercise {cell.name} {requirement}"
         return
-    if not cell.is_class and not len(body) == len(functions) == len(marks) // 2:
-        yield f"exercise {cell.name} must contain only @exercise functions, each with one solution block"
-        return
-    for function in functions:
-        decorator = ast.unparse(function.decorator_list[0])
+
+    for definition in decorated:
+        decorator = ast.unparse(definition.decorator_list[0])
         if not decorator.startswith(f"exercise('{cell.name}'"):
             yield f"exercise {cell.name} is decorated with @{decorator}; use the same id in both places"
-        if not ast.get_docstring(function):
+        if not ast.get_docstring(definition):
             yield f"exercise {cell.name} has no docstring; add one that states the requirements"
 
 
 def _lint_related_cells(cell: SourceCell, part: Part) -> Iterator[str]:
-    exercises, name = part.exercises, cell.name
-    is_milestone = cell.kind == "check" and name in exercises and exercises[name].project
-    if is_milestone or (cell.kind == "exercise" and not cell.project):
+    """Require each exercise to have a check and hints, and each of those to have an exercise."""
+    exercises = part.exercises
+    name = cell.name
+    if _declares_exercise(cell, exercises):
         if not EXERCISE_ID.fullmatch(name):
             yield f"{name!r} is not a valid exercise id; use a number such as 1.3"
         for kind in ("check", "hints"):
@@ -212,16 +284,27 @@ def _lint_related_cells(cell: SourceCell, part: Part) -> Iterator[str]:
         yield f"hints={name} matches no exercise in this notebook; correct the id"
 
 
+def _declares_exercise(cell: SourceCell, exercises: dict[str, SourceCell]) -> bool:
+    """Whether the cell is an ordinary exercise, or the check cell that declares a project's milestone."""
+    if cell.kind == "check" and cell.name in exercises:
+        return bool(exercises[cell.name].project)
+    return cell.kind == "exercise" and not cell.project
+
+
+def _has_title(cell: SourceCell) -> bool:
+    return cell.kind == "markdown" and any(line.startswith("# # ") for line in cell.text.split("\n"))
+
+
 def _lint_title(part: Part) -> Iterator[Finding]:
-    titles = [c.place for c in part.cells if c.kind == "markdown" and "\n# # " in f"\n{c.text}"]
+    titles = [cell.place for cell in part.cells if _has_title(cell)]
     first = part.cells[0].place if part.cells else ("source.py", 1)
     if titles != [first]:
         yield first, f"a notebook needs exactly one title (# # ...), in its first cell; found {len(titles)}"
 
 
 def _lint_consecutive_code(part: Part) -> Iterator[Finding]:
-    row = 0
+    streak = 0
     for cell in part.cells:
-        row = row + 1 if cell.is_code else 0
-        if row == CODE_CELLS_IN_A_ROW + 1:
-            yield cell.place, f"{row} code cells in a row; add a markdown cell that says what to look at"
+        streak = streak + 1 if cell.is_code else 0
+        if streak == CODE_CELLS_IN_A_ROW + 1:
+            yield cell.place, f"{streak} code cells in a row; add a markdown cell that says what to look at"

@@ -29,8 +29,9 @@ def with_links(folder: str, parts: Sequence[Part]) -> Iterator[Part]:
             links.append(f"[← Previous: {_title(parts[number - 1])}]({names[number - 1]})")
         if number + 1 < len(parts):
             links.append(f"[Next: {_title(parts[number + 1])} →]({names[number + 1]})")
+
         title, *body = part.cells
-        text = f"# {SEPARATOR.join(links)}"
+        text = "# " + SEPARATOR.join(links)  # in a lab's source, Markdown is written as comments
         top = SourceCell("markdown", f"links_top_{number}", text, title.line, title.file)
         bottom = replace(top, name=f"links_bottom_{number}")
         yield replace(part, cells=(title, top, *body, bottom))
@@ -46,5 +47,5 @@ def _notes(lab: str, parts: Sequence[Part]) -> Iterator[str]:
 
 def _title(part: Part) -> str:
     """Return a notebook's title as the text of a link, without its number."""
-    found = TITLE.search(part.cells[0].released)
-    return found[1].translate(BRACKETS) if found else part.name
+    heading = TITLE.search(part.cells[0].released)
+    return heading[1].translate(BRACKETS) if heading else part.name

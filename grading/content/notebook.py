@@ -43,33 +43,53 @@ def notebook_name(folder: str, part: Part, number: int) -> str:
 
     In a lab with several notebooks, a letter follows the lab number, as in ``09a_election.ipynb``.
     """
-    return f"{folder[:2]}{chr(97 + number)}_{part.name}.ipynb" if part.name else f"{folder}.ipynb"
+    if not part.name:
+        return f"{folder}.ipynb"
+    letter = chr(ord("a") + number)
+    return f"{folder[:2]}{letter}_{part.name}.ipynb"
 
 
-def _cell(cell: SourceCell, id: str, points: Mapping[str, float], solved: bool) -> dict[str, Any]:
+def _cell(cell: SourceCell, cell_id: str, points: Mapping[str, float], solved: bool) -> dict[str, Any]:
     source = cell.solved if solved else cell.released
     cell_type = "code" if cell.is_code else "markdown"
-    about = _nbgrader_metadata(cell, id, points)
-    about |= {"cell_type": cell_type, "checksum": checksum(source, cell_type, about)}
-    metadata: dict[str, Any] = {"deletable": False, "nbgrader": about}
-    if about["locked"]:
+    nbgrader = _nbgrader_metadata(cell, cell_id, points)
+    nbgrader |= {"cell_type": cell_type, "checksum": checksum(source, cell_type, nbgrader)}
+
+    metadata: dict[str, Any] = {"deletable": False, "nbgrader": nbgrader}
+    if nbgrader["locked"]:
         metadata["editable"] = False
     if cell.caption:
         metadata["jupyter"] = {"source_hidden": True}
     if cell.kind in TAGGED:
         metadata["tags"] = [cell.kind]
-    made = {"id": id, "cell_type": cell_type, "metadata": metadata, "source": _lines(source)}
-    return made | ({"execution_count": None, "outputs": []} if cell.is_code else {})
+
+    serialized: dict[str, Any] = {
+        "id": cell_id,
+        "cell_type": cell_type,
+        "metadata": metadata,
+        "source": _lines(source),
+    }
+    if cell.is_code:
+        serialized |= {"execution_count": None, "outputs": []}
+    return serialized
 
 
-def _nbgrader_metadata(cell: SourceCell, id: str, points: Mapping[str, float]) -> dict[str, Any]:
-    is_answer, is_check = cell.kind == "exercise", cell.kind == "check"
-    about = {
-        "schema_version": 3, "grade_id": id, "grade": is_check, "solution": is_answer,
-        "locked": not (is_answer or cell.editable), "task": False,
-    }  # fmt: skip
-    return about | ({"points": points.get(cell.name, 0)} if is_check else {})
+def _nbgrader_metadata(cell: SourceCell, cell_id: str, points: Mapping[str, float]) -> dict[str, Any]:
+    is_answer = cell.kind == "exercise"
+    is_check = cell.kind == "check"
+    metadata = {
+        "schema_version": 3,
+        "grade_id": cell_id,
+        "grade": is_check,
+        "solution": is_answer,
+        "locked": not (is_answer or cell.editable),
+        "task": False,
+    }
+    if is_check:
+        metadata["points"] = points.get(cell.name, 0)
+    return metadata
 
 
 def _lines(source: str) -> list[str]:
+    """Split a text after each newline. ``str.splitlines`` would also split at other characters."""
     return re.findall(r".*\n|.+$", source)

@@ -1,4 +1,7 @@
-"""Find the node classes that checks can start, by static inspection of the checks' code objects."""
+"""Find the node classes ("roles") that a lab's checks can start, without running the checks.
+
+The search begins at each check's function, and follows the constants and globals that its code refers to.
+"""
 
 from __future__ import annotations
 
@@ -17,11 +20,13 @@ def roles_in(checks: Iterable[Check], given: ModuleType | None) -> set[type]:
     Class names in strings are looked up in `given`, the module with the code that the lab provides.
     """
     roles: set[type] = set()
-    seen: dict[int, Any] = {}
+    seen: dict[int, Any] = {}  # holds the values too, so that Python cannot reuse their ids
     waiting: list[Any] = [check.function for check in checks]
     while waiting:
         value = waiting.pop()
-        value = getattr(given, value, None) if isinstance(value, str) and value[:1].isupper() else value
+        may_be_class_name = isinstance(value, str) and value[:1].isupper()
+        if may_be_class_name:
+            value = getattr(given, value, None)
         if isinstance(value, type) and issubclass(value, Node):
             roles.add(value)
         elif id(value) not in seen:
@@ -31,10 +36,13 @@ def roles_in(checks: Iterable[Check], given: ModuleType | None) -> set[type]:
 
 
 def _mentioned_by(value: Any) -> Iterator[Any]:
+    """Yield the values that a function or a container refers to directly."""
     if isinstance(value, FunctionType) and value.__module__.startswith("labkit_"):  # defined by a lab
         yield from (value.__defaults__, value.__kwdefaults__)
-        for code in _codes(value.__code__):
-            yield from (code.co_consts, *map(value.__globals__.get, code.co_names))
+        for code in _code_objects(value.__code__):
+            yield code.co_consts
+            for name in code.co_names:
+                yield value.__globals__.get(name)
     elif isinstance(value, System):
         yield value.members
     elif isinstance(value, dict):
@@ -43,8 +51,9 @@ def _mentioned_by(value: Any) -> Iterator[Any]:
         yield from value
 
 
-def _codes(code: CodeType) -> Iterator[CodeType]:
+def _code_objects(code: CodeType) -> Iterator[CodeType]:
+    """Yield a code object, and those of the functions that are nested in it."""
     yield code
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
-            yield from _codes(constant)
+            yield from _code_objects(constant)

@@ -15,21 +15,32 @@ import ast
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
+from itertools import pairwise
 from pathlib import Path
 
 from labkit.notebook.course.cells import Definition
 from labkit.notebook.program.answers import REFERENCE_PROGRAM
 
-BEGIN, END, STUB = "# BEGIN SOLUTION", "# END SOLUTION", "# STUB:"
+CELL_MARKER = "# %%"
+BEGIN = "# BEGIN SOLUTION"
+END = "# END SOLUTION"
+STUB = "# STUB:"
+"""Starts a line with the message for the NotImplementedError that replaces the next solution."""
 DEFAULT_STUB_MESSAGE = "write it here"
 PLAIN_KINDS = ("setup", "given", "predict", "run", "chart")
 NAMED_KINDS = ("exercise", "check", "hints", "part")
 CLASS_EXERCISE = re.compile(r"^@exercise\(.*\nclass ", re.MULTILINE)
 CLAIM_HEADS = ("claim", "claim solved")
 HEADS = (
-    "[markdown]", *PLAIN_KINDS, "cluster recorded=NAME", *(f"{k}=NAME" for k in NAMED_KINDS), *CLAIM_HEADS,
-    "project=FILE.py", "[markdown] editable",
-)  # fmt: skip
+    "[markdown]",
+    *PLAIN_KINDS,
+    "cluster recorded=NAME",
+    *(f"{kind}=NAME" for kind in NAMED_KINDS),
+    *CLAIM_HEADS,
+    "project=FILE.py",
+    "[markdown] editable",
+)
+"""The valid cell markers, as the linter lists them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,8 +147,9 @@ class Part:
     @property
     def exercises(self) -> dict[str, SourceCell]:
         """The cell that answers each exercise. In a project, one cell answers all milestones."""
-        if project := next((cell for cell in self.cells if cell.project), None):
-            return dict.fromkeys(_milestones(self.cells), project)
+        for cell in self.cells:
+            if cell.project:
+                return dict.fromkeys(_milestones(self.cells), cell)
         return self.of_kind("exercise")
 
 
@@ -147,10 +159,17 @@ def read_source(paths: Iterable[Path]) -> list[Part]:
 
 
 def _cells_in(path: Path) -> list[SourceCell]:
+    """Parse one file. A project's cell gets the id of the first milestone, and the reference solution."""
     cells = [replace(cell, file=_label(path)) for cell in _cells(path.read_text(encoding="utf-8"))]
-    file, first = path.parent / REFERENCE_PROGRAM, "".join(_milestones(cells)[:1])
-    reference = file.read_text(encoding="utf-8").strip() if file.exists() else ""
-    return [replace(cell, name=first, reference=reference) if cell.project else cell for cell in cells]
+
+    milestones = _milestones(cells)
+    first_milestone = milestones[0] if milestones else ""
+    reference_file = path.parent / REFERENCE_PROGRAM
+    reference = reference_file.read_text(encoding="utf-8").strip() if reference_file.exists() else ""
+    for index, cell in enumerate(cells):
+        if cell.project:
+            cells[index] = replace(cell, name=first_milestone, reference=reference)
+    return cells
 
 
 def _milestones(cells: Iterable[SourceCell]) -> list[str]:
@@ -169,26 +188,39 @@ def exercise_functions(cell: SourceCell) -> dict[str, Definition]:
     For a project, these are the classes of its starter code.
     """
     if cell.project:
-        return {s.name: s for s in ast.parse(cell.text).body if isinstance(s, ast.ClassDef)}
-    definitions = (s for s in ast.parse(cell.solved).body if isinstance(s, Definition))
-    return {s.name: s for s in definitions if any("exercise(" in ast.unparse(d) for d in s.decorator_list)}
+        return {node.name: node for node in ast.parse(cell.text).body if isinstance(node, ast.ClassDef)}
+    definitions = (node for node in ast.parse(cell.solved).body if isinstance(node, Definition))
+    return {node.name: node for node in definitions if _has_exercise_decorator(node)}
+
+
+def _has_exercise_decorator(definition: Definition) -> bool:
+    return any("exercise(" in ast.unparse(decorator) for decorator in definition.decorator_list)
 
 
 # -- reading ----------------------------------------------------------------------------------
 
 
 def _cells(text: str) -> Iterator[SourceCell]:
-    head, body, start = "", [], 1
-    for number, line in enumerate([*text.splitlines(), "# %%"], 1):
-        if not line.startswith("# %%"):
+    """Split a file's text at its cell markers."""
+    head = ""
+    head_line = 1
+    body = []
+    lines = [*text.splitlines(), CELL_MARKER]  # the extra marker ends the last cell
+    for number, line in enumerate(lines, 1):
+        if not line.startswith(CELL_MARKER):
             body.append(line)
             continue
-        if head or any(part.strip() for part in body):
-            yield _cell(head, "\n".join(body), start)
-        head, body, start = line.removeprefix("# %%").strip() or "(none)", [], number
+
+        cell_text = "\n".join(body)
+        if head or cell_text.strip():
+            yield _cell(head, cell_text, head_line)
+        head = line.removeprefix(CELL_MARKER).strip() or "(none)"
+        head_line = number
+        body = []
 
 
 def _cell(head: str, text: str, line: int) -> SourceCell:
+    """Return the cell with this marker. An unknown marker gives the kind "?MARKER", for the linter."""
     if head in CLAIM_HEADS:  # keep leading blank lines, so that failures have the right line number
         return SourceCell("claim", head.removeprefix("claim").strip(), text.rstrip("\n"), line)
     text = text.strip("\n")
@@ -199,29 +231,37 @@ def _cell(head: str, text: str, line: int) -> SourceCell:
         return SourceCell("exercise", "", text, line, project=name)
     if head in PLAIN_KINDS or (kind in NAMED_KINDS and re.fullmatch(r"[\w.]+", name)):
         return SourceCell(kind, name, text, line)
-    recorded = re.fullmatch(r"cluster recorded=(\w+)", head)
-    return (
-        SourceCell("cluster", recorded[1], text, line) if recorded else SourceCell(f"?{head}", "", text, line)
-    )
+    if cluster := re.fullmatch(r"cluster recorded=(?P<name>\w+)", head):
+        return SourceCell("cluster", cluster["name"], text, line)
+    return SourceCell(f"?{head}", "", text, line)
 
 
 def _parts(cells: list[SourceCell]) -> list[Part]:
+    """Split a file's cells into notebooks at the ``part=NAME`` markers."""
     starts = [index for index, cell in enumerate(cells) if cell.kind == "part"]
     if not starts:
         return [_part("", cells)]
-    ends = [*starts[1:], len(cells)]
-    first = [_part("", cells[: starts[0]])] if starts[0] else []
-    return first + [_part(cells[a].name, cells[a + 1 : b]) for a, b in zip(starts, ends, strict=True)]
+
+    parts = []
+    if leading_cells := cells[: starts[0]]:
+        parts.append(_part("", leading_cells))
+    for start, end in pairwise([*starts, len(cells)]):
+        marker, *body = cells[start:end]
+        parts.append(_part(marker.name, body))
+    return parts
 
 
-def _part(name: str, written: list[SourceCell]) -> Part:
-    cells: list[SourceCell] = []
+def _part(name: str, cells_and_claims: list[SourceCell]) -> Part:
+    cells = []
     claims = []
-    for cell in written:
+    last_code_cell = None
+    for cell in cells_and_claims:
         if cell.kind == "claim":
-            claims.append(Claim(cell, next((one for one in reversed(cells) if one.is_code), None)))
-        else:
-            cells.append(cell)
+            claims.append(Claim(cell, about=last_code_cell))
+            continue
+        cells.append(cell)
+        if cell.is_code:
+            last_code_cell = cell
     return Part(name, tuple(cells), tuple(claims))
 
 
@@ -230,30 +270,39 @@ def _uncommented(text: str) -> str:
 
 
 def is_mark(line: str) -> bool:
+    """Whether the line begins or ends a solution, or sets a stub's message."""
     return line.strip() in (BEGIN, END) or line.strip().startswith(STUB)
 
 
 def _without_solution(text: str, exercise: str, is_class: bool) -> str:
-    kept: list[str] = []
-    hint, inside = DEFAULT_STUB_MESSAGE, False
+    """Replace each solution block of an exercise with a stub."""
+    lines: list[str] = []
+    message = DEFAULT_STUB_MESSAGE
+    in_solution = False
     for line in text.splitlines():
-        mark = line.strip()
-        if mark.startswith(STUB):
-            hint = mark.removeprefix(STUB).strip()
-        elif mark == BEGIN:
-            inside = True
-            said = f"Exercise {exercise}: {hint}".replace("\\", "\\\\").replace('"', "'")
-            indent, stub = line[: line.index("#")], f'raise NotImplementedError("{said}")'
-            if not is_class:
-                kept.append(indent + stub)
-            elif indent:
-                kept += [f"{indent}def on_start(self):", f"{indent}    {stub}"]
+        stripped = line.strip()
+        if stripped.startswith(STUB):
+            message = stripped.removeprefix(STUB).strip()
+        elif stripped == BEGIN:
+            in_solution = True
+            indent = line[: line.index("#")]
+            if is_class and not indent:
+                # This block raises no NotImplementedError, so keep the message for the next block.
+                lines.append("# Define your message classes and helper functions here.")
             else:
-                kept.append("# Define your message classes and helper functions here.")
-                continue  # this block raises no NotImplementedError, so keep the message for the next block
-            hint = DEFAULT_STUB_MESSAGE
-        elif mark == END:
-            inside = False
-        elif not inside:
-            kept.append(line)
-    return "\n".join(kept)
+                lines += _stub_lines(f"Exercise {exercise}: {message}", indent, is_class)
+                message = DEFAULT_STUB_MESSAGE
+        elif stripped == END:
+            in_solution = False
+        elif not in_solution:
+            lines.append(line)
+    return "\n".join(lines)
+
+
+def _stub_lines(message: str, indent: str, is_class: bool) -> list[str]:
+    """Return the body of a function or node class that only raises NotImplementedError."""
+    escaped = message.replace("\\", "\\\\").replace('"', "'")
+    statement = f'raise NotImplementedError("{escaped}")'
+    if is_class:
+        return [f"{indent}def on_start(self):", f"{indent}    {statement}"]
+    return [indent + statement]
