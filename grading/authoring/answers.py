@@ -155,120 +155,149 @@ class _Reader:
     """Parses one answers file for one lab."""
 
     def __init__(self, lab: CourseLab, file: str, text: str) -> None:
-        self._lab, self._file, self._lines = lab, file, text.splitlines()
-        self._functions = cache(lambda exercise: exercise_functions(lab.exercises[exercise]))
+        self._lab = lab
+        self._file = file
+        self._lines = text.splitlines()
+        self._solutions_of = cache(lambda exercise: exercise_functions(lab.exercises[exercise]))
 
     def answers(self, tree: ast.Module) -> list[Answer]:
-        found = [s for s in tree.body if isinstance(s, Definition) and _mark_of(s)]
-        edits = [call for s in tree.body if (call := _edit_call(s))]
-        rest = [s for s in tree.body if not (s in found or _edit_call(s) or _imports_mark(s))]
-        own = "\n\n".join(map(self._source, rest))
-        read = [self._read(function) for function in found]
-        if not (read or edits):
+        """Return the file's answers. Each includes the shared code: the statements outside all answers."""
+        definitions = []
+        edit_calls = []
+        shared_statements = []
+        for statement in tree.body:
+            if isinstance(statement, Definition) and _answer_decorator(statement):
+                definitions.append(self._read_definition(statement))
+            elif call := _edit_call(statement):
+                edit_calls.append(call)
+            elif not _imports_this_module(statement):
+                shared_statements.append(self._source(statement))
+        if not (definitions or edit_calls):
             raise AnswersError(f"{self._file} has no function decorated with @{MARK}(...)")
-        whole = [self._combined_answer(group, own) for group in _grouped(read)]
-        return whole + [self._edited(call, own) for call in edits]
 
-    def _edited(self, call: ast.Call, own: str) -> Answer:
-        """Return the answer that an ``edit`` call describes. `own` is the file's shared code."""
+        shared_code = "\n\n".join(shared_statements)
+        answers = [self._combined_answer(group, shared_code) for group in _grouped(definitions)]
+        answers += [self._edited_answer(call, shared_code) for call in edit_calls]
+        return answers
+
+    def _edited_answer(self, call: ast.Call, shared_code: str) -> Answer:
+        """Return the answer that an ``edit`` call describes."""
         try:
             keywords = {keyword.arg or "**": ast.literal_eval(keyword.value) for keyword in call.keywords}
-            given = inspect.signature(edit).bind(*map(ast.literal_eval, call.args), **keywords).arguments
+            positional = [ast.literal_eval(value) for value in call.args]
+            arguments = inspect.signature(edit).bind(*positional, **keywords).arguments
         except ValueError as error:
             raise self._error(call, "the arguments of edit() must be literals") from error
         except TypeError as error:
             raise self._error(call, f"edit(): {error}") from error
-        pairs, exercise, key = given.pop("replace"), given["exercise"], given.pop("rejected_by", "")
-        if not (is_edit_list(pairs) and all(isinstance(text, str) for text in given.values())):
+
+        replacements = arguments.pop("replace")
+        rejected_by = arguments.pop("rejected_by", "")
+        exercise = arguments["exercise"]
+        if not (is_edit_list(replacements) and all(isinstance(text, str) for text in arguments.values())):
             raise self._error(call, 'edit() takes strings, and replace=[("old text", "new text")]')
-        self._known_exercise(call, exercise)
-        self._known_check(call, key)
+        self._require_exercise(call, exercise)
+        self._require_checks(call, rejected_by)
         try:
-            text = apply_edits(without_docstrings(self._lab.exercises[exercise].solved), pairs)
+            text = apply_edits(without_docstrings(self._lab.exercises[exercise].solved), replacements)
         except EditError as error:
             raise self._error(call, str(error)) from error
-        return self._answer(given["misconception"], key, {exercise: text}, own)
+        return self._answer(arguments["misconception"], rejected_by, {exercise: text}, shared_code)
 
     def _source(self, statement: ast.stmt) -> str:
         """Return the statement's source text, including its decorators."""
-        first = min(s.lineno for s in (statement, *getattr(statement, "decorator_list", ())))
-        return "\n".join(self._lines[first - 1 : statement.end_lineno])
+        decorators = getattr(statement, "decorator_list", ())
+        first_line = min(node.lineno for node in (statement, *decorators))
+        return "\n".join(self._lines[first_line - 1 : statement.end_lineno])
 
-    def _read(self, function: Definition) -> _Marked:
-        mark = _mark_of(function)
-        assert mark is not None
+    def _read_definition(self, function: Definition) -> _Marked:
+        call = _answer_decorator(function)
+        assert call is not None
         try:
-            (exercise,) = [ast.literal_eval(value) for value in mark.args]
-            keywords = {keyword.arg or "": ast.literal_eval(keyword.value) for keyword in mark.keywords}
+            (exercise,) = [ast.literal_eval(value) for value in call.args]
+            keywords = {keyword.arg or "": ast.literal_eval(keyword.value) for keyword in call.keywords}
         except ValueError as error:
             raise self._error(
-                mark, f'@{MARK} takes one exercise id, and only string literals: @{MARK}("1.3", ...)'
+                call, f'@{MARK} takes one exercise id, and only string literals: @{MARK}("1.3", ...)'
             ) from error
         unknown = sorted(keywords.keys() - KEYWORDS)
         if unknown:
             raise self._error(
-                mark, f"@{MARK} has no argument {unknown[0]!r}; use {', '.join(sorted(KEYWORDS))}"
+                call, f"@{MARK} has no argument {unknown[0]!r}; use {', '.join(sorted(KEYWORDS))}"
             )
-        self._known_exercise(mark, exercise)
-        self._known_check(mark, keywords.get("rejected_by", ""))
-        return _Marked(exercise, keywords, function.name, self._under_exercise(exercise, function))
+        self._require_exercise(call, exercise)
+        self._require_checks(call, keywords.get("rejected_by", ""))
+        return _Marked(exercise, keywords, function.name, self._with_exercise_decorator(exercise, function))
 
-    def _under_exercise(self, exercise: str, function: Definition) -> str:
+    def _with_exercise_decorator(self, exercise: str, function: Definition) -> str:
         """Return the function's text, decorated with the ``@exercise`` line from the lab's source."""
-        functions = self._functions(exercise)
-        wanted = functions.get(function.name)
-        if wanted is None:
-            names = " and ".join(functions)
-            what = f"exercise {exercise} asks for {names}, but the answer is called {function.name}"
-            raise self._error(function, what)
-        have, want = parameters(function), parameters(wanted)
-        if have != want:
-            what = f"{wanted.name} takes ({', '.join(want)}), but the answer takes ({', '.join(have)})"
-            raise self._error(function, what)
+        solutions = self._solutions_of(exercise)
+        solution = solutions.get(function.name)
+        if solution is None:
+            names = " and ".join(solutions)
+            message = f"exercise {exercise} asks for {names}, but the answer is called {function.name}"
+            raise self._error(function, message)
+
+        if parameters(function) != parameters(solution):
+            actual = ", ".join(parameters(function))
+            expected = ", ".join(parameters(solution))
+            raise self._error(
+                function, f"{solution.name} takes ({expected}), but the answer takes ({actual})"
+            )
+
+        decorator = ast.unparse(solution.decorator_list[0])
         lines = self._lines[function.lineno - 1 : function.end_lineno]
-        return "\n".join([f"@{ast.unparse(wanted.decorator_list[0])}", *lines])
+        return "\n".join([f"@{decorator}", *lines])
 
     def _cell(self, exercise: str, group: list[_Marked]) -> str:
         """Return an exercise cell's text, with reference solutions for functions that the answer omits."""
-        own = {one.name: one.text for one in group if one.exercise == exercise}
-        course = self._functions(exercise)
-        return "\n\n\n".join(own.get(name) or ast.unparse(function) for name, function in course.items())
+        answered = {
+            definition.name: definition.text for definition in group if definition.exercise == exercise
+        }
+        solutions = self._solutions_of(exercise)
+        texts = [answered.get(name) or ast.unparse(solution) for name, solution in solutions.items()]
+        return "\n\n\n".join(texts)
 
-    def _known_exercise(self, mark: ast.Call, exercise: str) -> None:
+    def _require_exercise(self, call: ast.Call, exercise: str) -> None:
         if exercise not in self._lab.exercises:
-            have = ", ".join(self._lab.exercises)
-            raise self._error(mark, f"lab {self._lab.id} has no exercise {exercise!r}; it has {have}")
+            available = ", ".join(self._lab.exercises)
+            raise self._error(call, f"lab {self._lab.id} has no exercise {exercise!r}; it has {available}")
 
-    def _known_check(self, mark: ast.Call, keys: Names) -> None:
-        for key in _listed(keys):
+    def _require_checks(self, call: ast.Call, keys: Names) -> None:
+        for key in _as_tuple(keys):
             if not self._lab.checks_called(key):
-                what = f"no check of lab {self._lab.id} is called {key!r}; use the name of its function"
-                raise self._error(mark, what)
+                message = f"no check of lab {self._lab.id} is called {key!r}; use the name of its function"
+                raise self._error(call, message)
 
-    def _combined_answer(self, group: list[_Marked], own: str) -> Answer:
+    def _combined_answer(self, group: list[_Marked], shared_code: str) -> Answer:
         first = group[0]
         name = first.variant or first.keywords.get("misconception") or "an answer"
-        texts = {id: self._cell(id, group) for id in dict.fromkeys(one.exercise for one in group)}
-        return self._answer(name, first.keywords.get("rejected_by", ""), texts, own)
+        exercises = dict.fromkeys(definition.exercise for definition in group)
+        texts = {exercise: self._cell(exercise, group) for exercise in exercises}
+        return self._answer(name, first.keywords.get("rejected_by", ""), texts, shared_code)
 
-    def _answer(self, name: str, rejected_by: Names, texts: dict[str, str], own: str) -> Answer:
-        cells = tuple(Section(f"exercise {id}", text) for id, text in texts.items())
-        sections = (Section(self._file, own), *cells) if own else cells
-        keys = _listed(rejected_by)
+    def _answer(self, name: str, rejected_by: Names, texts: dict[str, str], shared_code: str) -> Answer:
+        """Build an answer from `texts`, which maps each of its exercises to the text of that cell."""
+        sections = [Section(f"exercise {exercise}", text) for exercise, text in texts.items()]
+        if shared_code:
+            sections.insert(0, Section(self._file, shared_code))
+
+        keys = _as_tuple(rejected_by)
+        first_key = keys[0] if keys else ""
         rejecting = frozenset(check for key in keys for check in self._lab.checks_called(key))
-        return Answer(name, tuple(texts), keys[0] if keys else "", sections, rejecting)
+        return Answer(name, tuple(texts), first_key, tuple(sections), rejecting)
 
-    def _error(self, node: ast.AST, what: str) -> AnswersError:
-        return AnswersError(f"{self._file}:{getattr(node, 'lineno', 0)}: {what}")
+    def _error(self, node: ast.AST, message: str) -> AnswersError:
+        return AnswersError(f"{self._file}:{getattr(node, 'lineno', 0)}: {message}")
 
 
-def _listed(names: Names) -> tuple[str, ...]:
+def _as_tuple(names: Names) -> tuple[str, ...]:
     if isinstance(names, tuple | list):
         return tuple(names)
     return (names,) if names else ()
 
 
-def _mark_of(function: Definition) -> ast.Call | None:
+def _answer_decorator(function: Definition) -> ast.Call | None:
     for decorator in function.decorator_list:
         if isinstance(decorator, ast.Call) and getattr(decorator.func, "id", "") == MARK:
             return decorator
@@ -282,13 +311,13 @@ def _edit_call(statement: ast.stmt) -> ast.Call | None:
     return None
 
 
-def _imports_mark(statement: ast.stmt) -> bool:
+def _imports_this_module(statement: ast.stmt) -> bool:
     return isinstance(statement, ast.ImportFrom) and statement.module in MARK_MODULES
 
 
-def _grouped(read: list[_Marked]) -> list[list[_Marked]]:
+def _grouped(definitions: list[_Marked]) -> list[list[_Marked]]:
     """Group the answers by variant, in file order. An answer without a variant forms its own group."""
     groups: dict[object, list[_Marked]] = {}
-    for number, one in enumerate(read):
-        groups.setdefault(one.variant or number, []).append(one)
+    for number, definition in enumerate(definitions):
+        groups.setdefault(definition.variant or number, []).append(definition)
     return list(groups.values())

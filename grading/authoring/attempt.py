@@ -20,7 +20,11 @@ from labkit.judging.verdict import Check, Verdict
 
 @dataclass(frozen=True, slots=True)
 class Tried:
-    """One check's verdict on one answer. ``ok`` says whether it is the expected verdict."""
+    """One check's verdict on one answer.
+
+    `check` and `title` are the check's function name and title, and `what` is its failure message. `expected`
+    names the check that must reject a wrong answer. `ok` says whether this is the expected verdict.
+    """
 
     answer: str
     exercise: str
@@ -58,15 +62,15 @@ def try_answers(
 
 def as_json(tried: Iterable[Tried]) -> str:
     """Format the verdicts as a JSON list of objects."""
-    return json.dumps([asdict(one) for one in tried], ensure_ascii=False, indent=1)
+    return json.dumps([asdict(result) for result in tried], ensure_ascii=False, indent=1)
 
 
 def as_line(one: Tried) -> str:
     """Format one verdict for the terminal. An unexpected verdict is marked with "!"."""
-    wanted = " (must reject it)" if one.expected == one.title else ""
-    what = f": {one.what.splitlines()[0]}" if one.what else ""
+    expectation = " (must reject it)" if one.expected == one.title else ""
+    failure = f": {one.what.splitlines()[0]}" if one.what else ""
     mark = " " if one.ok else "!"
-    return f"{mark} {one.answer}: {one.exercise} {one.title}{wanted}: {one.status}{what}"
+    return f"{mark} {one.answer}: {one.exercise} {one.title}{expectation}: {one.status}{failure}"
 
 
 def _is_relevant(lab: CourseLab, answer: Answer, check: Check) -> bool:
@@ -83,7 +87,12 @@ def _is_relevant(lab: CourseLab, answer: Answer, check: Check) -> bool:
 def _tried(answer: Answer, verdict: Verdict) -> Tried:
     check = verdict.check
     must_reject = check.name in answer.rejecting
-    ok = verdict.rejects if must_reject else bool(answer.rejected_by) or verdict.passed
+    if must_reject:
+        ok = verdict.rejects
+    elif answer.rejected_by:
+        ok = True  # a wrong answer may pass or fail the other checks
+    else:
+        ok = verdict.passed
     return Tried(
         answer.name,
         check.exercise,

@@ -36,8 +36,9 @@ def run_notebook(client: Any) -> None:
 @contextmanager
 def _interruptible(client: Any) -> Iterator[None]:
     """Make Ctrl-C kill the kernel and raise KeyboardInterrupt. nbclient's own handler causes a traceback."""
-    previous, was_pressed = signal.getsignal(signal.SIGINT), threading.Event()
-    if threading.current_thread() is not threading.main_thread() or previous is signal.SIG_IGN:
+    previous_handler = signal.getsignal(signal.SIGINT)
+    was_pressed = threading.Event()
+    if threading.current_thread() is not threading.main_thread() or previous_handler is signal.SIG_IGN:
         yield
         return
 
@@ -50,7 +51,7 @@ def _interruptible(client: Any) -> Iterator[None]:
     try:
         yield
     finally:
-        signal.signal(signal.SIGINT, previous)
+        signal.signal(signal.SIGINT, previous_handler)
         if was_pressed.is_set():
             raise KeyboardInterrupt
 
@@ -58,11 +59,11 @@ def _interruptible(client: Any) -> Iterator[None]:
 @contextmanager
 def chart_server() -> Iterator[Connection]:
     """Render charts in a thread of this process, and yield the connection for ``remote_renderer``."""
-    ours, theirs = Pipe()
-    server = threading.Thread(target=_serve_charts, args=(ours,), name="chart server", daemon=True)
+    server_end, kernel_end = Pipe()
+    server = threading.Thread(target=_serve_charts, args=(server_end,), name="chart server", daemon=True)
     server.start()
-    with theirs:
-        yield theirs
+    with kernel_end:
+        yield kernel_end
     server.join(timeout=1)
 
 

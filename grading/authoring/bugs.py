@@ -21,7 +21,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from grading.authoring.answers import AnswersError, bug, parse_file
 from grading.authoring.edits import EditError, apply_edits, is_edit_list
@@ -99,12 +99,16 @@ class Bug:
 
 def read_bugs(lab: CourseLab) -> list[Bug]:
     """Return the bugs in the project's ``wrong*.py`` files, as one ``Bug`` per call and edited program."""
-    return [one for path in lab.files("wrong") for one in bugs_in(path)]
+    bugs: list[Bug] = []
+    for path in lab.files("wrong"):
+        bugs += bugs_in(path)
+    return bugs
 
 
 def declares_bugs(path: Path) -> bool:
     """Return True if the file contains ``bug`` calls rather than a program."""
-    values = (one.value for one in parse_file(path)[1].body if isinstance(one, ast.Expr))
+    _, tree = parse_file(path)
+    values = (statement.value for statement in tree.body if isinstance(statement, ast.Expr))
     return any(isinstance(value, ast.Call) and ast.unparse(value.func) == "bug" for value in values)
 
 
@@ -114,7 +118,8 @@ def bugs_in(path: Path) -> Iterator[Bug]:
     Raises AnswersError if the file contains anything other than docstrings, ``from`` imports and valid
     ``bug`` calls.
     """
-    for statement in parse_file(path)[1].body:
+    _, tree = parse_file(path)
+    for statement in tree.body:
         match statement:
             case ast.ImportFrom() | ast.Expr(value=ast.Constant(value=str())):
                 continue
@@ -125,27 +130,54 @@ def bugs_in(path: Path) -> Iterator[Bug]:
 
 
 def _bugs_of(call: ast.Call, file: str) -> Iterator[Bug]:
-    place, keywords = f"{file}:{call.lineno}", {one.arg or "**": one.value for one in call.keywords}
-    try:
-        arguments = inspect.signature(bug).bind(*call.args, **keywords).arguments
-    except TypeError as error:
-        raise AnswersError(f"{place}: bug(): {error}") from error
+    """Yield a ``Bug`` for each design that one ``bug`` call edits."""
+    place = f"{file}:{call.lineno}"
+    arguments = _arguments_by_name(call, place)
     edits = arguments.pop("edits")
-    known_from = _citation(arguments.pop("known_from"), file) if "known_from" in arguments else None
-    texts = {"rejected_by": ""} | {name: _literal(value, file) for name, value in arguments.items()}
+    known_from = None
+    if "known_from" in arguments:
+        known_from = _citation(arguments.pop("known_from"), file)
+
+    texts = {name: _literal(value, file) for name, value in arguments.items()}
+    texts.setdefault("rejected_by", "")
     if not (all(isinstance(text, str) for text in texts.values()) and texts["misconception"]):
         raise AnswersError(f"{place}: give the milestone, the misconception and rejected_by as strings")
     if not (isinstance(edits, ast.Dict) and _literal(edits, file)):
         raise AnswersError(f"{place}: edits must be a dict with at least one design")
+
+    for entry in _design_edits(edits, file):
+        yield Bug(entry.place, design=entry.design, edits=entry.replacements, known_from=known_from, **texts)
+
+
+def _arguments_by_name(call: ast.Call, place: str) -> dict[str, ast.expr]:
+    """Match a call's arguments to the parameters of ``bug``, without evaluating them."""
+    keywords = {keyword.arg or "**": keyword.value for keyword in call.keywords}
+    try:
+        return inspect.signature(bug).bind(*call.args, **keywords).arguments
+    except TypeError as error:
+        raise AnswersError(f"{place}: bug(): {error}") from error
+
+
+class _DesignEdits(NamedTuple):
+    """One entry of a ``bug`` call's `edits`. `place` is its file and line."""
+
+    place: str
+    design: str
+    replacements: tuple[tuple[str, str], ...]
+
+
+def _design_edits(edits: ast.Dict, file: str) -> Iterator[_DesignEdits]:
     seen = []
     for key, value in zip(edits.keys, edits.values, strict=True):
-        place, design, pairs = f"{file}:{value.lineno}", _literal(key, file), _literal(value, file)
+        place = f"{file}:{value.lineno}"
+        design = _literal(key, file)
+        pairs = _literal(value, file)
         if design in seen:
             raise AnswersError(f"{place}: design {design!r} is listed twice; merge its edits into one list")
         if not is_edit_list(pairs):
             raise AnswersError(f'{place}: design {design!r}: write its edits as [("old text", "new text")]')
         seen.append(design)
-        yield Bug(place, design=design, edits=tuple(map(tuple, pairs)), known_from=known_from, **texts)
+        yield _DesignEdits(place, design, tuple((old, new) for old, new in pairs))
 
 
 def _citation(node: ast.expr, file: str) -> tuple[str, str] | None:
@@ -170,10 +202,12 @@ def until_rejected(lab: CourseLab, one: Bug, runner: Runner, seed: str, budget: 
     The ``rejected_by`` check runs first, then the other checks of the bug's milestone, and then the checks of
     later milestones.
     """
-    later = milestones(lab)[milestones(lab).index(one.milestone) :]
-    names = [check.name for check in public_checks(lab) if check.exercise in later]
+    all_milestones = milestones(lab)
+    remaining_milestones = all_milestones[all_milestones.index(one.milestone) :]
+    names = [check.name for check in public_checks(lab) if check.exercise in remaining_milestones]
     for name in sorted(names, key=lambda name: name != one.rejected_by):
-        yield (result := runner.run(name, seed, budget))
+        result = runner.run(name, seed, budget)
+        yield result
         if result.verdict.rejects:
             return
 
@@ -194,5 +228,7 @@ def raised(result: Result) -> str:
     text is searched for the name. ``origin`` is only a fallback, because it needs a traceback and some
     verdicts have none.
     """
-    found = re.search(r"\b[A-Z]\w*(Error|Exception)(?=: )", result.summary)
-    return found[0] if found else origin(result.verdict.what).partition(" ")[0]
+    if match := re.search(r"\b[A-Z]\w*(Error|Exception)(?=: )", result.summary):
+        return match.group()
+    exception, _, _ = origin(result.verdict.what).partition(" ")
+    return exception

@@ -21,6 +21,7 @@ from grading.authoring.revisions import revisions_text
 from grading.content.cell_ids import extended_history
 from grading.content.course import ROOT, CourseLab, open_lab
 from grading.content.lint import SourceError, read_checked
+from grading.content.source import SourceCell
 from grading.content.titles import ORDER_FILE, TITLES_FILE, titles_text
 from labkit.command.update.history import HISTORY_FILE, history_text
 from labkit.command.update.revisions import REVISIONS_FILE
@@ -30,6 +31,7 @@ from labkit.notebook.course.changes import Change
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.program.project import PROJECT_FILE
 
+EXCERPT_CHARS = 200
 SILENT = (NOT_WRITTEN, WAITS_FOR)
 """Phrases that a check cell prints instead of a verdict while an exercise is unanswered."""
 
@@ -40,14 +42,14 @@ def build(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> list[
     Notebooks that are no longer in the source are deleted. `declared` says whether each edited exercise was
     reworded, relaxed or changed.
     """
-    wanted = outputs(lab, declared)
+    generated = outputs(lab, declared)
     for path in lab.lab.folder.glob("*.ipynb"):
-        if path not in wanted:
+        if path not in generated:
             path.unlink()
-    for path, text in wanted.items():
+    for path, text in generated.items():
         if not path.exists() or path.read_text(encoding="utf-8") != text:
             path.write_text(text, encoding="utf-8")
-    return list(wanted)
+    return list(generated)
 
 
 def require_valid_sources(labs: Iterable[CourseLab]) -> None:
@@ -80,22 +82,27 @@ def outputs(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> dic
 
 def stale(lab: CourseLab) -> list[str]:
     """Return a message for each generated file that is out of date, missing, or no longer in the source."""
-    wanted = outputs(lab)
-    found = [
-        f"{path.relative_to(lab.lab.root)} is missing or out of date; run python -m grading build"
-        for path, text in wanted.items()
-        if not path.exists() or path.read_bytes() != text.encode()
-    ]
-    extra = [path for path in sorted(lab.lab.folder.glob("*.ipynb")) if path not in wanted]
-    found += [f"{path.relative_to(lab.lab.root)} has no source; remove it" for path in extra]
-    missing = [path for path in recordings(lab) if not path.exists()]
-    return found + [f"{path.name} is not recorded; run python -m grading build --record" for path in missing]
+    generated = outputs(lab)
+    root = lab.lab.root
+    problems = []
+    for path, text in generated.items():
+        if not path.exists() or path.read_bytes() != text.encode():
+            problems.append(
+                f"{path.relative_to(root)} is missing or out of date; run python -m grading build"
+            )
+    for path in sorted(lab.lab.folder.glob("*.ipynb")):
+        if path not in generated:
+            problems.append(f"{path.relative_to(root)} has no source; remove it")
+    for path in recordings(lab):
+        if not path.exists():
+            problems.append(f"{path.name} is not recorded; run python -m grading build --record")
+    return problems
 
 
 def recordings(lab: CourseLab) -> list[Path]:
     """Return the paths of the recorded runs. A cell shows its recording if it cannot start a cluster."""
-    cells = [cell for part in lab.parts for cell in part.cells if cell.kind == "cluster"]
-    return [lab.lab.folder / "recorded" / f"{cell.name}.json" for cell in cells]
+    cells = (cell for part in lab.parts for cell in part.cells)
+    return [lab.lab.folder / "recorded" / f"{cell.name}.json" for cell in cells if cell.kind == "cluster"]
 
 
 def record(lab: CourseLab) -> Iterator[str]:
@@ -106,11 +113,9 @@ def record(lab: CourseLab) -> Iterator[str]:
     for name, text in lab.notebooks(solved=True).items():
         run = execute(lab, name, text, "recorded", strict=False, cluster="ray", bring_back="recorded")
         yield from _failures(f"{name}, recorded", run)
-    yield from (
-        f"{path.name} was not recorded; its cell must start a cluster"
-        for path in recordings(lab)
-        if not path.exists()
-    )
+    for path in recordings(lab):
+        if not path.exists():
+            yield f"{path.name} was not recorded; its cell must start a cluster"
 
 
 def solved_notebook(id: str, root: Path = ROOT) -> list[Path]:
@@ -120,8 +125,9 @@ def solved_notebook(id: str, root: Path = ROOT) -> list[Path]:
     folder.mkdir(parents=True, exist_ok=True)
     paths = []
     for name, text in lab.notebooks(solved=True).items():
-        paths.append(folder / name)
-        paths[-1].write_text(text, encoding="utf-8")
+        path = folder / name
+        path.write_text(text, encoding="utf-8")
+        paths.append(path)
     return paths
 
 
@@ -130,21 +136,26 @@ def both_ways(lab: CourseLab, only: str = "") -> Iterator[str]:
 
     If `only` is a file name, execute just that notebook.
     """
-    for name, solved in lab.notebooks(solved=True).items():
-        if only in ("", name):
-            claims = lab.claims(name, solved=True)
-            first = execute(lab, name, solved, "solved", strict=True, cluster="subprocess", claims=claims)
-            yield from _failures(f"{name}, solved", first)
-            run = as_handed_out(lab, name)
-            yield from _failures(f"{name}, as handed out", run)
-            yield from _premature_verdicts(name, run, lab)
-            cells = {lab.ids[cell]: cell for cell in lab.cells_by_notebook[name]}
-            yield from (f"grading/{lab.name}/{found}" for found in misleading(cells, first, run))
+    for name, text in lab.notebooks(solved=True).items():
+        if only not in ("", name):
+            continue
+        claims = lab.claims(name, solved=True)
+        solved_run = execute(lab, name, text, "solved", strict=True, cluster="subprocess", claims=claims)
+        yield from _failures(f"{name}, solved", solved_run)
+
+        unsolved_run = as_handed_out(lab, name)
+        yield from _failures(f"{name}, as handed out", unsolved_run)
+        yield from _premature_verdicts(name, unsolved_run, lab)
+
+        cells = {lab.ids[cell]: cell for cell in lab.cells_by_notebook[name]}
+        for problem in misleading(cells, solved_run, unsolved_run):
+            yield f"grading/{lab.name}/{problem}"
 
 
 def as_handed_out(lab: CourseLab, name: str) -> list[Executed]:
     """Execute a notebook as a new learner would: without any answers or solutions."""
-    text, claims = lab.notebooks()[name], lab.claims(name, solved=False)
+    text = lab.notebooks()[name]
+    claims = lab.claims(name, solved=False)
     return execute(
         lab, name, text, "released", strict=False, cluster="subprocess", new_learner=True, claims=claims
     )
@@ -156,35 +167,46 @@ def _failures(name: str, run: Iterable[Executed]) -> Iterator[str]:
         if cell.error:
             yield f"{name}: cell {cell.id} raised {cell.error}"
         if cell.stderr:
-            yield f"{name}: cell {cell.id} wrote to stderr: {cell.stderr.strip()[:200]}"
+            yield f"{name}: cell {cell.id} wrote to stderr: {_excerpt(cell.stderr)}"
+
+
+def _excerpt(output: str) -> str:
+    return output.strip()[:EXCERPT_CHARS]
 
 
 def _premature_verdicts(name: str, run: Iterable[Executed], lab: CourseLab) -> Iterator[str]:
     """Yield a message for each check cell that gives a verdict although no exercise has been answered."""
-    cells = [cell for part in lab.parts for cell in part.of_kind("check").values()]
-    checks = {lab.ids[cell] for cell in cells if 'should="fail"' not in cell.text}
+    check_ids = {lab.ids[cell] for cell in _check_cells(lab).values() if 'should="fail"' not in cell.text}
     for cell in run:
-        is_false_verdict = "✗" in cell.text or not any(s in cell.text for s in SILENT)
-        if cell.id in checks and not cell.error and is_false_verdict:
-            said = cell.text.strip()[:200]
-            yield f'{name}, as handed out: {cell.id} does not say "{NOT_WRITTEN}": {said}'
+        if cell.id not in check_ids or cell.error:
+            continue
+        says_unanswered = any(phrase in cell.text for phrase in SILENT)
+        if "✗" in cell.text or not says_unanswered:
+            yield f'{name}, as handed out: {cell.id} does not say "{NOT_WRITTEN}": {_excerpt(cell.text)}'
 
 
 def _require_matching_checks(lab: CourseLab) -> None:
     """Raise CourseError unless every check cell has checks, and every check has a cell."""
-    cells = {name: cell for part in lab.parts for name, cell in part.of_kind("check").items()}
-    for name in sorted(cells.keys() - lab.points.keys()):
+    cells = _check_cells(lab)
+    if without_checks := cells.keys() - lab.points.keys():
+        name = min(without_checks)
         file, line = cells[name].place
         raise CourseError(
             f"{lab.own / file}:{line}: lab {lab.id} has a cell check={name}, but no @checks({name!r}, ...). "
             f"Add one to the checks in {lab.lab.folder}, or delete the cell."
         )
-    for name in sorted(lab.points.keys() - cells.keys()):
+    if without_cell := lab.points.keys() - cells.keys():
+        name = min(without_cell)
         places = "\n".join(f"  {_definition(check)}" for check in lab.checks if check.exercise == name)
         raise CourseError(
             f"lab {lab.id} has @checks({name!r}, ...), but no cell check={name}. "
             f"Add the cell to the source in {lab.own}, or delete these checks:\n{places}"
         )
+
+
+def _check_cells(lab: CourseLab) -> dict[str, SourceCell]:
+    """Return the cells that run checks, by the id of their exercise."""
+    return {name: cell for part in lab.parts for name, cell in part.of_kind("check").items()}
 
 
 def _definition(check: Check) -> str:

@@ -37,26 +37,39 @@ def evaluate(source: str, file: str, line: int, output: str, notebook: dict[str,
         exec(compile(tree, file, "exec", dont_inherit=True, optimize=0), names)
     except Exception as error:
         frames = traceback.extract_tb(error.__traceback__)
-        at = [frame.lineno for frame in frames if frame.filename == file][-1]
-        failed = [node for node in ast.walk(tree) if isinstance(node, ast.Assert) and _spans(node, at)]
-        if isinstance(error, AssertionError) and failed and frames[-1].filename == file:
+        claim_frames = [frame for frame in frames if frame.filename == file]
+        failed_line = claim_frames[-1].lineno
+        assertion = _assertion_at(tree, failed_line or 0)
+        raised_in_claim = frames[-1].filename == file
+
+        if isinstance(error, AssertionError) and assertion and raised_in_claim:
             note = f" ({error})" if str(error) else ""
-            what = f"false claim: assert {ast.unparse(failed[0].test)}{_operands(failed[0], names)}{note}"
+            message = f"false claim: assert {ast.unparse(assertion.test)}{_operands(assertion, names)}{note}"
         else:
-            what = f"the claim raised {type(error).__name__}: {error}"
-        raise FalseClaim(f"{file}:{at}: {what}") from None
+            message = f"the claim raised {type(error).__name__}: {error}"
+        raise FalseClaim(f"{file}:{failed_line}: {message}") from None
 
 
-def _spans(statement: ast.stmt, line: int | None) -> bool:
-    return statement.lineno <= (line or 0) <= (statement.end_lineno or 0)
+def _assertion_at(tree: ast.Module, line: int) -> ast.Assert | None:
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Assert) and node.lineno <= line <= (node.end_lineno or 0):
+            return node
+    return None
 
 
 def _operands(assertion: ast.Assert, names: dict[str, Any]) -> str:
     """Format the operands of a failed comparison for the error message, as in ", where n is 4"."""
-    test, values = assertion.test, []
-    for operand in [test.left, *test.comparators] if isinstance(test, ast.Compare) else []:
+    test = assertion.test
+    if not isinstance(test, ast.Compare):
+        return ""
+
+    values = []
+    for operand in [test.left, *test.comparators]:
         text = ast.unparse(operand)
         with suppress(Exception):  # skip an operand that cannot be evaluated here, such as a local variable
-            if (value := repr(eval(text, names))) != text:
+            value = repr(eval(text, names))
+            if value != text:  # a literal needs no explanation
                 values.append(f"{text} is {value[:VALUE_CHARS_MAX]}")
-    return f", where {' and '.join(values)}" if values else ""
+    if not values:
+        return ""
+    return ", where " + " and ".join(values)

@@ -22,8 +22,8 @@ def write_counts(root: Path) -> None:
         return
     labs = all_labs(root)
     notebooks = []
-    for id in labs:
-        notebooks += read_source(open_lab(id, root).files("source"))
+    for lab_id in labs:
+        notebooks += read_source(open_lab(lab_id, root).files("source"))
     exercises = sum(len(notebook.exercises) for notebook in notebooks)
     counts = f"| {len(labs)} labs, {len(notebooks)} notebooks, {exercises} exercises |"
     path.write_text(COUNTS.sub(counts, page), encoding="utf-8")

@@ -1,6 +1,7 @@
 """Measure how often the report of a project's stored bug shows a faulty step (see ``faulty_steps``).
 
-Run ``python -m grading.authoring.excerpt_quality 24``.
+Run ``python -m grading.authoring.excerpt_quality 24``. A *project* is a lab whose answer is one whole
+program. When a long run fails a check, the report shows only a selection of its steps: the *excerpt*.
 
 - A stored bug is an edit of a correct program. Before each step of a report's excerpt, the node's state is
   copied into the correct program, and both programs get the same event. The step is faulty if their effects
@@ -35,6 +36,10 @@ from labkit.notebook.course.lab import CourseError
 from labkit.notebook.display.report import Report
 
 SAMPLE = 20
+IGNORED_STEP = re.compile(r"last in step (\d+)")
+"""Matches a step's number in a report's list of the inputs that a node ignored."""
+PRINTED_STEP = re.compile(r"ms\s+\(step\s+(\d+)\)")
+"""Matches the number of a step that a report prints."""
 
 
 class Measured(NamedTuple):
@@ -53,10 +58,14 @@ def in_sample_order(lab: CourseLab) -> list[Bug]:
 
 def measure(lab: CourseLab, bug: Bug) -> Measured | None:
     """Run the check that rejects `bug`. Return None if the failure is not reported as an excerpt."""
-    sources = bug.program(lab), read_program(designs(lab)[bug.design])
-    loaded = [bundle_of(lab, source).load() for source in sources]
-    wrong, right = (LocalProgram(one.namespace) for one in loaded)
-    check = next(check for check in lab.checks_over(loaded[0].given) if check.name == bug.rejected_by)
+    wrong_file = bug.program(lab)
+    right_file = read_program(designs(lab)[bug.design])
+    wrong_loaded = bundle_of(lab, wrong_file).load()
+    right_loaded = bundle_of(lab, right_file).load()
+    wrong = LocalProgram(wrong_loaded.namespace)
+    right = LocalProgram(right_loaded.namespace)
+
+    check = next(check for check in lab.checks_over(wrong_loaded.given) if check.name == bug.rejected_by)
     verdict = run_check(check, wrong)
     if not verdict.rejects:
         raise bug.error(f"{check.name} does not reject it")
@@ -64,20 +73,24 @@ def measure(lab: CourseLab, bug: Bug) -> Measured | None:
     if example is None or not example.summary:
         return None
 
-    excerpt = {step.number for step in example.steps if step.number}
-    ignored = set(map(int, re.findall(r"last in step (\d+)", dict(example.evidence).get(IGNORED, ""))))
-    excerpt |= ignored
-    compared = ComparedProgram(wrong, right, excerpt, added_attributes(*(one.source for one in sources)))
+    ignored = _step_numbers(IGNORED_STEP, dict(example.evidence).get(IGNORED, ""))
+    excerpt = ignored | {step.number for step in example.steps if step.number}
+    compared = ComparedProgram(wrong, right, excerpt, added_attributes(wrong_file.source, right_file.source))
     rerun = reproduce(None if "script" in example.setup else check, wrong, example).rerun
     assert rerun is not None
     rerun(compared)
+    faulty = set(compared.faulty)
 
-    text = str(Report(check.exercise, (verdict,)))
-    printed = ignored | set(map(int, re.findall(r"ms\s+\(step\s+(\d+)\)", text)))
+    report = str(Report(check.exercise, (verdict,)))
+    printed = ignored | _step_numbers(PRINTED_STEP, report)
     drawn = {step.number for _, step in example.numbered(SHOWN)}
     return Measured(
-        *(any(number in shown for number in compared.faulty) for shown in (excerpt, printed, drawn))
+        in_excerpt=bool(faulty & excerpt), in_text=bool(faulty & printed), in_diagram=bool(faulty & drawn)
     )
+
+
+def _step_numbers(pattern: re.Pattern[str], text: str) -> set[int]:
+    return {int(number) for number in pattern.findall(text)}
 
 
 def _lines(lab: CourseLab, count: int) -> Iterator[str]:
@@ -85,8 +98,12 @@ def _lines(lab: CourseLab, count: int) -> Iterator[str]:
     results: list[Measured] = []
     for bug in in_sample_order(lab):
         result = measure(lab, bug)
-        results += [result] if result else []
-        yield f"{'no excerpt' if result is None else 'shown' if result.in_excerpt else 'MISSED':<12}{bug}"
+        if result is None:
+            status = "no excerpt"
+        else:
+            results.append(result)
+            status = "shown" if result.in_excerpt else "MISSED"
+        yield f"{status:<12}{bug}"
         if len(results) == count:
             break
     yield _totals("first, third, ...", results[::2])
@@ -94,8 +111,10 @@ def _lines(lab: CourseLab, count: int) -> Iterator[str]:
 
 
 def _totals(label: str, results: Sequence[Measured]) -> str:
-    counts = (f"{sum(getattr(one, name) for one in results)} {name}" for name in Measured._fields)
-    return f"{label}: of {len(results)}, {', '.join(counts).replace('_', ' ')}"
+    in_excerpt = sum(result.in_excerpt for result in results)
+    in_text = sum(result.in_text for result in results)
+    in_diagram = sum(result.in_diagram for result in results)
+    return f"{label}: of {len(results)}, {in_excerpt} in excerpt, {in_text} in text, {in_diagram} in diagram"
 
 
 def main() -> None:
@@ -103,9 +122,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("lab", metavar="LAB", help=LAB_HELP)
     parser.add_argument("--count", type=positive, default=SAMPLE, help=f"the sample size (default: {SAMPLE})")
-    given = parser.parse_args()
+    arguments = parser.parse_args()
     try:
-        for line in _lines(open_project(given.lab), given.count):
+        for line in _lines(open_project(arguments.lab), arguments.count):
             print(line, flush=True)
     except (AnswersError, CourseError) as error:
         parser.error(str(error))

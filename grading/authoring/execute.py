@@ -73,8 +73,7 @@ def execute(
 
     async def evaluate_claims(cell: Any, **_: Any) -> None:
         for claim in (claims or {}).get(cell.id, ()):
-            halves = (one for one in notebook.cells if cell.id in (one.id, one.id + OUTCOME_SUFFIX))
-            output = "\n".join(filter(None, (_executed(one).text for one in halves)))
+            output = _whole_output(notebook.cells, cell.id)
             if failure := await _evaluate(client.kc, lab, claim, output):
                 false_claims.setdefault(cell.id, []).append(failure)
 
@@ -102,6 +101,13 @@ def execute(
     return [_executed(cell, false_claims.get(cell.id, ())) for cell in code]
 
 
+def _whole_output(cells: Sequence[Any], cell_id: str) -> str:
+    """Return a cell's output. If the build split the author's cell in two, include the first half's."""
+    halves = [cell for cell in cells if cell_id in (cell.id, cell.id + OUTCOME_SUFFIX)]
+    outputs = [_executed(cell).text for cell in halves]
+    return "\n".join(output for output in outputs if output)
+
+
 def executed_path(lab: CourseLab, keep: str, name: str) -> Path:
     """Return the file in which ``execute`` saves the notebook `name`."""
     return lab.lab.root / "build" / "executed" / keep / name
@@ -109,7 +115,8 @@ def executed_path(lab: CourseLab, keep: str, name: str) -> Path:
 
 async def _evaluate(kernel: Any, lab: CourseLab, claim: Claim, output: str) -> str:
     """Evaluate a claim in the kernel. Return a failure message with file and line, or "" if it holds."""
-    file, line = f"grading/{lab.name}/{claim.cell.file}", claim.cell.line
+    file = f"grading/{lab.name}/{claim.cell.file}"
+    line = claim.cell.line
     code = kernel_code(claim.cell.text, file, line + 1, output)
     options = {"silent": True, "store_history": False, "stop_on_error": False, "allow_stdin": False}
     # Wait until the kernel is idle, not just for its reply. Otherwise, the interrupt signal that starts the
@@ -120,8 +127,9 @@ async def _evaluate(kernel: Any, lab: CourseLab, claim: Claim, output: str) -> s
     reply = response["content"]
     if reply["status"] == "ok":
         return ""
-    is_located = reply.get("ename") == "FalseClaim"
-    return str(reply["evalue"]) if is_located else f"{file}:{line}: the claim raised {reply.get('ename')}"
+    if reply.get("ename") == "FalseClaim":  # its message already has the file and line
+        return str(reply["evalue"])
+    return f"{file}:{line}: the claim raised {reply.get('ename')}"
 
 
 @contextmanager
@@ -138,30 +146,34 @@ def course_copy(
     """
 
     def copy(source: str, target: str) -> None:
-        if link_other_labs and source.startswith(str(lab.lab.root / "labs")) and lab.name not in source:
+        is_in_other_lab = source.startswith(str(lab.lab.root / "labs")) and lab.name not in source
+        if link_other_labs and is_in_other_lab:
             with suppress(OSError):  # copy the file if linking fails, for example across file systems
                 os.link(source, target)
                 return
         shutil.copy2(source, target)
 
-    with tempfile.TemporaryDirectory(prefix="labkit-course-") as folder:
+    with tempfile.TemporaryDirectory(prefix="labkit-course-") as temporary:
+        course = Path(temporary)
         for name in ("labs", "datasets"):
             if (lab.lab.root / name).is_dir():
-                shutil.copytree(lab.lab.root / name, Path(folder) / name, ignore=UNWANTED, copy_function=copy)
+                shutil.copytree(lab.lab.root / name, course / name, ignore=UNWANTED, copy_function=copy)
+
+        lab_folder = course / "labs" / lab.name
         if lab.project:  # remove any project file that the instructor left in the lab's folder
-            (Path(folder) / "labs" / lab.name / lab.project.file).unlink(missing_ok=True)
+            (lab_folder / lab.project.file).unlink(missing_ok=True)
         if new_learner:
-            hide_installed_solutions(Path(folder) / "labs" / lab.name)
+            hide_installed_solutions(lab_folder)
         else:
-            lab.release_answers(Path(folder), before=notebook)
-            _release_earlier_labs(lab, Path(folder))
-        yield Path(folder) / "labs" / lab.name
+            lab.release_answers(course, before=notebook)
+            _release_earlier_labs(lab, course)
+        yield lab_folder
 
 
 def _release_earlier_labs(lab: CourseLab, folder: Path) -> None:
     """Write to `folder` the reference solutions of all labs that `lab` builds on, transitively."""
-    for id in earlier_labs(lab.lab.given_source):
-        earlier = open_lab(id, lab.lab.root)
+    for lab_id in earlier_labs(lab.lab.given_source):
+        earlier = open_lab(lab_id, lab.lab.root)
         earlier.release_answers(folder)
         _release_earlier_labs(earlier, folder)
 
@@ -178,7 +190,7 @@ def environment(*, strict: bool, cluster: str, record: bool = False, budget: str
 
     LABKIT_ROOT is unset, so that a kernel uses the course in its working directory.
     """
-    wanted = {
+    variables = {
         "LABKIT_STRICT": str(int(strict)),
         "LABKIT_RECORD": str(int(record)),
         "LABKIT_BUDGET": budget,
@@ -188,9 +200,9 @@ def environment(*, strict: bool, cluster: str, record: bool = False, budget: str
         "PYDEVD_DISABLE_FILE_VALIDATION": "1",
         "JUPYTER_PREFER_ENV_PATH": "1",
     }
-    before = {name: os.environ.get(name) for name in [*wanted, "LABKIT_ROOT"]}
+    before = {name: os.environ.get(name) for name in [*variables, "LABKIT_ROOT"]}
     os.environ.pop("LABKIT_ROOT", None)
-    os.environ.update(wanted)
+    os.environ.update(variables)
     try:
         yield
     finally:
@@ -202,11 +214,21 @@ def environment(*, strict: bool, cluster: str, record: bool = False, budget: str
 
 
 def _executed(cell: Any, false_claims: Sequence[str] = ()) -> Executed:
-    outputs = cell.outputs
-    errors = [f"{o.ename}: {o.evalue}" for o in outputs if o.output_type == "error"]
-    streams = [o for o in outputs if o.output_type == "stream"]
-    shown = [o.data.get("text/plain", "") for o in outputs if "data" in o]
-    printed = [o.text for o in streams if o.name == "stdout"]
-    stderr = [o.text for o in streams if o.name == "stderr"]
-    text = "\n".join(filter(None, ["".join(printed), *shown]))
+    """Collect the outputs of an nbformat cell."""
+    errors = []
+    displayed = []
+    stdout = []
+    stderr = []
+    for output in cell.outputs:
+        if output.output_type == "error":
+            errors.append(f"{output.ename}: {output.evalue}")
+        elif output.output_type == "stream" and output.name == "stdout":
+            stdout.append(output.text)
+        elif output.output_type == "stream" and output.name == "stderr":
+            stderr.append(output.text)
+        elif "data" in output:
+            displayed.append(output.data.get("text/plain", ""))
+
+    pieces = ["".join(stdout), *displayed]
+    text = "\n".join(piece for piece in pieces if piece)
     return Executed(cell.id, text, "\n".join(errors), "\n".join(stderr), tuple(false_claims))

@@ -4,6 +4,9 @@ Before a step, the wrong program's node is copied, and the copy gets the right p
 then handle the same event. The step is *faulty* if their effects or resulting states differ. Handlers are
 deterministic, so only edited code can cause a difference. A step that merely passes on the consequences of an
 earlier faulty step is not faulty, because both nodes begin in the same state.
+
+The simulator reaches a node through a *handle*. Each call of a handle is one step: it delivers an event, and
+returns the node's *effects*, such as ("send", destination, message).
 """
 
 from __future__ import annotations
@@ -23,19 +26,20 @@ from labkit.nodes.node import Effect, NodeRandom
 from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.program import LocalProgram
 
-_OPAQUE = (type, Enum, FunctionType, MethodType)
-_INPUTS = frozenset({"_effects", "_handler_args", "_system", "storage", "random"})
+_COMPARED_BY_NAME = (type, Enum, FunctionType, MethodType)
+_KIT_ATTRIBUTES = frozenset({"_effects", "_handler_args", "_system", "storage", "random"})
 """A node's attributes that belong to the kit. Writes to storage are compared as effects."""
 
 
 def added_attributes(wrong: str, right: str) -> frozenset[str]:
     """Return the attribute names that the source code `wrong` assigns, and that `right` never uses."""
-    ours, theirs = (
-        [node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Attribute)]
-        for source in (wrong, right)
-    )
-    assigned = {node.attr for node in ours if isinstance(node.ctx, ast.Store)}
-    return frozenset(assigned - {node.attr for node in theirs})
+    assigned = {node.attr for node in _attribute_nodes(wrong) if isinstance(node.ctx, ast.Store)}
+    used_by_right = {node.attr for node in _attribute_nodes(right)}
+    return frozenset(assigned - used_by_right)
+
+
+def _attribute_nodes(source: str) -> list[ast.Attribute]:
+    return [node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Attribute)]
 
 
 class ComparedProgram:
@@ -48,10 +52,14 @@ class ComparedProgram:
     def __init__(
         self, wrong: LocalProgram, right: LocalProgram, numbers: Container[int], ignored: frozenset[str]
     ) -> None:
-        self.classes, self.call = wrong.classes, wrong.call
+        self.classes = wrong.classes
+        self.call = wrong.call
         self.faulty: list[int] = []
-        self._wrong, self._right, self._numbers, self._ignored = wrong, right, numbers, ignored | _INPUTS
-        self._steps = 0
+        self._wrong = wrong
+        self._right = right
+        self._compared_steps = numbers
+        self._ignored = ignored | _KIT_ATTRIBUTES
+        self._step_number = 0
         self._counterparts = dict(_counterparts(wrong.namespace, right.namespace))
 
     def handle(
@@ -63,10 +71,11 @@ class ComparedProgram:
 
     def step(self, wrong: LocalHandle, right: LocalHandle, method: str, *arguments: Any) -> list[Effect]:
         """Call the handle method `method` of `wrong`, and return its effects."""
-        self._steps += 1
+        self._step_number += 1
         handler: Callable[..., list[Effect]] = getattr(wrong, method)
-        if self._steps not in self._numbers:
+        if self._step_number not in self._compared_steps:
             return handler(*arguments)
+
         # Entries in deepcopy's memo replace the objects that they name, which converts the classes.
         memo: dict[int, Any] = dict(self._counterparts)
         if method != "start":
@@ -74,40 +83,57 @@ class ComparedProgram:
             memo[id(random)] = NodeRandom(random.seed_text, random.count)
             right.node = copy.deepcopy(wrong.node, memo)
         right._stated = copy.deepcopy(wrong._stated, memo)  # a handle reports each fact only once
+
         expected = getattr(right, method)(*copy.deepcopy(arguments, memo))
         effects = handler(*arguments)
         # If the right program raises, it cannot work with this state, and the step proves nothing.
         is_comparable = all(effect[0] != "error" for effect in expected)
         if is_comparable and self._differ((effects, wrong.node), (expected, right.node), set()):
-            self.faulty.append(self._steps)
+            self.faulty.append(self._step_number)
         return effects
 
-    def _differ(self, one: Any, other: Any, seen: set[tuple[int, int]]) -> bool:
+    def _differ(self, wrong: Any, right: Any, seen: set[tuple[int, int]]) -> bool:
         """Compare two values by structure, because their classes come from different programs."""
-        if type(one).__name__ != type(other).__name__:
+        if type(wrong).__name__ != type(right).__name__:
             return True
-        if isinstance(one, _OPAQUE):
-            return _name(one) != _name(other)
-        if isinstance(one, set | frozenset):
-            return sorted(map(repr, one)) != sorted(map(repr, other))
-        if isinstance(one, dict):
-            one, other = (sorted(table.items(), key=lambda item: repr(item[0])) for table in (one, other))
-        if isinstance(one, list | tuple | deque):
-            return len(one) != len(other) or any(map(self._differ, one, other, [seen] * len(one)))
-        ours, theirs = _attributes(one), _attributes(other)
-        if not (ours or theirs):
-            return repr(one) != repr(other) and type(one).__repr__ is not object.__repr__
-        if (id(one), id(other)) in seen:  # a cycle, such as a log that refers to its node
+        if isinstance(wrong, _COMPARED_BY_NAME):
+            return _name(wrong) != _name(right)
+        if isinstance(wrong, set | frozenset):
+            return sorted(map(repr, wrong)) != sorted(map(repr, right))
+        if isinstance(wrong, dict):
+            return self._differ(_sorted_items(wrong), _sorted_items(right), seen)
+        if isinstance(wrong, list | tuple | deque):
+            if len(wrong) != len(right):
+                return True
+            pairs = zip(wrong, right, strict=False)
+            return any(self._differ(wrong_item, right_item, seen) for wrong_item, right_item in pairs)
+        return self._objects_differ(wrong, right, seen)
+
+    def _objects_differ(self, wrong: Any, right: Any, seen: set[tuple[int, int]]) -> bool:
+        """Compare two objects' common attributes. `seen` has the ids of the pairs visited so far."""
+        wrong_attributes = _attributes(wrong)
+        right_attributes = _attributes(right)
+        if not (wrong_attributes or right_attributes):
+            repr_method: object = type(wrong).__repr__
+            repr_shows_value = repr_method is not object.__repr__
+            return repr_shows_value and repr(wrong) != repr(right)
+
+        pair = (id(wrong), id(right))
+        if pair in seen:  # a cycle, such as a log that refers to its node
             return False
-        seen.add((id(one), id(other)))
-        names = (ours.keys() & theirs.keys()) - self._ignored
-        return any(self._differ(ours[name], theirs[name], seen) for name in names)
+        seen.add(pair)
+        names = (wrong_attributes.keys() & right_attributes.keys()) - self._ignored
+        return any(self._differ(wrong_attributes[name], right_attributes[name], seen) for name in names)
 
 
 class _ComparedHandle:
+    """A handle to a node of the wrong program, whose steps go through ``ComparedProgram.step``."""
+
     def __init__(self, program: ComparedProgram, wrong: LocalHandle, right: LocalHandle) -> None:
         self._step: Callable[..., list[Effect]] = lambda *call: program.step(wrong, right, *call)
-        self.observe, self.attributes, self.close = wrong.observe, wrong.attributes, wrong.close
+        self.observe = wrong.observe
+        self.attributes = wrong.attributes
+        self.close = wrong.close
         self.snapshot = lambda: snapshot_of(wrong)
 
     def start(self, storage: Mapping[str, Any], life: int, now_us: int | None) -> list[Effect]:
@@ -126,10 +152,14 @@ class _ComparedHandle:
 def _counterparts(wrong: Mapping[str, Any], right: Mapping[str, Any]) -> Iterator[tuple[int, Any]]:
     """Pair the id of each class, function and Enum member in `wrong` with its namesake in `right`."""
     for name, value in wrong.items():
-        if name in right and isinstance(value, _OPAQUE):
+        if name in right and isinstance(value, _COMPARED_BY_NAME):
             yield id(value), right[name]
             if isinstance(value, EnumType):
                 yield from _counterparts(value.__members__, right[name].__members__)
+
+
+def _sorted_items(mapping: dict[Any, Any]) -> list[tuple[Any, Any]]:
+    return sorted(mapping.items(), key=lambda item: repr(item[0]))
 
 
 def _name(value: Any) -> str:

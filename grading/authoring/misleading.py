@@ -27,17 +27,17 @@ def misleading(
     cells: Mapping[str, SourceCell], solved: Iterable[Executed], handed_out: Iterable[Executed]
 ) -> Iterator[str]:
     """Yield a message for each misleading output. `cells` maps ids to one notebook's cells, in order."""
-    expected = {cell.id: cell.text for cell in solved}
-    real = set(_on_real_processes(cells))
+    solved_outputs = {cell.id: cell.text for cell in solved}
+    nondeterministic_ids = set(_on_real_processes(cells))
     for run in handed_out:
         cell = cells.get(run.id)
         if cell is None or cell.kind not in RESULT_KINDS or run.error or EXPLAINED.search(run.text):
             continue
-        wanted = expected.get(run.id, "")
-        if run.id in real:
-            is_wrong = bool(_signs(run.text) - _signs(wanted))
+        solved_output = solved_outputs.get(run.id, "")
+        if run.id in nondeterministic_ids:
+            is_wrong = bool(_signs_of_empty_result(run.text) - _signs_of_empty_result(solved_output))
         else:
-            is_wrong = run.text != wanted and not re.search(r"\bprogress\(\)", cell.text)
+            is_wrong = run.text != solved_output and not re.search(r"\bprogress\(\)", cell.text)
         if is_wrong:
             yield (
                 f"{cell.file}:{cell.line}: without any answers this cell's output differs from the solved "
@@ -45,18 +45,18 @@ def misleading(
             )
 
 
-def _signs(text: str) -> set[str]:
-    return {found[0] for found in EMPTY.finditer(text)}
+def _signs_of_empty_result(text: str) -> set[str]:
+    return {match[0] for match in EMPTY.finditer(text)}
 
 
 def _on_real_processes(cells: Mapping[str, SourceCell]) -> Iterator[str]:
     """Yield the ids of the cluster cells, and of the cells that depend on their results."""
-    real: set[str] = set()
-    for id, cell in cells.items():
+    cluster_variables: set[str] = set()
+    for cell_id, cell in cells.items():
         if cell.kind in RESULT_KINDS:
             flow = Dataflow(cell.text)
-            real_inputs = real.intersection(flow.inputs)
-            real -= flow.assigned.keys()
-            if cell.kind == "cluster" or real_inputs:
-                real |= {name for name, is_computed in flow.assigned.items() if is_computed}
-                yield id
+            cluster_inputs = cluster_variables.intersection(flow.inputs)
+            cluster_variables -= flow.assigned.keys()
+            if cell.kind == "cluster" or cluster_inputs:
+                cluster_variables |= {name for name, is_computed in flow.assigned.items() if is_computed}
+                yield cell_id

@@ -5,6 +5,9 @@ to the solution. For example, a counter's initial value is irrelevant if the cou
 author must decide which case applies. See DeMillo, Lipton and Sayward, "Hints on Test Data Selection" (1978).
 
 The ``oral`` command also uses ``mutants``, to make changes to a student's program.
+
+Besides the classic changes, mutants imitate mistakes in persistence. A *save* is a call of ``storage.save``.
+`savers` names the program's functions that only save, and `senders` names those that send a message.
 """
 
 from __future__ import annotations
@@ -139,25 +142,32 @@ def _survives(judge: LabJudge, program: Bundle, check_names: Collection[str], bu
 
 def mutants(text: str, kinds: Collection[Kind] = tuple(Kind)) -> Iterator[Mutant]:
     """Yield every mutant of these `kinds` that differs from `text` by one change inside a function."""
-    functions, source = dict(_functions(ast.parse(text).body)), Source(text)
+    functions = dict(_functions(ast.parse(text).body))
+    source = Source(text)
     savers = {function.name for function in functions if _only_saves(function)}
     senders = _senders(functions)
+
     for function, name in functions.items():
-        nodes = [node for part in function.body for node in ast.walk(part)]
-        changes = [change for node in nodes for change in _changes(node, savers)]
-        changes += (one for node in (function, *nodes) for one in _late_saves(node, source, savers, senders))
-        for span, after, kind, trigger in changes:
-            if kind in kinds:
-                before = source.at(span)
-                after = _quoted_like(before, after)
-                yield Mutant(
-                    source.replaced(span, after), span.line, before, after, kind, name, span, trigger
-                )
+        for change in _function_changes(function, source, savers, senders):
+            if change.kind not in kinds:
+                continue
+            before = source.at(change.span)
+            after = _quoted_like(before, change.after)
+            yield Mutant(
+                text=source.replaced(change.span, after),
+                line=change.span.line,
+                before=before,
+                after=after,
+                kind=change.kind,
+                function=name,
+                span=change.span,
+                trigger=change.trigger,
+            )
 
 
 def _quoted_like(before: str, after: str) -> str:
     """Restore the double quotes that ``ast.unparse`` replaced, so that a diff shows only the real change."""
-    has_plain_strings = not {"'", "\\"} & set(before) and '"' not in after
+    has_plain_strings = "'" not in before and "\\" not in before and '"' not in after
     return after.replace("'", '"') if has_plain_strings else after
 
 
@@ -181,32 +191,49 @@ def _change(
     return Change(Span.of(node), after, kind, Trigger(Span.of(part), isinstance(part, ast.stmt), when))
 
 
-def _changes(node: ast.AST, savers: Collection[str]) -> Iterator[Change]:
-    yield from _expression_changes(node)
-    yield from _branch_changes(node)
-    yield from _statement_changes(node, savers)
+def _function_changes(
+    function: ast.FunctionDef, source: Source, savers: Collection[str], senders: Collection[str]
+) -> list[Change]:
+    """Return every possible change of a function's body."""
+    nodes = [node for statement in function.body for node in ast.walk(statement)]
+    changes: list[Change] = []
+    for node in nodes:
+        changes += _expression_changes(node)
+        changes += _branch_changes(node)
+        changes += _statement_changes(node, savers)
+    for node in (function, *nodes):
+        for block in _blocks(node):
+            changes += _late_saves(block, source, savers, senders)
+    return changes
 
 
 def _expression_changes(node: ast.AST) -> Iterator[Change]:
     match node:
         case ast.Compare(ops=[_]):
             yield from _comparisons(node)
-        case ast.BoolOp(op=operator, values=values):
-            when = When.FALSE if isinstance(operator, ast.And) else When.TRUE
-            for value in values:
-                rest = [other for other in values if other is not value]
-                after = ast.unparse(ast.BoolOp(operator, rest) if len(rest) > 1 else rest[0])
-                yield _change(node, after, Kind.GUARD_DROPPED, when, value)
+        case ast.BoolOp():
+            yield from _dropped_operands(node)
         case ast.UnaryOp(op=ast.Not(), operand=operand):
             yield _change(node, ast.unparse(operand))
         case ast.Constant(value=bool(value)):
             yield _change(node, str(not value))
         case ast.Constant(value=int(value)):
-            yield from (_change(node, str(value + 1)), _change(node, f"({value - 1})"))
+            yield _change(node, str(value + 1))
+            yield _change(node, f"({value - 1})")
         case ast.BinOp(left=left, right=right):
-            yield from (_change(node, f"({ast.unparse(side)})") for side in (left, right))
+            yield _change(node, f"({ast.unparse(left)})")
+            yield _change(node, f"({ast.unparse(right)})")
         case ast.Call(func=ast.Name(id="max" | "min" as name)):
             yield _change(node.func, "min" if name == "max" else "max")
+
+
+def _dropped_operands(node: ast.BoolOp) -> Iterator[Change]:
+    """Leave out each operand of an ``and`` or an ``or`` in turn."""
+    when = When.FALSE if isinstance(node.op, ast.And) else When.TRUE
+    for dropped in node.values:
+        rest = [operand for operand in node.values if operand is not dropped]
+        shortened = ast.BoolOp(node.op, rest) if len(rest) > 1 else rest[0]
+        yield _change(node, ast.unparse(shortened), Kind.GUARD_DROPPED, when, watched=dropped)
 
 
 def _branch_changes(node: ast.AST) -> Iterator[Change]:
@@ -232,9 +259,11 @@ def _statement_changes(node: ast.AST, savers: Collection[str]) -> Iterator[Chang
     match node:
         case ast.Expr(value=ast.Call() as call) if _is_save(node, savers):
             yield _change(node, "pass", Kind.SAVE_REMOVED)
-            for keyword in call.keywords if len(call.keywords) > 1 else ():
-                rest_of_call = ast.Call(call.func, call.args, [k for k in call.keywords if k is not keyword])
-                yield _change(node, ast.unparse(rest_of_call), Kind.SAVE_REMOVED)
+            if len(call.keywords) > 1:
+                for dropped in call.keywords:
+                    rest = [keyword for keyword in call.keywords if keyword is not dropped]
+                    partial_save = ast.Call(call.func, call.args, rest)
+                    yield _change(node, ast.unparse(partial_save), Kind.SAVE_REMOVED)
         case ast.Assign() | ast.AugAssign() | ast.Expr(value=ast.Call()):
             is_local = not isinstance(node, ast.Expr) and not _updates_state(node)
             yield _change(node, "pass", Kind.OTHER if is_local else Kind.STATEMENT_REMOVED)
@@ -252,39 +281,71 @@ def _comparisons(node: ast.Compare) -> Iterator[Change]:
     else:
         yield _change(node, using(NEIGHBOURS[operator]))
     is_text = any(isinstance(getattr(side, "value", 0), str) for side in (node.left, *node.comparators))
-    for weaker, when in () if is_text else ONE_SIDED.get(operator, {}).items():
+    if is_text:
+        return
+    for weaker, when in ONE_SIDED.get(operator, {}).items():
         yield _change(node, using(weaker), Kind.COMPARISON_CHANGED, when)
 
 
+def _blocks(node: ast.AST) -> Iterator[list[ast.stmt]]:
+    """Yield the statements of the node's body and of its ``else``, if it has them."""
+    for field in ("body", "orelse"):
+        block = getattr(node, field, None)
+        if isinstance(block, list):
+            yield block
+
+
 def _late_saves(
-    node: ast.AST, source: Source, savers: Collection[str], senders: Collection[str]
+    block: list[ast.stmt], source: Source, savers: Collection[str], senders: Collection[str]
 ) -> Iterator[Change]:
-    """Move each save in one of the node's blocks after the next statement of that block that sends."""
-    for block in (getattr(node, name, None) for name in ("body", "orelse")):
-        statements = block if isinstance(block, list) else []
-        for place, moved in enumerate(statements):
-            if (save := _save_in(moved, savers, senders)) is None:
-                continue
-            later = statements[place + 1 :]
-            send = next((one for one in later if not _called(one).isdisjoint(senders)), None)
-            if send is None or isinstance(send, ast.Return):
-                continue
-            passed = later[: later.index(send) + 1]
-            if any(_names(moved, ast.Store) & _names(one, ast.Load) for one in passed):
-                continue  # this would delay an update as well as the save
-            indent = source.at(Span(moved.lineno, 0, moved.lineno, moved.col_offset))
-            if indent.isspace() and later[0].lineno > (moved.end_lineno or 0):  # it has its lines to itself
-                after = f"{source.at(Span.of(later[0], send))}\n{indent}{source.at(Span.of(moved))}"
-                trigger = Trigger(Span.of(save), True, When.EXECUTED)
-                yield Change(Span.of(moved, send), after, Kind.SAVE_DELAYED, trigger)
+    """Move each save in a block after the next statement of that block that sends."""
+    for index, moved in enumerate(block):
+        save = _save_in(moved, savers, senders)
+        if save is None:
+            continue
+        overtaking = _through_first_send(block[index + 1 :], senders)
+        if not overtaking or not _can_move_after(moved, overtaking):
+            continue
+
+        following = overtaking[0]
+        send = overtaking[-1]
+        indent = source.at(Span(moved.lineno, 0, moved.lineno, moved.col_offset))
+        has_lines_to_itself = indent.isspace() and following.lineno > (moved.end_lineno or 0)
+        if has_lines_to_itself:
+            reordered = source.at(Span.of(following, send)) + "\n" + indent + source.at(Span.of(moved))
+            trigger = Trigger(Span.of(save), is_statement=True, when=When.EXECUTED)
+            yield Change(Span.of(moved, send), reordered, Kind.SAVE_DELAYED, trigger)
+
+
+def _through_first_send(statements: list[ast.stmt], senders: Collection[str]) -> list[ast.stmt]:
+    """Return the statements up to and including the first that sends, or [] if none does."""
+    for index, statement in enumerate(statements):
+        if _sends(statement, senders):
+            return statements[: index + 1]
+    return []
+
+
+def _sends(statement: ast.stmt, senders: Collection[str]) -> bool:
+    return any(name in senders for name in _called(statement))
+
+
+def _can_move_after(moved: ast.stmt, statements: list[ast.stmt]) -> bool:
+    """Whether `moved` would still run after the statements, and would delay no update that they read."""
+    if isinstance(statements[-1], ast.Return):
+        return False
+    assigned = _names(moved, ast.Store)
+    return not any(assigned & _names(statement, ast.Load) for statement in statements)
 
 
 def _save_in(statement: ast.stmt, savers: Collection[str], senders: Collection[str]) -> ast.stmt | None:
     """Return the statement if it is a save, or the save in an ``if`` that can be moved as a whole."""
-    if isinstance(statement, ast.If) and not statement.orelse and _called(statement).isdisjoint(senders):
-        leaves = any(isinstance(part, ast.Return | ast.Continue | ast.Break) for part in ast.walk(statement))
-        return next((one for one in statement.body if _is_save(one, savers) and not leaves), None)
-    return statement if _is_save(statement, savers) else None
+    if _is_save(statement, savers):
+        return statement
+    if not isinstance(statement, ast.If) or statement.orelse or _sends(statement, senders):
+        return None
+    if any(isinstance(part, ast.Return | ast.Continue | ast.Break) for part in ast.walk(statement)):
+        return None
+    return next((inner for inner in statement.body if _is_save(inner, savers)), None)
 
 
 def _is_save(node: ast.AST, savers: Collection[str] = ()) -> bool:
@@ -318,23 +379,31 @@ def _names(node: ast.AST, context: type[ast.expr_context]) -> set[str]:
 
 def _senders(functions: Collection[ast.FunctionDef]) -> set[str]:
     """Return the names of the functions that send a message, directly or through other functions."""
-    calls, names = [(function.name, _called(function)) for function in functions], set(SENDS)
-    while more := {name for name, called in calls if called & names} - names:
-        names |= more
-    return names
+    calls = [(function.name, _called(function)) for function in functions]
+    senders = set(SENDS)
+    while True:
+        callers = {name for name, callees in calls if callees & senders}
+        if callers <= senders:
+            return senders
+        senders |= callers
 
 
 def _called(node: ast.AST) -> set[str]:
     """Return the names of the functions and methods that the code calls."""
-    called = (part.func for part in ast.walk(node) if isinstance(part, ast.Call))
-    return {one.attr if isinstance(one, ast.Attribute) else getattr(one, "id", "") for one in called}
+    names = set()
+    for part in ast.walk(node):
+        match part:
+            case ast.Call(func=ast.Attribute(attr=name) | ast.Name(id=name)):
+                names.add(name)
+    return names
 
 
 class Source:
     """Source text that is addressed by ``Span``."""
 
     def __init__(self, text: str) -> None:
-        self._bytes, self._line_starts = text.encode(), [0]
+        self._bytes = text.encode()
+        self._line_starts = [0]
         for line in self._bytes.splitlines(keepends=True):
             self._line_starts.append(self._line_starts[-1] + len(line))
 

@@ -11,6 +11,7 @@ from labkit.notebook.course.prerequisites import LISTING_FILE
 
 SKELETON = Path(__file__).parents[1] / "skeleton"
 IN_LABS = ("given", "checks", "lab")
+"""The templates of the files that students get, in ``labs/``. All other files go to ``grading/``."""
 
 
 def write_skeleton(name: str, root: Path) -> Iterator[Path]:
@@ -24,11 +25,14 @@ def write_skeleton(name: str, root: Path) -> Iterator[Path]:
     taken = [path.name for tree in ("labs", "grading") for path in (root / tree).glob(f"{number}_*")]
     if taken:
         raise CourseError(f"number {number} is taken by {taken[0]}; choose an unused lab number")
-    for text in sorted(SKELETON.glob("*.txt")):
-        file = LISTING_FILE if text.stem == "lab" else f"{text.stem}.py"
-        path = root / ("labs" if text.stem in IN_LABS else "grading") / name / file
+
+    title = words.replace("_", " ").capitalize()
+    for template in sorted(SKELETON.glob("*.txt")):
+        file = LISTING_FILE if template.stem == "lab" else f"{template.stem}.py"
+        tree = "labs" if template.stem in IN_LABS else "grading"
+        path = root / tree / name / file
         path.parent.mkdir(parents=True, exist_ok=True)
-        filled = text.read_text(encoding="utf-8").replace("TITLE", words.replace("_", " ").capitalize())
+        filled = template.read_text(encoding="utf-8").replace("TITLE", title)
         path.write_text(_numbered(filled, number), encoding="utf-8")
         yield path
 

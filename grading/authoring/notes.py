@@ -75,9 +75,9 @@ def main() -> int:
     """Write the examples of the labs on the command line."""
     parser = argparse.ArgumentParser(prog="python -m grading.authoring.notes", description=__doc__)
     parser.add_argument("labs", nargs="+", help="the labs' numbers")
-    for id in parser.parse_args().labs:
+    for lab_id in parser.parse_args().labs:
         try:
-            files = generated_files(open_lab(id))
+            files = generated_files(open_lab(lab_id))
         except CourseError as error:
             parser.error(str(error))
         for path, text in files.items():

@@ -65,7 +65,7 @@ def designs(lab: CourseLab) -> dict[str, Path]:
 
 def milestones(lab: CourseLab) -> list[str]:
     """Return the ids of the project's milestones, in order."""
-    return sorted({check.exercise for check in lab.checks}, key=lambda id: (len(id), id))
+    return sorted({check.exercise for check in lab.checks}, key=lambda milestone: (len(milestone), milestone))
 
 
 def public_checks(lab: CourseLab) -> list[Check]:
@@ -81,7 +81,8 @@ def all_checks(lab: CourseLab) -> list[Check]:
 
 def read_program(path: Path) -> Section:
     """Read a program. Raises AnswersError if the file is unreadable or has a syntax error."""
-    return Section(path.name, parse_file(path)[0])
+    text, _ = parse_file(path)
+    return Section(path.name, text)
 
 
 def bundle_of(lab: CourseLab, program: Section) -> Bundle:
@@ -122,7 +123,8 @@ class Runner:
     """A loaded program, with the checks bound to its classes. Raises AnswersError if it does not load."""
 
     def __init__(self, lab: CourseLab, program: Section | Bundle) -> None:
-        loaded = (program if isinstance(program, Bundle) else bundle_of(lab, program)).load()
+        bundle = program if isinstance(program, Bundle) else bundle_of(lab, program)
+        loaded = bundle.load()
         if loaded.problems:
             raise AnswersError(loaded.problems[0])
         self.warnings = [*loaded.omissions, *(f"undefined name {name}" for name in loaded.missing_names())]
@@ -131,7 +133,8 @@ class Runner:
 
     def run(self, name: str, seed: str = "public", budget: str = "public", *, shrink: bool = False) -> Result:
         """Run the check called `name`. If `shrink` is true, minimize any counterexample."""
-        trial, start = Trial(self._checks[name], seed, budget, explains=shrink), time.process_time()
+        trial = Trial(self._checks[name], seed, budget, explains=shrink)
+        start = time.process_time()
         verdict = run_trial(trial, self._program)
         return Result(verdict, seed, time.process_time() - start, trial.goals)
 
@@ -151,9 +154,12 @@ class Goal:
 
 def goals_in(results: Iterable[Result]) -> list[Goal]:
     """Total the attempts and successes in `results` for each check and coverage goal."""
-    tried, reached = Counter[tuple[str, str]](), Counter[tuple[str, str]]()
+    tried: Counter[tuple[str, str]] = Counter()
+    reached: Counter[tuple[str, str]] = Counter()
     for result in results:
+        check = result.verdict.check.name
         for (goal, is_reached), runs in result.goals.items():
-            tried[result.verdict.check.name, goal] += runs
-            reached[result.verdict.check.name, goal] += runs * is_reached
-    return [Goal(*key, reached[key], runs) for key, runs in tried.items()]
+            tried[check, goal] += runs
+            if is_reached:
+                reached[check, goal] += runs
+    return [Goal(check, goal, reached[check, goal], runs) for (check, goal), runs in tried.items()]

@@ -1,7 +1,12 @@
-"""``python -m grading project``: run a project's checks on one program, or on all its wrong answers.
+"""The commands with which an author tests a project's checks. Each exits with status 1 on a failure.
 
-A project is a lab in which the student writes one whole program. Each of its wrong answers ("bugs") is an
-edit of a correct program. ``python -m grading variant`` runs the checks on a variant of a correct program.
+- ``python -m grading project try`` runs the checks on one program.
+- ``python -m grading project bugs`` verifies that the public checks reject each wrong answer.
+- ``python -m grading variant`` runs the checks on a correct program with harmless changes.
+
+A *project* is a lab in which the student writes one whole program, graded in *milestones* such as "25.3". A
+*design* is a correct program in the project's ``programs/`` folder. A *bug* is a wrong answer, stored as an
+edit of a design. A check derives the seeds of its runs from a *base seed*.
 """
 
 from __future__ import annotations
@@ -9,72 +14,80 @@ from __future__ import annotations
 import argparse
 import time
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from itertools import groupby
 from pathlib import Path
-from typing import Any
+from typing import TypeAlias
 
 from grading.authoring.answers import AnswersError
-from grading.authoring.bugs import OUTCOMES, Bug, outcome, raised, read_bugs, until_rejected
+from grading.authoring.bugs import OUTCOMES, Bug, outcome, read_bugs, until_rejected
 from grading.authoring.programs import (
     Result,
     Runner,
     all_checks,
     base_seeds,
     designs,
-    goals_in,
     milestones,
     open_project,
     open_unbuilt,
     read_program,
 )
+from grading.authoring.project_output import SUMMARY_MAX as SUMMARY_MAX  # a released import path
+from grading.authoring.project_output import check_lines, goal_lines, student_report, totals, unexpected_lines
 from grading.authoring.variants import Variant, Variants
 from grading.content.course import CourseLab
 from labkit.judging.verdict import BUDGETS, Check
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.display.report import Report
 
-SUMMARY_MAX = 200
-"""The maximum length, in characters, of the one-line summary of a check's result."""
-
+Subcommands: TypeAlias = "argparse._SubParsersAction[argparse.ArgumentParser]"
 LAB_HELP = "the lab's two-digit number"
-BUDGET_HELP = "scales the number of runs per check: " + ", ".join(f"{k} by {v:g}" for k, v in BUDGETS.items())
+_BUDGET_FACTORS = ", ".join(f"{name} by {factor:g}" for name, factor in BUDGETS.items())
+BUDGET_HELP = f"scales the number of runs per check: {_BUDGET_FACTORS}"
 
 
-def add_to(commands: Any) -> None:
+def add_to(commands: Subcommands) -> None:
     """Add ``project`` and ``variant`` to the grader's commands."""
     project = commands.add_parser("project", help="test a project's checks with right and wrong programs")
     actions = project.add_subparsers(required=True, metavar="ACTION")
 
-    one = _action(actions, "try", "run the checks on one program")
-    one.add_argument("program", metavar="FILE_OR_DESIGN", help="a Python file, or a name in programs/")
-    one.add_argument("--check", action="append", default=[], metavar="NAME", help="only this check function")
-    one.add_argument("--hidden", action="store_true", help="also run the hidden checks")
-    one.set_defaults(run=_try)
+    parser = _add_command(actions, "try", "run the checks on one program")
+    parser.add_argument("program", metavar="FILE_OR_DESIGN", help="a Python file, or a name in programs/")
+    parser.add_argument(
+        "--check", action="append", default=[], metavar="NAME", help="only this check function"
+    )
+    parser.add_argument("--hidden", action="store_true", help="also run the hidden checks")
+    parser.set_defaults(run=_try_command)
 
-    one = _action(actions, "bugs", "verify that the public checks reject each wrong answer")
-    one.add_argument(
+    parser = _add_command(actions, "bugs", "verify that the public checks reject each wrong answer")
+    parser.add_argument(
         "--match",
         default="",
         metavar="TEXT",
         help="only bugs with TEXT in their misconception, check name or file:line",
     )
-    one.add_argument("--design", action="append", default=[], help="only bugs in this program from programs/")
-    one.set_defaults(run=_bugs)
+    parser.add_argument(
+        "--design", action="append", default=[], help="only bugs in this program from programs/"
+    )
+    parser.set_defaults(run=_bugs_command)
 
-    one = _action(commands, "variant", "run the public and hidden checks on a variant of a correct program")
-    one.add_argument("variant", metavar="DESIGN+CHANGE+...", help="changes from the lab's variants.py")
-    one.add_argument("--check", action="append", default=[], metavar="NAME", help="only this check function")
-    one.add_argument("--source", action="store_true", help="only print the program (projects only)")
-    one.set_defaults(run=_variant, hidden=True)
+    parser = _add_command(
+        commands, "variant", "run the public and hidden checks on a variant of a correct program"
+    )
+    parser.add_argument("variant", metavar="DESIGN+CHANGE+...", help="changes from the lab's variants.py")
+    parser.add_argument(
+        "--check", action="append", default=[], metavar="NAME", help="only this check function"
+    )
+    parser.add_argument("--source", action="store_true", help="only print the program (projects only)")
+    parser.set_defaults(run=_variant_command, hidden=True)
 
 
-def _action(actions: Any, name: str, help: str) -> Any:
-    one = actions.add_parser(name, help=help)
-    one.add_argument("lab", metavar="LAB", help=LAB_HELP)
-    one.add_argument("--milestone", action="append", default=[], metavar="N", help="only this milestone")
-    seeds = one.add_mutually_exclusive_group()
+def _add_command(commands: Subcommands, name: str, help: str) -> argparse.ArgumentParser:
+    """Add a command with the options that all three commands share, and return its parser."""
+    parser = commands.add_parser(name, help=help)
+    parser.add_argument("lab", metavar="LAB", help=LAB_HELP)
+    parser.add_argument("--milestone", action="append", default=[], metavar="N", help="only this milestone")
+    seeds = parser.add_mutually_exclusive_group()
     seeds.add_argument(
         "--seeds",
         type=positive,
@@ -83,15 +96,15 @@ def _action(actions: Any, name: str, help: str) -> Any:
         help='run under N base seeds: "public", "soak 1" and so on (default: 1)',
     )
     seeds.add_argument("--seed", help='run under this base seed only, such as "soak 7"')
-    one.add_argument(
+    parser.add_argument(
         "--budget", choices=tuple(BUDGETS), default="public", help=f"{BUDGET_HELP} (default: public)"
     )
-    one.add_argument(
+    parser.add_argument(
         "--report",
         action="store_true",
         help="minimize each failure, and show the report that a student would see",
     )
-    return one
+    return parser
 
 
 def positive(text: str) -> int:
@@ -101,28 +114,42 @@ def positive(text: str) -> int:
     return int(text)
 
 
-def _seeds(given: argparse.Namespace) -> list[str]:
-    return [given.seed] if given.seed else base_seeds(given.seeds)
+def _selected_seeds(arguments: argparse.Namespace) -> list[str]:
+    return [arguments.seed] if arguments.seed else base_seeds(arguments.seeds)
 
 
-def _milestones(lab: CourseLab, given: argparse.Namespace) -> list[str]:
-    have = milestones(lab)
-    wanted = [text if "." in text else f"{int(lab.id)}.{text}" for text in given.milestone]
-    if unknown := [id for id in wanted if id not in have]:
-        raise CourseError(f"lab {lab.id} has no milestone {unknown[0]}; it has {', '.join(have)}")
-    return wanted or have
+def _selected_milestones(lab: CourseLab, arguments: argparse.Namespace) -> list[str]:
+    """Return the milestones that --milestone names, or else all. In lab 25, "3" is short for "25.3"."""
+    available = milestones(lab)
+    selected = []
+    for text in arguments.milestone:
+        milestone = text if "." in text else f"{int(lab.id)}.{text}"
+        if milestone not in available:
+            raise CourseError(f"lab {lab.id} has no milestone {milestone}; it has {', '.join(available)}")
+        selected.append(milestone)
+    return selected or available
 
 
-def _checks(lab: CourseLab, given: argparse.Namespace) -> list[Check]:
-    wanted = _milestones(lab, given)
-    checks = [check for check in all_checks(lab) if check.exercise in wanted]
-    names = [check.name for check in checks]
-    if unknown := [name for name in given.check if name not in names]:
-        raise CourseError(f"there is no check called {unknown[0]!r}; use one of {', '.join(names)}")
-    shown = given.check or (names if given.hidden else lab.public)
-    if not any(name in shown for name in names):
-        raise CourseError(f"milestone {wanted[0]} has no public checks; add --hidden")
-    return [check for check in checks if check.name in shown]
+def _selected_checks(lab: CourseLab, arguments: argparse.Namespace) -> list[Check]:
+    """Return the checks that --milestone, --check and --hidden select."""
+    selected_milestones = _selected_milestones(lab, arguments)
+    checks = [check for check in all_checks(lab) if check.exercise in selected_milestones]
+    if arguments.check:
+        return _checks_named(checks, arguments.check)
+
+    if not arguments.hidden:
+        checks = [check for check in checks if check.name in lab.public]
+    if not checks:
+        raise CourseError(f"milestone {selected_milestones[0]} has no public checks; add --hidden")
+    return checks
+
+
+def _checks_named(checks: Sequence[Check], names: Sequence[str]) -> list[Check]:
+    available = [check.name for check in checks]
+    for name in names:
+        if name not in available:
+            raise CourseError(f"there is no check called {name!r}; use one of {', '.join(available)}")
+    return [check for check in checks if check.name in names]
 
 
 def _program_file(lab: CourseLab, name: str) -> Path:
@@ -132,127 +159,103 @@ def _program_file(lab: CourseLab, name: str) -> Path:
     return path
 
 
-def _try(given: argparse.Namespace) -> int:
-    lab = open_project(given.lab, given.root)
-    checks, runner = _checks(lab, given), Runner(lab, read_program(_program_file(lab, given.program)))
-    return _run_checks(checks, runner, given)
+def _try_command(arguments: argparse.Namespace) -> int:
+    lab = open_project(arguments.lab, arguments.root)
+    checks = _selected_checks(lab, arguments)
+    program = read_program(_program_file(lab, arguments.program))
+    return _run_checks(checks, Runner(lab, program), arguments)
 
 
-def _variant(given: argparse.Namespace) -> int:
-    lab = (open_project if given.source else open_unbuilt)(given.lab, given.root)
-    variants, variant = Variants(lab), Variant.parse(given.variant)
-    if given.source:
-        print(variants.source(variant), end="")
+def _variant_command(arguments: argparse.Namespace) -> int:
+    variant = Variant.parse(arguments.variant)
+    if arguments.source:
+        lab = open_project(arguments.lab, arguments.root)
+        print(Variants(lab).source(variant), end="")
         return 0
-    return _run_checks(_checks(lab, given), Runner(lab, variants.bundle(variant)), given)
+
+    lab = open_unbuilt(arguments.lab, arguments.root)
+    variants = Variants(lab)
+    checks = _selected_checks(lab, arguments)
+    return _run_checks(checks, Runner(lab, variants.bundle(variant)), arguments)
 
 
-def _run_checks(checks: Sequence[Check], runner: Runner, given: argparse.Namespace) -> int:
-    seeds = _seeds(given)
+def _run_checks(checks: Sequence[Check], runner: Runner, arguments: argparse.Namespace) -> int:
+    """Run each check under each seed, print the results by milestone, and return the exit status."""
+    seeds = _selected_seeds(arguments)
     for warning in runner.warnings:
         print(f"warning: {warning}")
-    results: list[Result] = []
-    for milestone, group in groupby(checks, lambda check: check.exercise):
-        start = len(results)
-        for check in group:
-            found = [runner.run(check.name, seed, given.budget, shrink=given.report) for seed in seeds]
-            print(*_check_lines(found, given.report), sep="\n", flush=True)
-            results += found
-        print(f"{milestone}: {_total(results[start:], seeds)}", flush=True)
-    print(*_goal_lines(results), f"total: {_total(results, seeds)}", sep="\n")
-    return int(not all(result.verdict.passed for result in results))
+
+    all_results: list[Result] = []
+    for milestone, milestone_checks in groupby(checks, key=lambda check: check.exercise):
+        milestone_results = []
+        for check in milestone_checks:
+            results = [
+                runner.run(check.name, seed, arguments.budget, shrink=arguments.report) for seed in seeds
+            ]
+            print(*check_lines(results, arguments.report), sep="\n", flush=True)
+            milestone_results += results
+        print(f"{milestone}: {totals(milestone_results, len(seeds))}", flush=True)
+        all_results += milestone_results
+
+    for line in goal_lines(all_results):
+        print(line)
+    print(f"total: {totals(all_results, len(seeds))}")
+    return 0 if all(result.verdict.passed for result in all_results) else 1
 
 
-def _check_lines(results: Sequence[Result], with_report: bool) -> Iterator[str]:
-    """Yield report lines for one check across all seeds: its mean CPU time, and its coverage or failures."""
-    failed = [result for result in results if not result.verdict.passed]
-    first, seconds = (failed or results)[0], sum(result.cpu_seconds for result in results) / len(results)
-    status = first.verdict.status.upper() if failed else "passed"
-    evidence = "" if failed or not first.summary else f": {_shortened(first.summary)}"
-    yield f"  {status:<6} {seconds:5.2f} s  {first.verdict.check.name}{evidence}"
-    for result in failed:
-        yield f"    seed {result.seed!r}: {_failure(result)}"
-    if failed and with_report:
-        yield _report(first)
-
-
-def _total(results: Sequence[Result], seeds: Sequence[str]) -> str:
-    passed, seconds = sum(r.verdict.passed for r in results), sum(r.cpu_seconds for r in results) / len(seeds)
-    return f"{passed} of {len(results)} passed, {seconds:.1f} CPU s{' per seed' * (len(seeds) > 1)}"
-
-
-def _goal_lines(results: Sequence[Result]) -> Iterator[str]:
-    if goals := goals_in(results):
-        reached, tried = sum(goal.reached for goal in goals), sum(goal.tried for goal in goals)
-        yield (
-            f"goals: {sum(goal.reached > 0 for goal in goals)} of {len(goals)} reached; "
-            f"{reached} of {tried} attempts succeeded ({100 * reached // tried}%)"
-        )
-    for goal in goals:
-        if goal.reached < goal.tried:
-            yield f"  missed {goal.tried - goal.reached} of {goal.tried} times in {goal.check}: {goal.name}"
-
-
-def _bugs(given: argparse.Namespace) -> int:
-    lab, start = open_project(given.lab, given.root), time.process_time()
-    wanted = _milestones(lab, given) if given.milestone else ()
-    bugs = [
-        one
-        for one in read_bugs(lab)
-        if given.match.lower() in f"{one} {one.rejected_by} {one.place}".lower()
-        and one.design in (given.design or [one.design])
-        and one.milestone in (wanted or [one.milestone])
-    ]
+def _bugs_command(arguments: argparse.Namespace) -> int:
+    lab = open_project(arguments.lab, arguments.root)
+    start = time.process_time()
+    bugs = _selected_bugs(lab, arguments)
     if not bugs:
         raise CourseError(
             f"no bug in {lab.own / 'wrong*.py'} matches; check --match, --design and --milestone"
         )
-    outcomes = Counter(_try_bug(lab, one, given) for one in bugs)
+
+    outcomes = Counter(_try_bug(lab, bug, arguments) for bug in bugs)
     counts = ", ".join(f"{count} {name}" for name, count in outcomes.items())
-    print(f"{counted(len(bugs), 'wrong answer')}: {counts}; {time.process_time() - start:.1f} CPU s")
-    return int(set(outcomes) != {"rejected"})
+    seconds = time.process_time() - start
+    print(f"{counted(len(bugs), 'wrong answer')}: {counts}; {seconds:.1f} CPU s")
+    return 0 if outcomes["rejected"] == len(bugs) else 1
 
 
-def _try_bug(lab: CourseLab, one: Bug, given: argparse.Namespace) -> str:
+def _selected_bugs(lab: CourseLab, arguments: argparse.Namespace) -> list[Bug]:
+    """Return the bugs that --milestone, --design and --match select."""
+    selected_milestones = _selected_milestones(lab, arguments)
+    bugs = []
+    for bug in read_bugs(lab):
+        if arguments.milestone and bug.milestone not in selected_milestones:
+            continue
+        if arguments.design and bug.design not in arguments.design:
+            continue
+        description = f"{bug} {bug.rejected_by} {bug.place}"
+        if arguments.match.lower() in description.lower():
+            bugs.append(bug)
+    return bugs
+
+
+def _try_bug(lab: CourseLab, bug: Bug, arguments: argparse.Namespace) -> str:
     """Run the checks on a bug under each seed, print the results, and return the worst outcome."""
     try:
-        runner = one.runner(lab)
+        runner = bug.runner(lab)
     except AnswersError as error:
-        print(f"INVALID            {one}\n    {error}", flush=True)
+        print(f"INVALID            {bug}\n    {error}", flush=True)
         return "INVALID"
-    seeds, start = _seeds(given), time.process_time()
-    by_seed = [list(until_rejected(lab, one, runner, seed, given.budget)) for seed in seeds]
-    worst = min((outcome(one, results[-1]) for results in by_seed), key=OUTCOMES.index)
-    lines = [f"{worst:<8} {(time.process_time() - start) / len(seeds):6.2f} s  {one}"]
-    lines += [line for results in by_seed for line in _surprises(one, results)]
-    rejections = [results[-1] for results in by_seed if results[-1].verdict.rejects]
-    for first in rejections[:1] if given.report else ():
-        lines.append(_report(runner.run(first.verdict.check.name, first.seed, given.budget, shrink=True)))
+
+    seeds = _selected_seeds(arguments)
+    start = time.process_time()
+    results_by_seed = [list(until_rejected(lab, bug, runner, seed, arguments.budget)) for seed in seeds]
+    final_results = [results[-1] for results in results_by_seed]
+    worst = min((outcome(bug, result) for result in final_results), key=OUTCOMES.index)
+    seconds_per_seed = (time.process_time() - start) / len(seeds)
+
+    lines = [f"{worst:<8} {seconds_per_seed:6.2f} s  {bug}"]
+    for results in results_by_seed:
+        lines += unexpected_lines(bug, results)
+    rejections = [result for result in final_results if result.verdict.rejects]
+    if arguments.report and rejections:
+        first = rejections[0]
+        minimized = runner.run(first.verdict.check.name, first.seed, arguments.budget, shrink=True)
+        lines.append(student_report(minimized))
     print(*lines, sep="\n", flush=True)
     return worst
-
-
-def _surprises(one: Bug, results: Sequence[Result]) -> Iterator[str]:
-    """Yield a line for each unexpected result of testing the bug `one` under one seed."""
-    for result in results:
-        verdict = result.verdict
-        if not verdict.passed and (outcome(one, result) != "rejected" or raised(result)):
-            check = f"{verdict.check.exercise} {verdict.check.name}"
-            yield f"    seed {result.seed!r}: {check} {verdict.status}: {_failure(result)}"
-    if not (last := results[-1]).verdict.rejects:
-        yield f"    seed {last.seed!r}: no public check of {one.milestone} or later rejects it ({one.place})"
-
-
-def _failure(result: Result) -> str:
-    """Summarize a failure in one line. For an exception, append the source location that raised it."""
-    frames = result.verdict.what.splitlines()[1:] if raised(result) else []
-    where = f" ({frames[-1].strip()})" if frames else ""
-    return _shortened(result.summary) + where
-
-
-def _report(result: Result) -> str:
-    return f"\n{Report(result.verdict.check.exercise, (result.verdict,))}\n"
-
-
-def _shortened(text: str) -> str:
-    return text if len(text) <= SUMMARY_MAX else f"{text[: SUMMARY_MAX - 1]}…"

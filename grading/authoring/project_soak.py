@@ -1,6 +1,8 @@
 """The soak test of a project: every right program must pass every check, hidden ones too, under many seeds.
 
 So must the variants of the right programs (see ``variants``), which a lab with exercises can have too.
+A *project* is a lab whose answer is one whole program, and a *design* is one of its right programs. A check
+derives the seeds of its runs from a *base seed*, and the *budget* scales the number of those runs.
 
 The unit of work is one program under one base seed. When a unit passes, a digest of its inputs is saved in
 ``build/soak/``, so an interrupted soak test can resume. After a program is edited, only that program's units
@@ -20,7 +22,15 @@ from dataclasses import dataclass
 from hashlib import sha256
 from pathlib import Path
 
-from grading.authoring.programs import REFERENCE, Runner, all_checks, designs, open_unbuilt, read_program
+from grading.authoring.programs import (
+    REFERENCE,
+    Result,
+    Runner,
+    all_checks,
+    designs,
+    open_unbuilt,
+    read_program,
+)
 from grading.authoring.soak_inputs import inputs_digest
 from grading.authoring.variants import Variant, Variants
 from grading.content.course import CourseLab
@@ -28,8 +38,10 @@ from labkit.command.interruption import ignore_in_worker, starting_workers
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.course.lab import CourseError
 
-SEEDS, OTHERS_DIVISOR = 50, 5
-"""The default number of seeds for the reference solution. Every other program gets a fifth as many."""
+SEEDS = 50
+"""The default number of seeds for the reference solution."""
+OTHERS_DIVISOR = 5
+"""Every other program gets a fifth as many seeds as the reference solution."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,27 +85,39 @@ def soak_variants(lab: CourseLab, seeds: int, budget: str) -> int:
 def _soak(lab: CourseLab, units: Sequence[Unit], budget: str, jobs: int) -> int:
     progress_file = lab.lab.root / "build" / "soak" / f"{lab.id}.txt"
     progress_file.parent.mkdir(parents=True, exist_ok=True)
-    passed = (
-        set(progress_file.read_text(encoding="utf-8", errors="replace").split())
-        if progress_file.exists()
-        else set()
-    )
-    left = [unit for unit in units if unit.digest not in passed]
-    found, seconds = 0, 0.0
-    for number, done in enumerate(_results(left, jobs), len(units) - len(left) + 1):
-        found, seconds = found + len(done.failures), seconds + done.cpu_seconds
+    passed_digests = set()
+    if progress_file.exists():
+        passed_digests = set(progress_file.read_text(encoding="utf-8", errors="replace").split())
+    pending = [unit for unit in units if unit.digest not in passed_digests]
+    passed_earlier = len(units) - len(pending)
+
+    failures = 0
+    seconds = 0.0
+    for number, done in enumerate(_results(pending, jobs), start=passed_earlier + 1):
+        failures += len(done.failures)
+        seconds += done.cpu_seconds
         if not done.failures:
             with progress_file.open("a", encoding="utf-8") as file:
                 file.write(f"{done.unit.digest}\n")
-        status = f"{'FAILED' if done.failures else 'passed'}, {done.cpu_seconds:.0f} CPU s"
-        status += f" (over the cost limits of {', '.join(done.over_limit)})" if done.over_limit else ""
-        head = f"{number}/{len(units)} {done.unit.design}, seed {done.unit.seed!r}: {status}"
-        print(head, *done.failures, sep="\n", flush=True)
+        print(f"{number}/{len(units)} {_summary(done)}", *done.failures, sep="\n", flush=True)
+
     print(
         f"lab {lab.id}: {len(units)} combinations of program and seed "
-        f"({len(units) - len(left)} passed earlier), {budget} budget, {found} not passed, {seconds:.0f} CPU s"
+        f"({passed_earlier} passed earlier), {budget} budget, {failures} not passed, {seconds:.0f} CPU s"
     )
-    return found
+    return failures
+
+
+def _summary(done: Done) -> str:
+    status = "FAILED" if done.failures else "passed"
+    summary = f"{done.unit.design}, seed {done.unit.seed!r}: {status}, {done.cpu_seconds:.0f} CPU s"
+    if done.over_limit:
+        summary += f" (over the cost limits of {', '.join(done.over_limit)})"
+    return summary
+
+
+def _digest(*inputs: object) -> str:
+    return sha256(repr(inputs).encode()).hexdigest()
 
 
 def _units(lab: CourseLab, seeds: int, budget: str) -> Iterator[Unit]:
@@ -103,29 +127,36 @@ def _units(lab: CourseLab, seeds: int, budget: str) -> Iterator[Unit]:
     for number in range(1, seeds + 1):
         for design, program in programs.items():
             if design == REFERENCE or number <= math.ceil(seeds / OTHERS_DIVISOR):
-                digest = sha256(repr((inputs, program, number, budget)).encode()).hexdigest()
+                digest = _digest(inputs, program, number, budget)
                 yield Unit(lab.lab.root, lab.id, design, program, f"soak {number}", budget, digest)
 
 
 def _variant_units(lab: CourseLab, seeds: int, budget: str) -> Iterator[Unit]:
     """Yield a random combination of changes for each design and seed, and then each change by itself."""
-    variants, inputs = Variants(lab), inputs_digest(lab)
-    names = [f"soak {number}" for number in range(1, math.ceil(seeds / OTHERS_DIVISOR) + 1)]
-    runs = [(variants.drawn(design, seed), seed) for seed in names for design in variants.designs]
-    runs += [(variant, seed) for seed in names[:1] for variant in variants.singles()]
-    for variant, seed in dict.fromkeys(runs):
+    variants = Variants(lab)
+    inputs = inputs_digest(lab)
+    seed_count = math.ceil(seeds / OTHERS_DIVISOR)
+    base_seeds = [f"soak {number}" for number in range(1, seed_count + 1)]
+
+    runs = []
+    for seed in base_seeds:
+        runs += [(variants.drawn(design, seed), seed) for design in variants.designs]
+    if base_seeds:
+        runs += [(variant, base_seeds[0]) for variant in variants.singles()]
+
+    for variant, seed in dict.fromkeys(runs):  # a random combination may equal a single change
         if variant.changes:
             bundle = variants.bundle(variant)
-            tolerated = variants.tolerated(variant)
-            digest = sha256(repr((inputs, bundle.digest, tolerated, seed, budget)).encode()).hexdigest()
+            digest = _digest(inputs, bundle.digest, variants.tolerated(variant), seed, budget)
             yield Unit(lab.lab.root, lab.id, str(variant), bundle, seed, budget, digest, variant)
 
 
 def _results(units: Sequence[Unit], jobs: int) -> Iterator[Done]:
+    """Run the units in `jobs` processes, and yield each result when it is ready."""
     if jobs == 1:
         yield from map(_run, units)
         return
-    others = set(multiprocessing.active_children())
+    unrelated_children = set(multiprocessing.active_children())
     with ProcessPoolExecutor(jobs, multiprocessing.get_context("spawn"), _exit_with_parent) as pool:
         try:
             with starting_workers():
@@ -134,7 +165,7 @@ def _results(units: Sequence[Unit], jobs: int) -> Iterator[Done]:
                 yield future.result()
         except BaseException:
             for process in multiprocessing.active_children():
-                if process not in others:
+                if process not in unrelated_children:
                     process.kill()
             raise
 
@@ -154,19 +185,33 @@ def _exit_with_parent() -> None:
 
 def _run(unit: Unit) -> Done:
     lab = open_unbuilt(unit.lab, unit.root)
-    runner, checks = Runner(lab, unit.program), all_checks(lab)
-    action, tolerated = "project try", tuple[str, ...]()
+    runner = Runner(lab, unit.program)
+    checks = all_checks(lab)
+    tolerated: tuple[str, ...] = ()
     if unit.variant:
         variants = Variants(lab)
-        action, checks, tolerated = "variant", variants.checks(unit.variant), variants.tolerated(unit.variant)
-    results = [runner.run(check.name, unit.seed, unit.budget) for check in checks]
-    rejecting = [one.verdict.check.name for one in results if one.verdict.rejects]
-    over_limit = tuple(name for name in rejecting if name in tolerated)
-    command = f"python -m grading {action} {lab.id} {unit.design} --seed {shlex.quote(unit.seed)}"
-    failures = tuple(
-        f"  {one.verdict.check.exercise} {one.verdict.status}: {one.summary}\n"
-        f"    {command} --budget {unit.budget} --check {one.verdict.check.name} --report"
-        for one in results
-        if not one.verdict.passed and one.verdict.check.name not in over_limit
+        checks = variants.checks(unit.variant)
+        tolerated = variants.tolerated(unit.variant)
+
+    failures = []
+    over_limit = []
+    cpu_seconds = 0.0
+    for check in checks:
+        result = runner.run(check.name, unit.seed, unit.budget)
+        cpu_seconds += result.cpu_seconds
+        if result.verdict.rejects and check.name in tolerated:
+            over_limit.append(check.name)
+        elif not result.verdict.passed:
+            failures.append(_failure_message(unit, result))
+    return Done(unit, tuple(failures), cpu_seconds, tuple(over_limit))
+
+
+def _failure_message(unit: Unit, result: Result) -> str:
+    """Describe a failure, and give the command that reproduces it."""
+    check = result.verdict.check
+    action = "variant" if unit.variant else "project try"
+    command = (
+        f"python -m grading {action} {unit.lab} {unit.design} --seed {shlex.quote(unit.seed)}"
+        f" --budget {unit.budget} --check {check.name} --report"
     )
-    return Done(unit, failures, sum(result.cpu_seconds for result in results), over_limit)
+    return f"  {check.exercise} {result.verdict.status}: {result.summary}\n    {command}"

@@ -179,27 +179,34 @@ def _aliases() -> Iterator[str]:
 
 def _summary(module: ModuleType, name: str) -> str:
     """Return the first line of a helper's docstring. Raise ValueError if it has none."""
-    thing = getattr(module, name)
-    text = _constant_docstrings(module).get(name) or (inspect.getdoc(thing) if _is_definition(thing) else "")
-    if not text:
+    export = getattr(module, name)
+    docstring = _constant_docstrings(module).get(name)
+    if not docstring and _is_definition(export):
+        docstring = inspect.getdoc(export)
+    if not docstring:
         raise ValueError(f"{module.__name__}.{name} is listed in docs/kit.md, so it needs a docstring")
-    return _markdown(text).splitlines()[0].replace("|", "\\|")
+    return _table_cell(_markdown(docstring))
 
 
-def _is_definition(thing: Any) -> bool:
-    """Whether `thing` is a function or a class of the kit, rather than a constant or a type alias."""
-    thing = inspect.unwrap(thing)
-    return (inspect.isfunction(thing) or inspect.isclass(thing)) and thing.__module__.startswith("labkit.")
+def _table_cell(markdown: str) -> str:
+    """Return the first line of a text, escaped for a Markdown table."""
+    return markdown.splitlines()[0].replace("|", "\\|")
+
+
+def _is_definition(export: Any) -> bool:
+    """Whether `export` is a function or a class of the kit, rather than a constant or a type alias."""
+    export = inspect.unwrap(export)
+    return (inspect.isfunction(export) or inspect.isclass(export)) and export.__module__.startswith("labkit.")
 
 
 @cache
 def _constant_docstrings(module: ModuleType) -> dict[str, str]:
     """Map each of a module's constants to the string below its assignment, or below a block of them."""
-    found: dict[str, str] = {}
+    docstrings: dict[str, str] = {}
     names: list[str] = []
     last_line = 0
     for statement in ast.parse(inspect.getsource(module)).body:
-        if statement.lineno > last_line + 1:
+        if statement.lineno > last_line + 1:  # a gap ends a block of assignments
             names = []
         last_line = statement.end_lineno or statement.lineno
         match statement:
@@ -207,33 +214,34 @@ def _constant_docstrings(module: ModuleType) -> dict[str, str]:
                 nodes = (node for node in ast.walk(statement) if isinstance(node, ast.Name))
                 names += [node.id for node in nodes if isinstance(node.ctx, ast.Store)]
             case ast.Expr(ast.Constant(str(text))):
-                found |= dict.fromkeys(names, text)
+                docstrings |= dict.fromkeys(names, text)
                 names = []
-    return found
+    return docstrings
 
 
-def _signature(thing: Any) -> str:
+def _signature(export: Any) -> str:
     """Return the parameters of a function or class, or "" for a constant or a class with no constructor."""
-    if not _is_definition(thing):
+    if not _is_definition(export):
         return ""
-    if isinstance(thing, type):
-        has_constructor = inspect.isfunction(inspect.getattr_static(thing, "__init__"))
-        if not has_constructor or Protocol in thing.__bases__:
+    if isinstance(export, type):
+        has_constructor = inspect.isfunction(inspect.getattr_static(export, "__init__"))
+        if not has_constructor or Protocol in export.__bases__:
             return ""
-    return _parameters(thing)
+    return _parameters(export)
 
 
 def _group(title: str, names: tuple[str, ...]) -> Iterator[str]:
     yield f"## {title}\n"
     for name in names:
-        thing = getattr(labkit, name)
+        export = getattr(labkit, name)
         yield f"### {name}\n"
-        if not isinstance(thing, type) or name in CONSTRUCTED:
-            yield f"```python\n{name}{_parameters(thing)}\n```\n"
-        yield _prose(thing) + "\n"
-        cls = NodeHarness if name == "node_harness" else thing  # list the methods of its return value
-        if isinstance(cls, type) and (calls := list(_method_rows(cls))):
-            yield "\n".join(["| | |", "|---|---|", *calls, ""])
+        if not isinstance(export, type) or name in CONSTRUCTED:
+            yield f"```python\n{name}{_parameters(export)}\n```\n"
+        yield _prose(export) + "\n"
+        cls = NodeHarness if name == "node_harness" else export  # list the methods of its return value
+        rows = list(_method_rows(cls)) if isinstance(cls, type) else []
+        if rows:
+            yield "\n".join(["| | |", "|---|---|", *rows, ""])
 
 
 def _method_rows(cls: type) -> Iterator[str]:
@@ -242,27 +250,37 @@ def _method_rows(cls: type) -> Iterator[str]:
     For ``Simulation``, inherited methods are included, because the page does not document its base classes.
     """
     owners = inspect.getmro(cls) if cls is labkit.Simulation else (cls,)
-    for name in dict.fromkeys(name for owner in owners for name in vars(owner) if not name.startswith("_")):
+    names = dict.fromkeys(name for owner in owners for name in vars(owner))
+    for name in names:
+        if name.startswith("_"):
+            continue
         member = getattr(cls, name)
-        function = getattr(member, "fget", member)
-        if callable(function) and function.__doc__:
-            given = "" if isinstance(member, property) else _parameters(member, without=("self",))
-            call = f"{cls.__name__}.{name}{given}" if inspect.ismethod(member) else f"{name}{given}"
-            yield f"| `{call}` | {_prose(function).splitlines()[0].replace('|', chr(92) + '|')} |"
+        function = getattr(member, "fget", member)  # a property is documented by its getter
+        if not (callable(function) and function.__doc__):
+            continue
+
+        usage = name
+        if not isinstance(member, property):
+            usage += _parameters(member, without=("self",))
+        if inspect.ismethod(member):  # a class method
+            usage = f"{cls.__name__}.{usage}"
+        yield f"| `{usage}` | {_table_cell(_prose(function))} |"
 
 
 def _parameters(function: Any, without: tuple[str, ...] = ()) -> str:
     """Format a function's parameters: names and defaults, without type annotations."""
     signature = inspect.signature(function)
     parameters = signature.parameters.items()
-    given = [one.replace(annotation=one.empty) for name, one in parameters if name not in without]
-    text = str(signature.replace(parameters=given, return_annotation=signature.empty))
+    untyped = [
+        parameter.replace(annotation=parameter.empty) for name, parameter in parameters if name not in without
+    ]
+    text = str(signature.replace(parameters=untyped, return_annotation=signature.empty))
     text = re.sub(r"<class '(?:\w+\.)*(\w+)'>", r"\1", text)
     return re.sub(r"<function (\w+) at \w+>", r"\1", text)  # drop memory addresses, which vary between runs
 
 
-def _prose(thing: Any) -> str:
-    return _markdown(inspect.getdoc(thing) or "")
+def _prose(export: Any) -> str:
+    return _markdown(inspect.getdoc(export) or "")
 
 
 def _markdown(docstring: str) -> str:

@@ -26,7 +26,8 @@ def revisions_text(lab: CourseLab, declared: Mapping[str, Change]) -> str:
 
     Raises CourseError if a stub was edited and `declared` does not classify the edit.
     """
-    revisions, edited = read_revisions(lab.lab.folder), edited_exercises(lab)
+    revisions = read_revisions(lab.lab.folder)
+    edited = edited_exercises(lab)
     if missing := [exercise for exercise in edited if exercise not in declared]:
         advice = ADVICE.format(lab=lab.id, exercise=missing[0])
         raise CourseError(f"These exercises were edited since the last build: {' '.join(missing)}\n{advice}")
@@ -54,13 +55,15 @@ def declarations(labs: Sequence[CourseLab], stated: Sequence[tuple[str, Change]]
 
     Raises CourseError if an exercise was not edited in these labs, is named twice, or is given an empty note.
     """
-    edited = [exercise for lab in labs for exercise in edited_exercises(lab)] if stated else []
+    if not stated:
+        return {}
+
+    edited = [exercise for lab in labs for exercise in edited_exercises(lab)]
     declared: dict[str, Change] = {}
     for exercise, change in stated:
         if exercise not in edited:
-            raise CourseError(
-                f"{exercise!r} is not an edited exercise of these labs. Edited: {' '.join(edited) or 'none'}"
-            )
+            listed = " ".join(edited) or "none"
+            raise CourseError(f"{exercise!r} is not an edited exercise of these labs. Edited: {listed}")
         if exercise in declared:
             raise CourseError(f"Exercise {exercise} is named twice. Classify each edit only once.")
         if not all(note.strip() for note in change.notes):
@@ -74,7 +77,11 @@ def as_text(revisions: Mapping[str, Sequence[Revision]]) -> str:
     entries = []
     for exercise, (first, *later) in revisions.items():
         rows = [{"cell": first.cell, "definitions": first.definitions}]
-        rows += [{key: text for key, text in asdict(one).items() if text or key != "note"} for one in later]
+        for revision in later:
+            row = asdict(revision)
+            if not revision.note:
+                del row["note"]
+            rows.append(row)
         lines = ",\n".join(f"  {json.dumps(row, ensure_ascii=False)}" for row in rows)
         entries.append(f' "{exercise}": [\n{lines}\n ]')
     return "{\n" + ",\n".join(entries) + "\n}\n"

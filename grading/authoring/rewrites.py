@@ -4,6 +4,9 @@
 A rewrite sees the effects of one step after the handler has returned. It knows nothing about the program's
 design. Each docstring says why the rewrite keeps a correct program safe; a lab's ``variants.py`` applies it
 only where the lab's page allows it.
+
+An *effect* is a tuple that starts with its kind, such as ("send", destination, message), ("save", fields) or
+("set_timer", name, least microseconds, most microseconds). A *step* is one call of a node's handler.
 """
 
 from collections.abc import Callable, Iterator
@@ -34,12 +37,16 @@ class Messages:
         """Whether `effect` sends a selected message."""
         if effect[0] != "send":
             return False
-        name = type(effect[2]).__name__
-        return (
-            any(fnmatchcase(name, pattern) for pattern in self.names.split())
-            and not any(fnmatchcase(name, pattern) for pattern in self.excluding.split())
-            and (self.where is None or getattr(effect[2], self.where[0]) == self.where[1])
-        )
+        _, _, message = effect
+        name = type(message).__name__
+        if not any(fnmatchcase(name, pattern) for pattern in self.names.split()):
+            return False
+        if any(fnmatchcase(name, pattern) for pattern in self.excluding.split()):
+            return False
+        if self.where is None:
+            return True
+        field_name, value = self.where
+        return bool(getattr(message, field_name) == value)
 
 
 @dataclass(frozen=True)
@@ -59,7 +66,9 @@ class SendTwice(Rewrite):
 
     def apply(self, node: Node, source: str | None, effects: list[Effect]) -> Iterator[Effect]:
         for effect in effects:
-            yield from [effect] * (2 if self.messages.are_sent_by(effect) else 1)
+            if self.messages.are_sent_by(effect):
+                yield effect
+            yield effect
 
 
 @dataclass(frozen=True)
@@ -98,7 +107,8 @@ class SendLate(Rewrite):
             if is_selected:
                 # The random number keeps the timer from replacing that of an equal message.
                 name = (LATE_SEND, effect, _highest_terms(node), node.random.getrandbits(32))
-                yield "set_timer", name, round(self.delay_ms * 1000), round(self.delay_ms * 1000)
+                delay_us = round(self.delay_ms * 1000)
+                yield "set_timer", name, delay_us, delay_us
 
 
 @dataclass(frozen=True)
@@ -117,7 +127,8 @@ class RepeatPrevious(Rewrite):
             yield "send", source, previous.pop(source)
         for effect in effects:
             if effect[0] == "send" and self.messages.are_sent_by(effect):
-                previous[effect[1]] = effect[2]
+                _, destination, message = effect
+                previous[destination] = message
             yield effect
 
 
@@ -166,9 +177,13 @@ def _highest_terms(node: Node) -> tuple[int, int]:
 
 
 def _note_terms(node: Node, received: Any, sent: list[Any]) -> None:
+    """Update the node's ``_highest_terms`` with the messages of one step."""
     seen, adopted = _highest_terms(node)
-    for message in (one for one in (received, *sent) if hasattr(one, "term")):
-        name, seen = type(message).__name__, max(seen, message.term)
+    for message in (received, *sent):
+        if not hasattr(message, "term"):
+            continue
+        name = type(message).__name__
+        seen = max(seen, message.term)
         may_be_ignored = message is received and name == "RequestVote"
         if not (may_be_ignored or name.startswith("PreVote")):
             adopted = max(adopted, message.term)
@@ -183,18 +198,25 @@ def rewriting(handler: Callable[..., None], rewrites: tuple[Rewrite, ...]) -> Ca
         if "_is_in_handler" in vars(node):  # one handler calls another; the outer call rewrites the step
             handler(node, *arguments)
             return
+
+        # The handler is on_start(), on_timer(timer) or on_message(source, message).
+        timer = arguments[0] if len(arguments) == 1 else None
         source, message = arguments if len(arguments) == 2 else (None, None)
-        if len(arguments) == 1 and type(arguments[0]) is tuple and arguments[0][:1] == (LATE_SEND,):
-            _, send, terms, _ = arguments[0]
-            add_effects(node, [send] if terms == _highest_terms(node) else [])
+        if type(timer) is tuple and timer[:1] == (LATE_SEND,):
+            _, send, terms_when_postponed, _ = timer
+            if terms_when_postponed == _highest_terms(node):
+                add_effects(node, [send])
             return
+
         vars(node)["_is_in_handler"] = True
         try:
             handler(node, *arguments)
         finally:
             del vars(node)["_is_in_handler"]
+
         effects = take_effects(node)
-        _note_terms(node, message, [effect[2] for effect in effects if effect[0] == "send"])
+        sent_messages = [effect[2] for effect in effects if effect[0] == "send"]
+        _note_terms(node, message, sent_messages)
         for rewrite in rewrites:
             effects = list(rewrite.apply(node, source, effects))
         add_effects(node, effects)

@@ -3,6 +3,8 @@
 The kill matrix shows which checks reject ("kill") which wrong answers. The soak test runs the right answers
 under many seeds, to find checks that reject correct code. Both run in this process, without a sandbox,
 because the answers are the lab author's own.
+
+A check derives the seeds of its runs from a *base seed*, and the *budget* scales the number of those runs.
 """
 
 from __future__ import annotations
@@ -12,8 +14,9 @@ import time
 from collections.abc import Collection, Container, Iterator, Mapping
 from functools import lru_cache
 from hashlib import sha256
-from itertools import chain, islice
+from itertools import chain
 from pathlib import Path
+from typing import NamedTuple
 
 from grading.authoring.answers import Answer
 from grading.authoring.programs import is_project
@@ -23,6 +26,17 @@ from grading.content.course import CourseLab
 from labkit.judging.verdict import Check, Trial, Verdict, run_check, run_trial
 from labkit.loading.bundle import Bundle
 from labkit.nodes.program import LocalProgram
+
+LABEL_WIDTH = 50
+"""The width of the answers' names in the kill matrix."""
+
+
+class _SoakedAnswer(NamedTuple):
+    """A right answer, and the names of the checks that the soak test still runs on it."""
+
+    name: str
+    bundle: Bundle
+    check_names: set[str]
 
 
 def kills(
@@ -36,21 +50,22 @@ def kills(
     answers = _answers(lab, "wrong")
     if exercises:
         answers = [answer for answer in answers if set(answer.exercises) & set(exercises)]
-    return {
-        _row(answer): {
-            verdict.check.name: _failing_run(verdict)
-            for verdict in _verdicts(lab, answer.bundle(lab), "public", budget, _relevant_checks(lab, answer))
-            if verdict.rejects
-        }
-        for answer in answers
-    }
+
+    rows = {}
+    for answer in answers:
+        verdicts = _verdicts(lab, answer.bundle(lab), "public", budget, _relevant_checks(lab, answer))
+        rejections = (verdict for verdict in verdicts if verdict.rejects)
+        rows[_label(answer)] = {verdict.check.name: _failing_run(verdict) for verdict in rejections}
+    return rows
 
 
 def _failing_run(verdict: Verdict) -> int:
     """Return the 1-based number of the run in which the check failed, or 1 if it has no numbered runs."""
-    found = verdict.counterexample
-    number = str(found.seed).rpartition("/")[2] if found and "experiment" in found.setup else ""
-    return int(number) + 1 if number.isdigit() else 1
+    example = verdict.counterexample
+    if not example or "experiment" not in example.setup:
+        return 1
+    _, _, run_index = str(example.seed).rpartition("/")
+    return int(run_index) + 1 if run_index.isdigit() else 1
 
 
 def witnesses(
@@ -62,17 +77,25 @@ def witnesses(
     For any other check, the relevant wrong answers are run until one is rejected. `try_first` maps a check's
     name to the wrong answer to start with, which shortens the search.
     """
+    try_first = try_first or {}
     wrong = _answers(lab, "wrong")
-    found: dict[str, list[str]] = {_row(answer): [] for answer in wrong}
+    rejecting: dict[str, list[str]] = {_label(answer): [] for answer in wrong}
     relevant = [(answer, _relevant_checks(lab, answer)) for answer in wrong]
+
     for check in lab.checks:
-        named = [answer for answer in wrong if check.name in answer.rejecting]
-        seen = [answer for answer, names in relevant if check.name in names]
-        first = (try_first or {}).get(check.name)
-        seen.sort(key=lambda answer: _row(answer) != first)
-        for answer in named or islice((one for one in seen if _is_rejected(lab, one, check.name, budget)), 1):
-            found[_row(answer)].append(check.name)
-    return found
+        declared = [answer for answer in wrong if check.name in answer.rejecting]
+        for answer in declared:
+            rejecting[_label(answer)].append(check.name)
+        if declared:
+            continue
+
+        candidates = [answer for answer, names in relevant if check.name in names]
+        preferred = try_first.get(check.name)
+        for answer in sorted(candidates, key=lambda answer: _label(answer) != preferred):
+            if _is_rejected(lab, answer, check.name, budget):
+                rejecting[_label(answer)].append(check.name)
+                break
+    return rejecting
 
 
 def _is_rejected(lab: CourseLab, answer: Answer, name: str, budget: str) -> bool:
@@ -89,13 +112,17 @@ def _relevant_checks(lab: CourseLab, answer: Answer) -> set[str]:
     In a project (a lab that grades one whole program), only the checks of the answer's milestones are
     relevant.
     """
-    own = set(answer.exercises)
+    exercises = set(answer.exercises)
     if is_project(lab):
-        return {check.name for check in lab.checks if check.exercise in own}
-    return {c.name for c in lab.checks if c.name in answer.rejecting or own & lab.exercises_of(c.exercise)}
+        return {check.name for check in lab.checks if check.exercise in exercises}
+    return {
+        check.name
+        for check in lab.checks
+        if check.name in answer.rejecting or exercises & lab.exercises_of(check.exercise)
+    }
 
 
-def _row(answer: Answer) -> str:
+def _label(answer: Answer) -> str:
     return f"{answer.exercises[0]} {answer.name}"
 
 
@@ -122,10 +149,13 @@ def matrix(lab: CourseLab, rejected: Mapping[str, Collection[str]], exercises: C
 
 def _matrix_lines(checks: list[Check], rejected: Mapping[str, Collection[str]]) -> list[str]:
     lines = [f"{number:>3}  {check.exercise} {check.title}" for number, check in enumerate(checks, 1)]
-    lines += ["", " " * 52 + "".join(str(number % 10) for number in range(1, len(checks) + 1))]
+    last_digits = "".join(str(number % 10) for number in range(1, len(checks) + 1))
+    margin = " " * LABEL_WIDTH
+    lines += ["", f"{margin}  {last_digits}"]
     for answer, names in rejected.items():
         row = "".join("X" if check.name in names else "." for check in checks)
-        lines.append(f"{answer[:50]:<50}  {row}")
+        label = answer[:LABEL_WIDTH].ljust(LABEL_WIDTH)
+        lines.append(f"{label}  {row}")
     return lines
 
 
@@ -140,34 +170,45 @@ def soak(lab: CourseLab, seeds: int, budget: str = "soak") -> Iterator[str]:
     Progress up to the first failure is saved in ``build/soak/``. An interrupted test resumes unless the
     answers, budget, lab, data or kit have changed.
     """
-    programs = [("the reference solutions", lab.program(lab.submitted(), []), {c.name for c in lab.checks})]
-    programs += [(one.name, one.bundle(lab), _relevant_checks(lab, one)) for one in _answers(lab, "right")]
+    answers = _right_answers(lab)
     progress_file = lab.lab.root / "build" / "soak" / f"{lab.id}.json"
-    texts = [inputs_digest(lab), budget, *(bundle.digest for _, bundle, _ in programs)]
-    digest = sha256("".join(texts).encode()).hexdigest()
-    found = False
-    for seed in range(_last_completed_seed(progress_file, digest) + 1, seeds + 1):
-        name, bundle, asked = programs[seed % len(programs)]
-        for verdict in _verdicts(lab, bundle, f"soak {seed}", budget, asked):
-            if verdict.passed and not verdict.drawn:
-                asked.discard(verdict.check.name)
-            if not verdict.passed and (budget, verdict.status) != ("soak", "not exercised"):
-                found = True
-                yield f"seed {seed}, {name}: {verdict.check.title}: {verdict.status} {verdict.what}"
-        if not found:
+    inputs = [inputs_digest(lab), budget, *(answer.bundle.digest for answer in answers)]
+    digest = sha256("".join(inputs).encode()).hexdigest()
+    first_seed = _last_completed_seed(progress_file, digest) + 1
+
+    has_failed = False
+    for seed in range(first_seed, seeds + 1):
+        answer = answers[seed % len(answers)]
+        for verdict in _verdicts(lab, answer.bundle, f"soak {seed}", budget, answer.check_names):
+            if verdict.passed and not verdict.drawn:  # another seed would give the same verdict
+                answer.check_names.discard(verdict.check.name)
+            is_excused = budget == "soak" and verdict.status == "not exercised"
+            if not (verdict.passed or is_excused):
+                has_failed = True
+                yield f"seed {seed}, {answer.name}: {verdict.check.title}: {verdict.status} {verdict.what}"
+        if not has_failed:
             progress_file.parent.mkdir(parents=True, exist_ok=True)
             progress_file.write_text(json.dumps({"digest": digest, "done": seed}), encoding="utf-8")
 
 
+def _right_answers(lab: CourseLab) -> list[_SoakedAnswer]:
+    reference = lab.program(lab.submitted(), exercises=[])
+    answers = [_SoakedAnswer("the reference solutions", reference, {check.name for check in lab.checks})]
+    for answer in _answers(lab, "right"):
+        answers.append(_SoakedAnswer(answer.name, answer.bundle(lab), _relevant_checks(lab, answer)))
+    return answers
+
+
 def soaked(lab: CourseLab, seeds: int, budget: str) -> int:
     """Run ``soak``, print its failures and CPU time, and return the number of failures."""
-    start, found = time.process_time(), 0
+    start = time.process_time()
+    failures = 0
     for line in soak(lab, seeds, budget):
         print(line, flush=True)
-        found += 1
-    spent = time.process_time() - start
-    print(f"lab {lab.id}: base seeds 1 to {seeds}, {found} not passed, {spent:.0f} CPU s", flush=True)
-    return found
+        failures += 1
+    seconds = time.process_time() - start
+    print(f"lab {lab.id}: base seeds 1 to {seeds}, {failures} not passed, {seconds:.0f} CPU s", flush=True)
+    return failures
 
 
 def _answers(lab: CourseLab, name: str) -> list[Answer]:

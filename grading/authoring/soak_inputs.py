@@ -23,14 +23,14 @@ def inputs_digest(lab: CourseLab) -> str:
         *_files(lab.lab.root, "datasets/*/*.json"),
     ]
     hashes = [(path.name, sha256(path.read_bytes()).hexdigest()) for path in sorted(files)]
-    hashes += [(id, program.digest) for id, program in lab.bases]
+    hashes += [(lab_id, program.digest) for lab_id, program in lab.bases]
     return sha256(repr(hashes).encode()).hexdigest()
 
 
 def _files(folder: Path, pattern: str) -> list[Path]:
     """Return the matching files, except dotfiles and dot folders, such as editors' locks and checkpoints."""
-    return [
-        path
-        for path in folder.glob(pattern)
-        if not any(part.startswith(".") for part in path.relative_to(folder).parts)
-    ]
+    return [path for path in folder.glob(pattern) if not _is_hidden(path.relative_to(folder))]
+
+
+def _is_hidden(path: Path) -> bool:
+    return any(part.startswith(".") for part in path.parts)

@@ -1,4 +1,8 @@
-"""Read a lab's sample answers as ``Answer`` objects, from exercise functions or a project's programs."""
+"""Read a lab's sample answers as ``Answer`` objects, whichever way the lab stores them.
+
+A lab with exercises stores functions (see ``answers``). A *project*, whose answer is one whole program,
+stores correct programs (see ``programs``), and wrong answers as edits of them (see ``bugs``).
+"""
 
 from __future__ import annotations
 
@@ -25,8 +29,12 @@ def answers_in(lab: CourseLab, path: Path) -> list[Answer]:
     if not is_project(lab):
         return read_answers(lab, path)
     if declares_bugs(path):
-        return [_planted(lab, one) for one in bugs_in(path)]
-    return [ProgramAnswer(path.stem, tuple(milestones(lab)), "", (read_program(path),))]
+        return [_answer_with_bug(lab, bug) for bug in bugs_in(path)]
+    return [
+        ProgramAnswer(
+            path.stem, exercises=tuple(milestones(lab)), rejected_by="", sections=(read_program(path),)
+        )
+    ]
 
 
 def wrong_answers(lab: CourseLab) -> list[Answer]:
@@ -34,9 +42,15 @@ def wrong_answers(lab: CourseLab) -> list[Answer]:
     return [answer for path in lab.files("wrong") for answer in answers_in(lab, path)]
 
 
-def _planted(lab: CourseLab, one: Bug) -> Answer:
-    program = one.program(lab)
-    if not one.rejected_by:
-        raise one.error("rejected_by is missing; `python -m grading project bugs` finds the check to name")
-    name = f"[{one.design}] {one.misconception}"
-    return ProgramAnswer(name, (one.milestone,), one.rejected_by, (program,), frozenset([one.rejected_by]))
+def _answer_with_bug(lab: CourseLab, bug: Bug) -> Answer:
+    program = bug.program(lab)
+    if not bug.rejected_by:
+        raise bug.error("rejected_by is missing; `python -m grading project bugs` finds the check to name")
+    name = f"[{bug.design}] {bug.misconception}"
+    return ProgramAnswer(
+        name,
+        exercises=(bug.milestone,),
+        rejected_by=bug.rejected_by,
+        sections=(program,),
+        rejecting=frozenset([bug.rejected_by]),
+    )

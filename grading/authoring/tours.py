@@ -1,4 +1,8 @@
-"""Play a lab's guided tours in a terminal, or record them: ``python -m grading.authoring.tours 09``."""
+"""Play a lab's guided tours in a terminal, or record them: ``python -m grading.authoring.tours 09``.
+
+A *tour* runs a student's program on real processes, one narrated step at a time. If that is not possible, the
+notebook shows a recording of the reference solution instead.
+"""
 
 from __future__ import annotations
 
@@ -34,16 +38,16 @@ def tours_of(lab: CourseLab) -> list[Tour]:
     os.chdir(lab.lab.folder)
     sys.path.insert(0, str(lab.lab.folder))
     module = import_module(".".join(tours_file(lab).with_suffix("").parts))
-    return [one for one in vars(module).values() if isinstance(one, Tour)]
+    return [value for value in vars(module).values() if isinstance(value, Tour)]
 
 
 def program_of(lab: CourseLab, wrong: str = "") -> Bundle:
     """Return the reference solution, or the first wrong answer whose name contains `wrong`."""
     if wrong:
-        found = [answer for answer in wrong_answers(lab) if wrong in answer.name]
-        if not found:
+        matching = [answer for answer in wrong_answers(lab) if wrong in answer.name]
+        if not matching:
             raise CourseError(f"no wrong answer of lab {lab.id} has {wrong!r} in its name")
-        return found[0].bundle(lab)
+        return matching[0].bundle(lab)
     if is_project(lab):
         return bundle_of(lab, read_program(designs(lab)["reference"]))
     return lab.program(lab.submitted(), ())
@@ -67,7 +71,8 @@ async def play(
         raise CourseError(f"{tour.name} needs a monitor, or its recording would show the solution's state")
     live = LiveTour(tour, lambda: program)
     await live.play()
-    print(f"{tour.name}: {'passed' if live.passed else 'failed'}\n{live!r}\n", flush=True)
+    status = "passed" if live.passed else "failed"
+    print(f"{tour.name}: {status}\n{live!r}\n", flush=True)
     if pages:
         slides = RecordedTour(tour, live.snapshots, live.cluster, "This is a recording of your run.")
         pages.mkdir(parents=True, exist_ok=True)
@@ -77,8 +82,7 @@ async def play(
     return live.passed
 
 
-def main() -> int:
-    """Run the command, and return 0 if all tours passed."""
+def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m grading.authoring.tours", description=__doc__)
     parser.add_argument("lab", help="the lab's number")
     parser.add_argument("names", nargs="*", help="the tours to play (default: all)")
@@ -92,28 +96,40 @@ def main() -> int:
     choice.add_argument(
         "--wrong", default="", metavar="TEXT", help="run the wrong answer with TEXT in its name"
     )
-    given = parser.parse_args()
-    os.environ["LABKIT_CLUSTER"] = "ray" if given.ray else "subprocess"
-    pages = given.pages and given.pages.resolve()
-    lab = open_lab(given.lab)
-    tours, program = {tour.name: tour for tour in tours_of(lab)}, program_of(lab, given.wrong)
-    if unknown := [name for name in given.names if name not in tours]:
-        parser.error(f"lab {lab.id} has no tour {unknown[0]}; it has {', '.join(tours)}")
+    return parser
+
+
+def main() -> int:
+    """Run the command, and return 0 if all tours passed."""
+    parser = _parser()
+    arguments = parser.parse_args()
+    os.environ["LABKIT_CLUSTER"] = "ray" if arguments.ray else "subprocess"
+    pages = arguments.pages.resolve() if arguments.pages else None  # before tours_of changes the directory
+
+    lab = open_lab(arguments.lab)
+    tours = {tour.name: tour for tour in tours_of(lab)}
+    program = program_of(lab, arguments.wrong)
+    for name in arguments.names:
+        if name not in tours:
+            parser.error(f"lab {lab.id} has no tour {name}; it has {', '.join(tours)}")
+
     _ask_predictions(lab)
     for tour in tours.values():
-        tour.steps = [with_pause(step, given.pause) for step in tour.steps]
-    played = [
-        asyncio.run(play(lab, tours[name], program, record=given.record, pages=pages))
-        for name in given.names or tours
+        tour.steps = [with_pause(step, arguments.pause) for step in tour.steps]
+    passed = [
+        asyncio.run(play(lab, tours[name], program, record=arguments.record, pages=pages))
+        for name in arguments.names or tours
     ]
-    return int(not all(played))
+    return 0 if all(passed) else 1
 
 
 def _ask_predictions(lab: CourseLab) -> None:
     """Run the lab's prediction cells, so that a step that reveals an unknown key or option fails."""
     os.environ["LABKIT_STRICT"] = "1"
     for part in lab.parts:
-        for cell in (cell for cell in part.cells if cell.kind == "predict"):
+        for cell in part.cells:
+            if cell.kind != "predict":
+                continue
             with suppress(NameError):  # the question quotes a notebook variable
                 exec(cell.solved, {"predict": predict})
 

@@ -2,6 +2,8 @@
 
 A lab's ``variants.py`` lists the changes that its page allows, as ``ALLOWED = Allowed(...)``. A *variant* is
 a correct program with some of those changes. Its source text is a program that a student could hand in.
+The unchanged program is called its *design*. A *rewrite* changes what a node sends and saves (see
+``rewrites``). A *project* is a lab whose answer is one whole program, instead of separate exercises.
 """
 
 from __future__ import annotations
@@ -9,6 +11,7 @@ from __future__ import annotations
 import random
 import re
 import runpy
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -86,7 +89,8 @@ class Variants:
     """
 
     def __init__(self, lab: CourseLab) -> None:
-        self.lab, path = lab, lab.own / "variants.py"
+        self.lab = lab
+        path = lab.own / "variants.py"
         self.allowed: Allowed = runpy.run_path(str(path))["ALLOWED"] if path.exists() else Allowed()
         self._answers = {} if is_project(lab) else _right_answers(lab)
         self.designs = list(designs(lab) or self._answers)
@@ -104,16 +108,24 @@ class Variants:
 
     def drawn(self, design: str, seed: str) -> Variant:
         """Return a random combination of changes, which depends only on the design and the seed."""
-        generator, names = random.Random(f"{design}/{seed}"), self.fitting(design)
-        chosen = [name for name in generator.sample(names, len(names)) if generator.random() < 0.5]
-        by_group = {self.allowed.changes[name].group or name: name for name in chosen}
-        return Variant(design, tuple(name for name in names if name in by_group.values()))
+        generator = random.Random(f"{design}/{seed}")
+        names = self.fitting(design)
+        shuffled = generator.sample(names, len(names))
+
+        chosen_by_group = {}
+        for name in shuffled:
+            if generator.random() < 0.5:
+                group = self.allowed.changes[name].group or name
+                chosen_by_group[group] = name
+        return Variant(design, tuple(name for name in names if name in chosen_by_group.values()))
 
     def checks(self, variant: Variant) -> list[Check]:
         """Return the public and hidden checks that the variant's design can affect."""
         exercises = set(self._answers[variant.design].exercises if self._answers else ())
         checks = all_checks(self.lab)
-        return [one for one in checks if not exercises or exercises & self.lab.exercises_of(one.exercise)]
+        if not exercises:  # a project's program, or the reference solutions
+            return checks
+        return [check for check in checks if exercises & self.lab.exercises_of(check.exercise)]
 
     def tolerated(self, variant: Variant) -> tuple[str, ...]:
         """Return the names of the checks that may reject the variant. It must pass all others."""
@@ -166,8 +178,11 @@ class Variants:
 
 def _right_answers(lab: CourseLab) -> dict[str, Answer]:
     """Name each correct answer by its exercise and its position among that exercise's answers: "27.3-1"."""
-    found = {REFERENCE: Answer(REFERENCE, (), "", ())}
-    for answer in (one for path in lab.files("right") for one in answers_in(lab, path)):
-        earlier = sum(other.exercises[:1] == answer.exercises[:1] for other in found.values())
-        found[f"{answer.exercises[0]}-{earlier + 1}"] = answer
-    return found
+    answers = {REFERENCE: Answer(REFERENCE, exercises=(), rejected_by="", sections=())}
+    counts: Counter[str] = Counter()
+    for path in lab.files("right"):
+        for answer in answers_in(lab, path):
+            exercise = answer.exercises[0]
+            counts[exercise] += 1
+            answers[f"{exercise}-{counts[exercise]}"] = answer
+    return answers
