@@ -27,14 +27,19 @@ from labkit.loading.statements import answers_within, marked_exercise, parsed
 from labkit.notebook.course.merge_conflicts import first_marker
 
 OWN = "own"
+"""The kind of a cell that the learner added."""
 PROGRAM_KINDS = ("setup", "given", "ex", OWN)
-RELEASED_ID = re.compile(r"(setup|given|ex|check|hint|predict|run|cluster|chart|text)-(\d\d)-(\w+)")
+RELEASED_ID = re.compile(
+    r"(?P<kind>setup|given|ex|check|hint|predict|run|cluster|chart|text)-(?P<lab>\d\d)-(?P<rest>\w+)"
+)
 OUTCOME_SUFFIX = "_outcome"
 """A cell that reveals an experiment's outcome has the id of the experiment's cell, plus this suffix."""
 ANSWER = re.compile(
     r"""^[ \t]*(?:>>> |In \[\d+\]: )?@exercise\(\s*["'](\d{1,2}\.\d{1,2})["']""", re.MULTILINE
 )
+"""Matches ``@exercise("1.3"``, even after a pasted prompt, and captures the exercise id."""
 QUESTION = re.compile(r"""^[ \t]*(?:@exercise|check)\(\s*["'](\d{1,2})\.\w+["']""", re.MULTILINE)
+"""Matches ``@exercise("1.3"`` or ``check("1.3"``, and captures the lab's number."""
 NOTEBOOK_BYTES_MAX = 20_000_000
 HOW_TO_SHRINK = (
     "Clear its outputs, remove large pasted pictures, and save it. If it stays too large, it holds old "
@@ -61,8 +66,8 @@ def kind_of(cell_id: str) -> str:
     >>> kind_of("ex-01-3"), kind_of("run-01-ab12cd34"), kind_of("4b1f0a77")
     ('ex', 'run', 'own')
     """
-    found = RELEASED_ID.fullmatch(cell_id)
-    return found[1] if found else OWN
+    match = RELEASED_ID.fullmatch(cell_id)
+    return match["kind"] if match else OWN
 
 
 def exercise_of(cell_id: str) -> str | None:
@@ -71,10 +76,15 @@ def exercise_of(cell_id: str) -> str | None:
     >>> exercise_of("ex-01-3"), exercise_of("check-09-E"), exercise_of("run-01-ab12cd34")
     ('1.3', '9.E', None)
     """
-    found = RELEASED_ID.fullmatch(cell_id)
-    if found is None or found[1] not in ("ex", "check", "hint"):
+    match = RELEASED_ID.fullmatch(cell_id)
+    if match is None or match["kind"] not in ("ex", "check", "hint"):
         return None
-    return f"{int(found[2])}.{found[3]}"
+    return f"{int(match['lab'])}.{match['rest']}"
+
+
+def is_part(exercise: str) -> bool:
+    """Whether the id names a part, such as "9.E", and not an exercise or a project's milestone."""
+    return not exercise[-1].isdigit()
 
 
 def answered_in(source: str) -> list[str]:
@@ -88,17 +98,29 @@ def answered_in(source: str) -> list[str]:
 
 def written_in(cell: Cell) -> set[str]:
     """Return the ids of the exercises that a code cell answers with more than a stub."""
-    every = parsed(cell.source).every if cell.cell_type == "code" and "exercise" in cell.source else ()
-    return {marked_exercise(one) for use in every for one in answers_within(use) if not is_stub(one)}
+    if cell.cell_type != "code" or "exercise" not in cell.source:
+        return set()
+
+    written = set()
+    for statement in parsed(cell.source).every:
+        for answer in answers_within(statement):
+            if not is_stub(answer):
+                written.add(marked_exercise(answer))
+    return written
 
 
 def is_stub(answer: Definition) -> bool:
     """Whether an answer is still the stub that was handed out, which raises NotImplementedError."""
-    body = answer.body[bool(ast.get_docstring(answer)) :]
+    body = answer.body[1:] if ast.get_docstring(answer) else answer.body
     if isinstance(answer, ast.ClassDef):
         return all(isinstance(member, ast.FunctionDef) and is_stub(member) for member in body)
-    raised = body[0].exc if body and isinstance(body[0], ast.Raise) else None
-    return getattr(getattr(raised, "func", raised), "id", "") == "NotImplementedError"
+    if not body or not isinstance(body[0], ast.Raise):
+        return False
+
+    raised = body[0].exc
+    if isinstance(raised, ast.Call):
+        raised = raised.func
+    return isinstance(raised, ast.Name) and raised.id == "NotImplementedError"
 
 
 def is_in_program(cell: Cell) -> bool:
@@ -108,7 +130,9 @@ def is_in_program(cell: Cell) -> bool:
 
 def parameters(definition: Definition) -> list[str]:
     """Return a function's parameter names, or an empty list for a class."""
-    return [one.arg for one in definition.args.args] if isinstance(definition, ast.FunctionDef) else []
+    if not isinstance(definition, ast.FunctionDef):
+        return []
+    return [parameter.arg for parameter in definition.args.args]
 
 
 def lab_in(cells: Iterable[Cell]) -> str | None:
@@ -119,9 +143,11 @@ def lab_in(cells: Iterable[Cell]) -> str | None:
     """
     votes: Counter[str] = Counter()
     for cell in cells:
-        found = RELEASED_ID.fullmatch(cell.id)
-        votes.update([found[2]] if found else [lab.zfill(2) for lab in QUESTION.findall(cell.source)])
-    return votes.most_common(1)[0][0] if votes else None
+        if match := RELEASED_ID.fullmatch(cell.id):
+            votes[match["lab"]] += 1
+        else:
+            votes.update(number.zfill(2) for number in QUESTION.findall(cell.source))
+    return max(votes, key=lambda lab_id: votes[lab_id], default=None)
 
 
 def program_cells(cells: Iterable[Cell], released: Mapping[str, str] | None = None) -> list[Section]:
@@ -133,14 +159,21 @@ def program_cells(cells: Iterable[Cell], released: Mapping[str, str] | None = No
     """
     sections: list[Section] = []
     names: set[str] = set()
-    code = (cell for cell in cells if cell.cell_type == "code")
-    for number, cell in enumerate(code, 1):
-        kind = OWN if released is not None and cell.id not in released else kind_of(cell.id)
+    code_cells = (cell for cell in cells if cell.cell_type == "code")
+    for number, cell in enumerate(code_cells, 1):
+        kind = kind_of(cell.id)
+        source = cell.source
+        if released is not None:
+            if cell.id not in released:
+                kind = OWN
+            elif kind in ("setup", "given"):
+                source = released[cell.id]
         if kind not in PROGRAM_KINDS and not answered_in(cell.source):
             continue
-        source = released[cell.id] if released is not None and kind in ("setup", "given") else cell.source
+
         name = _section_name(kind, cell.id, number)
-        name = f"{name}, cell {number}" if name in names else name
+        if name in names:
+            name = f"{name}, cell {number}"
         names.add(name)
         sections.append(Section(name, source))
     return sections
@@ -168,19 +201,24 @@ def read_notebook(path: Path) -> list[Cell]:
 
 def cells_in(data: bytes, path: Path) -> list[Cell]:
     """Like ``read_notebook``, for the content `data` of the file `path`."""
-    raw = _parse(data, path)
-    cells = raw.get("cells") if isinstance(raw, dict) else None
-    if not isinstance(raw, dict) or raw.get("nbformat") != 4 or not isinstance(cells, list):
+    notebook = _parse(data, path)
+    is_version_4 = isinstance(notebook, dict) and notebook.get("nbformat") == 4
+    if not is_version_4 or not isinstance(notebook.get("cells"), list):
         raise NotANotebook(f"{path.name} is not a notebook in Jupyter format version 4.")
-    if not cells:
+    raw_cells = notebook["cells"]
+    if not raw_cells:
         raise NotANotebook(f"{path.name} has no cells.", "Hand in the notebook that you worked in.")
-    ids = [_text_at(cell, "id") for cell in cells]
+
+    with_ids = zip(raw_cells, _cell_ids(raw_cells), strict=True)
+    return [_cell(raw, cell_id, number, path) for number, (raw, cell_id) in enumerate(with_ids, 1)]
+
+
+def _cell_ids(raw_cells: list[Any]) -> list[str]:
+    ids = [_text_at(raw, "id") for raw in raw_cells]
+    if any(RELEASED_ID.fullmatch(cell_id) for cell_id in ids):
+        return ids
     # Some tools drop or regenerate cell ids on save. Recover the original ids from the cell metadata.
-    if not any(RELEASED_ID.fullmatch(id) for id in ids):
-        ids = [_id_in_metadata(cell) or id for cell, id in zip(cells, ids, strict=True)]
-    return [
-        _cell(cell, id, number, path) for number, (cell, id) in enumerate(zip(cells, ids, strict=True), 1)
-    ]
+    return [_id_in_metadata(raw) or _text_at(raw, "id") for raw in raw_cells]
 
 
 def _section_name(kind: str, cell_id: str, number: int) -> str:
@@ -212,17 +250,17 @@ def _parse(data: bytes, path: Path) -> Any:
                 f"{path.name} has an unresolved git merge conflict.",
                 "Resolve it in a text editor, or keep one version with git checkout --ours or --theirs.",
             ) from error
-        what = "it is not JSON" if data else "it is empty"
-        raise NotANotebook(f"{path.name} is not a notebook: {what}.") from error
+        reason = "it is not JSON" if data else "it is empty"
+        raise NotANotebook(f"{path.name} is not a notebook: {reason}.") from error
 
 
-def _cell(raw: Any, id: str, number: int, path: Path) -> Cell:
+def _cell(raw: Any, cell_id: str, number: int, path: Path) -> Cell:
     source = raw.get("source") if isinstance(raw, dict) else None
     if isinstance(source, list) and all(isinstance(line, str) for line in source):
         source = "".join(source)
     if not isinstance(source, str):
         raise NotANotebook(f"{path.name}, cell {number} has no source.")
-    return Cell(id, source, _text_at(raw, "cell_type"), tuple(_attachments(raw.get("attachments"))))
+    return Cell(cell_id, source, _text_at(raw, "cell_type"), tuple(_attachments(raw.get("attachments"))))
 
 
 def _attachments(raw: Any) -> Iterator[tuple[str, str]]:
@@ -231,7 +269,8 @@ def _attachments(raw: Any) -> Iterator[tuple[str, str]]:
     for name, formats in raw.items():
         if isinstance(formats, dict):
             data = formats.get("image/png") or formats.get("image/jpeg") or formats.get("image/jpg") or ""
-            yield name, "".join(map(str, data)) if isinstance(data, list) else str(data)
+            lines = data if isinstance(data, list) else [data]
+            yield name, "".join(map(str, lines))
 
 
 def _id_in_metadata(raw: Any) -> str:

@@ -18,7 +18,10 @@ from typing import NamedTuple
 from labkit.notebook.course.cells import Definition, exercise_of, kind_of, parameters
 
 SUFFIX = "-changes.md"
-KINDS = REWORDED, RELAXED, CHANGED = "reworded", "relaxed", "changed"
+REWORDED = "reworded"
+RELAXED = "relaxed"
+CHANGED = "changed"
+KINDS = (REWORDED, RELAXED, CHANGED)
 """The ways in which a course update can affect an exercise's requirements, least serious first."""
 EXPLANATIONS = {
     REWORDED: "Only the wording is new. The requirements are the same.",
@@ -31,7 +34,9 @@ class Change(NamedTuple):
     """How an exercise differs from the version that a learner solved."""
 
     kind: str
+    """One of ``KINDS``."""
     notes: tuple[str, ...] = ()
+    """Sentences that explain the change to the learner."""
 
 
 def changes_path(notebook: Path) -> Path:
@@ -46,24 +51,41 @@ def changes_text(
 
     `changes` classifies exercises by cell id. An exercise without an entry is classified as ``CHANGED``.
     """
-    sections = [
+    changes = changes or {}
+    paragraphs = [
         f"# Changes to {notebook}",
         "These cells changed in the course after you had edited them. Your notebook keeps your version; "
         "the current one is below. The checks test the current requirements. "
         "You can delete this page after reading it.",
     ]
-    for id, source in sources.items():
-        fence = "`" * max([3, *(len(run) + 1 for run in re.findall("`+", source))])
-        language = "markdown" if kind_of(id) == "text" else "python"
-        if kind_of(id) == "ex":
-            kind, notes = (changes or {}).get(id, Change(CHANGED))
-            sections.append(_heading(exercise_of(id) or "") + ("" if kind == CHANGED else f" ({kind})"))
-            if notes or kind != CHANGED:  # CHANGED without notes is the default, so omit its explanation
-                sections.append(" ".join([EXPLANATIONS[kind], *notes]))
+    for cell_id, source in sources.items():
+        cell_kind = kind_of(cell_id)
+        if cell_kind == "ex":
+            change = changes.get(cell_id, Change(CHANGED))
+            paragraphs += _describe_change(exercise_of(cell_id) or "", change)
         else:
-            sections.append(f"## Edited {kind_of(id)} cell")
-        sections.append(f"{fence}{language}\n{source}\n{fence}")
-    return "\n\n".join(sections) + "\n"
+            paragraphs.append(f"## Edited {cell_kind} cell")
+        language = "markdown" if cell_kind == "text" else "python"
+        paragraphs.append(_code_block(source, language))
+    return "\n\n".join(paragraphs) + "\n"
+
+
+def _describe_change(exercise: str, change: Change) -> list[str]:
+    """Return an exercise's heading and explanation. A heading without a suffix means ``CHANGED``."""
+    heading = _heading(exercise)
+    explanation = " ".join([EXPLANATIONS[change.kind], *change.notes])
+    if change.kind != CHANGED:
+        return [f"{heading} ({change.kind})", explanation]
+    if change.notes:
+        return [heading, explanation]
+    return [heading]  # CHANGED without notes is the default, so omit its explanation
+
+
+def _code_block(source: str, language: str) -> str:
+    """Return a Markdown code block whose fence is longer than any run of backticks in `source`."""
+    longest_run = max(map(len, re.findall("`+", source)), default=0)
+    fence = "`" * max(3, longest_run + 1)
+    return f"{fence}{language}\n{source}\n{fence}"
 
 
 def changed_requirements(lab_folder: Path, exercise: str) -> str:
@@ -97,8 +119,11 @@ def requirements_in(source: str) -> set[tuple[str, ...]]:
             body = ast.parse(source).body
     except (SyntaxError, ValueError, RecursionError, MemoryError):
         return set()
-    return {
-        (node.name, " ".join((ast.get_docstring(node) or "").split()), *parameters(node))
-        for node in body
-        if isinstance(node, Definition)
-    }
+
+    requirements: set[tuple[str, ...]] = set()
+    for node in body:
+        if isinstance(node, Definition):
+            docstring = ast.get_docstring(node) or ""
+            normalized = " ".join(docstring.split())
+            requirements.add((node.name, normalized, *parameters(node)))
+    return requirements

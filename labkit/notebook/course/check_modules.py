@@ -20,7 +20,7 @@ from labkit.loading.modules import fresh_module, program_builtins
 
 
 class Modules(dict[str, ModuleType]):
-    """Modules by name. A name in `moved` can be looked up too, but is not a key."""
+    """Modules by name. A former name, which `moved` maps to the current one, works too, but is not a key."""
 
     def __init__(self, moved: Mapping[str, str]) -> None:
         super().__init__()
@@ -41,7 +41,8 @@ class Importer:
     def __init__(
         self, files: Mapping[str, Path], known: Mapping[str, ModuleType], moved: Mapping[str, str]
     ) -> None:
-        self._files, self._moved = files, moved
+        self._files = files
+        self._moved = moved
         self._modules = {name: module for name, module in known.items() if name not in files}
         self._names = {*files, *known}
         self._import_other = program_builtins(known)["__import__"]
@@ -53,19 +54,24 @@ class Importer:
         return modules
 
     def _module(self, name: str) -> ModuleType:
+        """Return the module with this dotted name. Run its file, and those of its packages, on first use."""
         parent, _, attribute = name.rpartition(".")
         package = self._module(parent) if parent else None  # this may import `name`
         if name in self._modules:
             return self._modules[name]
         if name not in self._files:
             raise ModuleNotFoundError(f"No module named {name!r}", name=name)
-        path = self._files[name]
+
         # Register the module before running it, so that circular imports behave as they do in Python.
-        module = self._modules[name] = fresh_module(name.replace(".", "_"))
+        module = fresh_module(name.replace(".", "_"))
+        self._modules[name] = module
         if package is not None:
             setattr(package, attribute, module)
-        import_ = partial(self._import, name if path.stem == "__init__" else parent)
-        vars(module).update(__file__=str(path), __builtins__=vars(builtins) | {"__import__": import_})
+
+        path = self._files[name]
+        package_name = name if path.stem == "__init__" else parent
+        module_builtins = vars(builtins) | {"__import__": partial(self._import, package_name)}
+        vars(module).update(__file__=str(path), __builtins__=module_builtins)
         run_text(path.read_text(encoding="utf-8"), str(path), vars(module))
         return module
 
@@ -80,13 +86,18 @@ class Importer:
     ) -> Any:
         """Implement ``__import__`` for a file in `package`."""
         name = resolve_name("." * level + name, package)
-        if name not in self._names and self._moved.get(name) in self._names:
+        has_moved = name not in self._names and self._moved.get(name) in self._names
+        if has_moved:
             return self._module(self._moved[name])
-        top = name.partition(".")[0]
-        if top not in self._names:
+
+        top_level = name.partition(".")[0]
+        if top_level not in self._names:
             return self._import_other(name, globals, locals, fromlist)
+
         module = self._module(name)
-        for child in fromlist or ():
+        if not fromlist:  # ``import a.b`` binds the name ``a``
+            return self._module(top_level)
+        for child in fromlist:
             if f"{name}.{child}" in self._files:
                 self._module(f"{name}.{child}")
-        return module if fromlist else self._module(top)
+        return module

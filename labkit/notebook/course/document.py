@@ -1,4 +1,8 @@
-"""Read the text and figures that a marker gets. ``hand_in()`` and the grader share this, so they agree."""
+"""Read the text and figures that a marker gets. ``hand_in()`` and the grader share this, so they agree.
+
+A *marker* is the person who grades a student's written work, such as a design document. The marker sees only
+the pictures that are stored in the notebook, as attachments of a cell or as data URLs.
+"""
 
 from __future__ import annotations
 
@@ -18,26 +22,40 @@ NAME_CHARS_MAX = 100
 
 ATTACHMENT = "attachment:"
 DATA_URL = re.compile(
-    r"data:[\w/.+;=-]{0,80};base64,([a-z0-9+/=%\r\n]++(?=[)\"'>])|[a-z0-9+/=%]+)", re.IGNORECASE
+    r"data:[\w/.+;=-]{0,80};base64,"
+    r"([a-z0-9+/=%\r\n]++(?=[)\"'>])"  # the data may span lines if a bracket or a quote ends it
+    r"|[a-z0-9+/=%]+)",
+    re.IGNORECASE,
 )
 CODE_BLOCK = r"""
     ^[ \t]*+(?:(?:[-+*]|\d++[.)])[ \t]++)?  # a block may begin a list item
-    (?P<fence>`{3,}+(?![^\n]*`)|~{3,}+) (?s:.*?) (?:^[ \t]*+(?P=fence)|\Z)
+    (?P<fence>`{3,}+(?![^\n]*`)|~{3,}+)     # the opening fence
+    (?s:.*?)
+    (?:^[ \t]*+(?P=fence)|\Z)               # the closing fence, or the end of the text
 """
 IMAGE = re.compile(
     CODE_BLOCK
     + r"""
-    | (?<!`)(?P<ticks>`++).{1,1000}?(?P=ticks) | <!--(?s:.{0,2000}?)--> | \\.  # these hide an image too
+    | (?<!`)(?P<ticks>`++).{1,1000}?(?P=ticks)  # inline code
+    | <!--(?s:.{0,2000}?)-->                    # an HTML comment
+    | \\.                                       # an escaped character
+
+    # A Markdown image: ![alt](target), ![alt][label] or ![alt]
     | !\[(?P<alt>(?:\\.|[^\\\[\]]|\[[^\[\]]*+\])*)\]
       (?: \((?P<target>(?:[^()]|\([^()]*+\))*)\) | \[(?P<label>[^\[\]]*+)\] )?
+
+    # An HTML image: <img src="..."> or <svg>
     | <img\s(?:(?:"[^"]*+"|'[^']*+'|[^<>"'])*?\s)?  # a quoted attribute may contain < or >
       src\s*=\s*(?P<src>"[^"]*+"|'[^']*+'|[^\s<>]++)[^<>]*+>?
     | (?P<svg><svg\b[^<>]*+>)
     """,
     re.VERBOSE | re.MULTILINE | re.IGNORECASE,
 )
+"""Matches an image. It also consumes code, comments and escapes, so that markup inside them is skipped."""
 LINK_DEFINITION = re.compile(r"^ {0,3}\[([^\[\]]+)\]:\s*(\S.{0,500})", re.MULTILINE)
+"""Matches ``[label]: target``."""
 LINK_TITLE = re.compile(r"""\s(?:"[^"]*"|'[^']*')$""")
+"""Matches the quoted title that may follow a link's target."""
 
 
 class Figure(TypedDict):
@@ -52,6 +70,8 @@ class Figure(TypedDict):
 
 
 class _Reference(NamedTuple):
+    """The markup of an image: its offsets in the cell's text, its URL and its alternative text."""
+
     start: int
     end: int
     target: str
@@ -64,7 +84,7 @@ class Document:
     def __init__(self, cells: Iterable[Cell]) -> None:
         self.prose: list[str] = []
         self.figures: list[Figure] = []
-        self._chars_left = PROSE_CHARS_MAX
+        self._chars_left = PROSE_CHARS_MAX  # negative once the text has been cut
         self._bytes_left = FIGURES_BYTES_MAX
         for cell in cells:
             if without_links(cell.source) and self._chars_left >= 0:
@@ -129,9 +149,9 @@ def _with_data_urls_attached(cell: Cell) -> tuple[str, dict[str, str]]:
     """Return a cell's text and attachments. Data URLs become attachments, so they do not count as text."""
     attachments = dict(cell.attachments)
 
-    def attach(found: re.Match[str]) -> str:
+    def attach(match: re.Match[str]) -> str:
         name = f"data-url-{len(attachments) + 1}"
-        attachments[name] = unquote(found[1])
+        attachments[name] = unquote(match[1])
         return ATTACHMENT + name
 
     return DATA_URL.sub(attach, without_links(cell.source)), attachments
@@ -140,13 +160,13 @@ def _with_data_urls_attached(cell: Cell) -> tuple[str, dict[str, str]]:
 def _references(text: str) -> Iterator[_Reference]:
     """Yield the images in Markdown text, including those in HTML tags."""
     definitions = {label.casefold(): target for label, target in LINK_DEFINITION.findall(text)}
-    for found in IMAGE.finditer(text):
-        if found["svg"]:
-            yield _Reference(*found.span(), "data:image/svg+xml", "<svg>")
-        elif found["src"]:
-            yield _Reference(*found.span(), found["src"].strip("\"'"), "")
-        elif found["alt"] is not None:
-            label = found["label"] or found["alt"]
-            if link := found["target"] or definitions.get(label.casefold()):
+    for match in IMAGE.finditer(text):
+        if match["svg"]:
+            yield _Reference(*match.span(), "data:image/svg+xml", "<svg>")
+        elif match["src"]:
+            yield _Reference(*match.span(), match["src"].strip("\"'"), "")
+        elif match["alt"] is not None:
+            label = match["label"] or match["alt"]
+            if link := match["target"] or definitions.get(label.casefold()):
                 target = LINK_TITLE.sub("", link.strip()).strip("<> ")
-                yield _Reference(*found.span(), target, found["alt"])
+                yield _Reference(*match.span(), target, match["alt"])

@@ -39,9 +39,13 @@ def released_files(lab: Path) -> dict[str, list[str]]:
     """Map the files that ``labkit lab`` has copied to a lab's folder to the digests of their versions."""
     prefix = f"labs/{lab.name}/"
     try:
-        known = json.loads((lab.parent.parent / RECORD).read_bytes())["known"]
-        names = (name for name in known if name.startswith(prefix))
-        return {name.removeprefix(prefix): list(map(str, known[name].get("", ()))) for name in names}
+        record = json.loads((lab.parent.parent / RECORD).read_bytes())
+        files = {}
+        for name, versions in record["known"].items():
+            if name.startswith(prefix):
+                digests = versions.get("", ())  # the key "" stands for the whole file
+                files[name.removeprefix(prefix)] = [str(digest) for digest in digests]
+        return files
     except (OSError, ValueError, LookupError, TypeError, AttributeError):
         return {}
 
@@ -66,9 +70,13 @@ def uses_labkit(lab: Path) -> bool:
 def copies_in(parent: Path) -> list[Path]:
     """Return the subfolders of `parent` that ``labkit lab`` created and that the current user owns."""
     try:
-        found = {path.resolve() for path in parent.iterdir() if has_record(path)}
-        return sorted(
-            path for path in found if not hasattr(os, "getuid") or path.stat().st_uid == os.getuid()
-        )
+        copies = {path.resolve() for path in parent.iterdir() if has_record(path)}
+        return sorted(path for path in copies if _is_owned_by_user(path))
     except OSError:
         return []
+
+
+def _is_owned_by_user(path: Path) -> bool:
+    if not hasattr(os, "getuid"):  # Windows
+        return True
+    return path.stat().st_uid == os.getuid()

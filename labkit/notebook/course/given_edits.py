@@ -1,4 +1,7 @@
-"""Find a learner's edits of the given code. Local checks use them, but the grader has its own copy."""
+"""Find a learner's edits of the given code. Local checks use them, but the grader has its own copy.
+
+*Given* code is the code that a lab provides, in ``given*.py``. Reformatting it does not count as an edit.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +42,7 @@ def clone_warnings(lab: Lab) -> Iterator[str]:
     commit = _git(lab.folder, "merge-base", "HEAD", "@{upstream}").decode().strip() or "HEAD"
     for path in lab.files("given"):
         original = _git(lab.folder, "cat-file", "blob", f"{commit}:./{path.name}")
-        if original and _code(original) != _code(path.read_bytes()):
+        if original and _normalized(original) != _normalized(path.read_bytes()):
             yield EDITED.format(path.name, lab.remedy)
 
 
@@ -53,20 +56,29 @@ def _git(folder: Path, *arguments: str) -> bytes:
 
 def _is_edited(lab: Lab, path: Path) -> bool:
     """Compare a file with the installed one, and with the versions that its course folder has received."""
-    data = path.read_bytes().replace(b"\r\n", b"\n")
-    installed = [one.read_bytes() for one in installed_course().glob(f"labs/{lab.id}_*/{path.name}")]
-    if data in installed or _code(data) in map(_code, installed):
+    source = path.read_bytes().replace(b"\r\n", b"\n")
+    originals = [file.read_bytes() for file in installed_course().glob(f"labs/{lab.id}_*/{path.name}")]
+    if source in originals or _matches_any(source, originals):
         return False
-    if lab.is_standalone:
-        return bool(installed)
-    digests = released_files(lab.folder).get(path.name, ())
-    if not digests:  # as in a git clone, where other differences may come from another release
-        return _code(data, with_imports=False) in [_code(text, with_imports=False) for text in installed]
-    contents = (data, path.read_bytes())
-    return not any(hashlib.sha256(one).hexdigest().startswith(tuple(digests)) for one in contents)
+    if lab.is_standalone:  # outside a course folder, there is nothing else to compare it with
+        return bool(originals)
+
+    digests = tuple(released_files(lab.folder).get(path.name, ()))
+    if not digests:
+        # As in a Git clone. Only changed imports count, as other differences may come from another release.
+        return _matches_any(source, originals, with_imports=False)
+
+    line_ending_variants = (source, path.read_bytes())
+    return not any(hashlib.sha256(data).hexdigest().startswith(digests) for data in line_ending_variants)
 
 
-def _code(data: bytes, *, with_imports: bool = True) -> str:
+def _matches_any(source: bytes, originals: list[bytes], *, with_imports: bool = True) -> bool:
+    """Whether `source` is the same code as one of `originals`, apart from its formatting."""
+    code = _normalized(source, with_imports=with_imports)
+    return any(code == _normalized(original, with_imports=with_imports) for original in originals)
+
+
+def _normalized(data: bytes, *, with_imports: bool = True) -> str:
     """Return a form of Python source that a formatter or an import sorter does not change."""
     try:
         tree = ast.parse(data)
@@ -78,7 +90,10 @@ def _code(data: bytes, *, with_imports: bool = True) -> str:
         for _, block in ast.iter_fields(node):
             if isinstance(block, list):
                 block[:] = _with_sorted_imports(block)
-    return "".join(ast.dump(tree).replace("\\n", " ").split())  # a formatter may indent a docstring
+
+    # Remove all whitespace, because a formatter may indent a docstring.
+    dump = ast.dump(tree).replace("\\n", " ")
+    return "".join(dump.split())
 
 
 def _is_import(statement: ast.stmt) -> bool:

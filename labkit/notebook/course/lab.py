@@ -19,7 +19,6 @@ import types
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
-from itertools import chain
 from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Any
@@ -35,7 +34,8 @@ from labkit.notebook.course.folder import (
     released_files,
     uses_labkit,
 )
-from labkit.notebook.course.lab_files import CHECKS, checked_ids, files_of, module_name
+from labkit.notebook.course.lab_files import CHECKS, checked_ids, module_name
+from labkit.notebook.course.lab_files import files_of as files_of  # also importable from here
 from labkit.notebook.course.lab_files import ignored_checks as ignored_checks  # released here
 from labkit.notebook.course.merge_conflicts import first_marker
 from labkit.notebook.course.minimum_kit import too_old
@@ -71,9 +71,14 @@ class Lab:
         """
         self._require_kit()
         texts = {path.name: path.read_text(encoding="utf-8") for path in self.files("given")}
-        if conflicted := next(filter(lambda name: first_marker(texts[name]), texts), None):
-            raise CourseError(f"{self.folder / conflicted} has an unresolved git merge conflict. Resolve it.")
-        return texts.pop("given.py", "") + "".join(f"\f# {name}\n{text}" for name, text in texts.items())
+        for name, text in texts.items():
+            if first_marker(text):
+                raise CourseError(f"{self.folder / name} has an unresolved git merge conflict. Resolve it.")
+
+        source = texts.pop("given.py", "")
+        for name, text in texts.items():
+            source += f"\f# {name}\n{text}"  # a form feed and the name mark the start of a file
+        return source
 
     @property
     def is_standalone(self) -> bool:
@@ -105,7 +110,10 @@ class Lab:
         """
         if self.is_packaged:
             return folder_in_home()
-        root = (course_around(self.folder) or self.folder) if self.is_standalone else self.root
+
+        root = self.root
+        if self.is_standalone:
+            root = course_around(self.folder) or self.folder
         if not _can_write(root / ".labkit" / "answers"):
             return folder_in_home("-".join(root.resolve().parts[1:]))
         if root == self.folder:
@@ -139,9 +147,9 @@ class Lab:
 
     def files(self, name: str) -> list[Path]:
         """Return the lab's files of one kind: for "given", ``given.py``, ``given_b_log.py`` and so on."""
-        found = files_of(self.folder, name)
+        paths = files_of(self.folder, name)
         strays = self.stray_given_files() if name == "given" else []
-        return [path for path in found if path not in strays]
+        return [path for path in paths if path not in strays]
 
     def stray_given_files(self) -> list[Path]:
         """Return the files that are named like given code, but did not come with the lab. They are ignored.
@@ -149,34 +157,37 @@ class Lab:
         The list of the lab's files may be outdated, as when a newer lab was copied in by hand. So a file that
         ``given.py`` imports is kept.
         """
-        found = files_of(self.folder, "given")
-        released = self._released_names() if len(found) > 1 else set()
+        paths = files_of(self.folder, "given")
+        if len(paths) <= 1:
+            return []
+        released = self._released_names()
         if "given.py" not in released:
             return []
-        text = (
-            (self.folder / "given.py").read_text(encoding="utf-8")
-            if self.folder / "given.py" in found
-            else ""
-        )
-        return [one for one in found if one.name not in released and f"from {one.stem} import" not in text]
+
+        main_file = self.folder / "given.py"
+        main_source = main_file.read_text(encoding="utf-8") if main_file in paths else ""
+        unlisted = [path for path in paths if path.name not in released]
+        return [path for path in unlisted if f"from {path.stem} import" not in main_source]
 
     def _released_names(self) -> set[str]:
         """Return the names of the files that came with the lab, or an empty set if they are not known."""
         if not self.is_standalone:
             return set(released_files(self.folder))
+
+        # The installed lab is taken to be the same release if its given.py differs only in whitespace.
         with suppress(OSError):
-            for given in installed_course().glob(f"labs/{self.id}_*/given.py"):
-                if given.read_bytes().split() == (self.folder / "given.py").read_bytes().split():
-                    return set(os.listdir(given.parent))
+            for installed in installed_course().glob(f"labs/{self.id}_*/given.py"):
+                if installed.read_bytes().split() == (self.folder / "given.py").read_bytes().split():
+                    return set(os.listdir(installed.parent))
         return set()
 
     def questions(self) -> list[str]:
         """Return the ids that have public checks, such as "9.1" and "9.E", by parsing the check files."""
-        named: list[str] = []
+        ids: list[str] = []
         for path in self.files(CHECKS):
             with _reading_checks(path, self.remedy):
-                named += checked_ids(path.read_bytes())
-        return list(dict.fromkeys(named))
+                ids += checked_ids(path.read_bytes())
+        return list(dict.fromkeys(ids))
 
     def hints(self) -> Mapping[str, tuple[str, ...]]:
         """Map each exercise id to its hints. Withheld hints are replaced by placeholder text."""
@@ -187,12 +198,12 @@ class Lab:
         return list(self._hints_file().get(WITHHELD_KEY, ()))
 
     def _hints_file(self) -> dict[str, Any]:
-        return _by_exercise(self.folder / HINTS_FILE, list, f"delete it, then {self.remedy}")
+        return _read_exercise_table(self.folder / HINTS_FILE, list, f"delete it, then {self.remedy}")
 
     def released_answers(self) -> Mapping[str, str]:
         """The solutions that an instructor has released, by exercise."""
         remedy = "delete it, or ask your instructor for a new copy"
-        return _by_exercise(self.folder / "answers.json", str, remedy)
+        return _read_exercise_table(self.folder / "answers.json", str, remedy)
 
 
 @contextmanager
@@ -201,22 +212,24 @@ def _reading_checks(place: Path, remedy: str) -> Iterator[None]:
     try:
         yield
     except (SyntaxError, UnicodeError) as error:
-        file = place if place.is_file() else getattr(error, "filename", None) or place
-        what = f"line {error.lineno}: {error.msg}" if isinstance(error, SyntaxError) else "it is not UTF-8"
+        file = place
+        if not place.is_file():
+            file = getattr(error, "filename", None) or place
+        reason = f"line {error.lineno}: {error.msg}" if isinstance(error, SyntaxError) else "it is not UTF-8"
         raise CourseError(
-            f"{file} is damaged ({what}). Undo your change, or delete it and {remedy}."
+            f"{file} is damaged ({reason}). Undo your change, or delete it and {remedy}."
         ) from None
 
 
-def _by_exercise(path: Path, kind: type, remedy: str) -> dict[str, Any]:
+def _read_exercise_table(path: Path, kind: type, remedy: str) -> dict[str, Any]:
     """Read an optional JSON object with values of type `kind`. Raise CourseError if the file is corrupt."""
     try:
-        found = json.loads(path.read_bytes()) if path.exists() else {}
+        table = json.loads(path.read_bytes()) if path.exists() else {}
     except ValueError as error:
         raise CourseError(f"{path} is damaged ({error}); {remedy}") from None
-    if not (isinstance(found, dict) and all(isinstance(value, kind) for value in found.values())):
+    if not (isinstance(table, dict) and all(isinstance(value, kind) for value in table.values())):
         raise CourseError(f"{path} is damaged (its content has the wrong structure); {remedy}")
-    return found
+    return table
 
 
 def is_under_nbgrader() -> bool:
@@ -229,58 +242,95 @@ def is_strict() -> bool:
 
     This is the default under nbgrader and nbval, which treat a cell without an exception as a success.
     """
+    setting = os.environ.get("LABKIT_STRICT")
+    if setting is not None:
+        return setting == "1"
     # Detect nbval from pytest's test name, which works even if labkit's pytest plugin is not loaded.
     under_nbval = re.search(r"::Cell \d+ \(", os.environ.get("PYTEST_CURRENT_TEST", ""))
-    return os.environ.get("LABKIT_STRICT", str(int(is_under_nbgrader() or bool(under_nbval)))) == "1"
+    return is_under_nbgrader() or bool(under_nbval)
 
 
 def load_lab(id: str | int, root: Path | None = None) -> Lab:
-    """Load a lab by number, as in ``load_lab("01")``. Raises CourseError if there is no such lab."""
-    number = f"{int(id):02d}" if str(id).isdecimal() else str(id)
+    """Load a lab by number, as in ``load_lab("01")``. Raises CourseError if there is no such lab.
+
+    `root` is a course folder or a standalone lab. By default, the search starts in the working directory.
+    """
     if root is None:
-        # In strict mode, the working directory may be a submission, whose copy of the checks must not count.
-        here = None if is_strict() else lab_around(Path.cwd())
-        if here and here.is_standalone:
-            return load_lab(id, here.folder)
-        return (here and lab_containing(number, here.folder)) or load_lab(id, course_root())
+        return _load_nearby_lab(id)
+
+    number = _two_digits(id)
     if standalone := lab_at(root):
         if standalone.id == number:
             return standalone
         root = course_root(root, root.parent)  # the course may be beside it
-    found = [folder for folder in lab_folders(root) if folder.name.startswith(f"{number}_")]
-    if not found:
-        have = ", ".join(folder.name for folder in lab_folders(root)) or "none"
-        raise CourseError(f"there is no lab {id!r} under {root / 'labs'}; available labs: {have}")
-    return Lab(number, found[0] if len(found) == 1 else max(found, key=_is_original))
+
+    folders = [folder for folder in lab_folders(root) if folder.name.startswith(f"{number}_")]
+    if not folders:
+        available = ", ".join(folder.name for folder in lab_folders(root)) or "none"
+        raise CourseError(f"there is no lab {id!r} under {root / 'labs'}; available labs: {available}")
+    if len(folders) == 1:
+        return Lab(number, folders[0])
+    return Lab(number, max(folders, key=_originality))
 
 
-def _is_original(folder: Path) -> tuple[bool, bool]:
+def _load_nearby_lab(lab_id: str | int) -> Lab:
+    """Load a lab from the folder around the working directory, or else from the nearest course."""
+    # In strict mode, the working directory may be a submission, whose copy of the checks must not count.
+    current = None if is_strict() else lab_around(Path.cwd())
+    if current:
+        if current.is_standalone:
+            return load_lab(lab_id, current.folder)
+        if lab := lab_containing(_two_digits(lab_id), current.folder):
+            return lab
+    return load_lab(lab_id, course_root())
+
+
+def _two_digits(lab_id: str | int) -> str:
+    return f"{int(lab_id):02d}" if str(lab_id).isdecimal() else str(lab_id)
+
+
+def _originality(folder: Path) -> tuple[bool, bool]:
     """Rank the folders that have a lab's number, since a learner may have added ``labs/01_backup``."""
-    root, installed = folder.parent.parent, installed_course()
-    namesakes = [root / "grading", *([] if root == installed else [installed / "labs"])]
-    has_released_name = bool(released_files(folder)) or any((one / folder.name).is_dir() for one in namesakes)
+    root = folder.parent.parent
+    installed = installed_course()
+    namesakes = [root / "grading" / folder.name]
+    if root != installed:
+        namesakes.append(installed / "labs" / folder.name)
+    has_released_name = bool(released_files(folder)) or any(path.is_dir() for path in namesakes)
     return uses_labkit(folder), has_released_name
 
 
 def lab_at(folder: Path) -> Lab | None:
     """Return the lab whose given code and checks are in `folder`, whatever its name, or None."""
-    in_course = Lab(folder.name[:2], folder)
-    if in_course.id.isdecimal() and not in_course.is_standalone:
-        return in_course if uses_labkit(folder) or released_files(folder) else None
+    lab = Lab(folder.name[:2], folder)
+    if not lab.id.isdecimal() or lab.is_standalone:
+        return _standalone_lab_at(folder)
+    return lab if uses_labkit(folder) or released_files(folder) else None
+
+
+def _standalone_lab_at(folder: Path) -> Lab | None:
+    """Recognize a lab by its files, and take its number from the id of its first check."""
     if not (os.path.isfile(folder / "given.py") and uses_labkit(folder)):
         return None
-    number = next(iter(in_course.questions()), "").partition(".")[0]
+    questions = Lab(folder.name[:2], folder).questions()
+    number = questions[0].partition(".")[0] if questions else ""
     if not number.isdecimal():
         return None
+
     lab = Lab(number.zfill(2), folder)
     is_project = any(installed_course().glob(f"labs/{lab.id}_*/{PROJECT_FILE}"))
-    return None if is_project and not (folder / PROJECT_FILE).exists() else lab
+    if is_project and not (folder / PROJECT_FILE).exists():
+        return None
+    return lab
 
 
 def lab_around(path: Path) -> Lab | None:
     """Return the lab whose folder is or contains `path`."""
     path = path.resolve()
-    return next(filter(None, map(lab_at, (path, *path.parents))), None)
+    for folder in (path, *path.parents):
+        if lab := lab_at(folder):
+            return lab
+    return None
 
 
 def lab_containing(id: str, path: Path) -> Lab | None:
@@ -293,16 +343,18 @@ def lab_containing(id: str, path: Path) -> Lab | None:
 
 def current_lab_id() -> str:
     """Return the number of the lab in the working directory, from its files or else its name, or ""."""
-    lab, named = lab_around(Path.cwd()), re.match(r"\d\d(?!\d)", Path.cwd().name)
-    return lab.id if lab else named[0] if named else ""
+    if lab := lab_around(Path.cwd()):
+        return lab.id
+    leading_number = re.match(r"\d\d(?!\d)", Path.cwd().name)
+    return leading_number[0] if leading_number else ""
 
 
 def lab_of(exercise: str, root: Path | None = None) -> Lab:
     """Return the lab that an id such as "9.1" or "9.E" belongs to."""
-    found = re.fullmatch(r"(\d{1,2})\.\w+", exercise) if isinstance(exercise, str) else None
-    if not found:
+    match = re.fullmatch(r"(\d{1,2})\.\w+", exercise) if isinstance(exercise, str) else None
+    if not match:
         raise CourseError(f'{exercise!r} is not an exercise number; pass a string such as "1.3"')
-    return load_lab(found[1], root)
+    return load_lab(match[1], root)
 
 
 def course_root(*places: Path) -> Path:
@@ -311,14 +363,17 @@ def course_root(*places: Path) -> Path:
     Search near `places` first, then near the working directory. If no course is found, use the copy that
     comes with the kit.
     """
-    found = course_around(*places, Path.cwd())
-    if found is None and len(copies := copies_in(Path.cwd())) == 1:
-        found = copies[0]
-    if found is None:
-        found = PACKED if lab_folders(PACKED) else next(filter(is_course, [PACKED.parents[1]]), None)
-    if found is None:
-        raise CourseError("no course was found: change to the folder that contains labs/, or set LABKIT_ROOT")
-    return found
+    if nearby := course_around(*places, Path.cwd()):
+        return nearby
+    copies = copies_in(Path.cwd())
+    if len(copies) == 1:
+        return copies[0]
+    if lab_folders(PACKED):
+        return PACKED
+    checkout = PACKED.parents[1]
+    if is_course(checkout):
+        return checkout
+    raise CourseError("no course was found: change to the folder that contains labs/, or set LABKIT_ROOT")
 
 
 def installed_course() -> Path:
@@ -343,8 +398,11 @@ def course_around(*places: Path) -> Path | None:
     """
     if "LABKIT_ROOT" in os.environ:
         return Path(os.environ["LABKIT_ROOT"])
-    near = ([place, *place.parents, place / COURSE] for place in map(Path.resolve, places))
-    return next(filter(is_course, chain.from_iterable(near)), None)
+    for place in map(Path.resolve, places):
+        for folder in (place, *place.parents, place / COURSE):
+            if is_course(folder):
+                return folder
+    return None
 
 
 def renamed_course(parent: Path) -> Path | None:
@@ -388,18 +446,21 @@ def load_modules(
     Each file can import `given`, the `known` modules and the other files. `moved` maps the former names of
     these modules to their current ones.
     """
-    before = dict(known or {}) | ({"given": given} if given is not None else {})
-    return Importer({module_name(path): path for path in paths}, before, moved or {}).load()
+    importable = dict(known or {})
+    if given is not None:
+        importable["given"] = given
+    files = {module_name(path): path for path in paths}
+    return Importer(files, importable, moved or {}).load()
 
 
 def checks_in(modules: Iterable[types.ModuleType]) -> list[Check]:
     """Return the checks that these modules define, in order, excluding imported ones."""
-    return [
-        value
-        for module in modules
-        for value in vars(module).values()
-        if isinstance(value, Check) and value.function.__module__ == module.__name__
-    ]
+    checks = []
+    for module in modules:
+        for value in vars(module).values():
+            if isinstance(value, Check) and value.function.__module__ == module.__name__:
+                checks.append(value)
+    return checks
 
 
 is_marked = is_under_nbgrader  # the released name

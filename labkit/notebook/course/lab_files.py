@@ -1,4 +1,8 @@
-"""Find the files of one kind in a lab's folder, such as its given code or its checks. Nothing is run."""
+"""Find the files of one kind in a lab's folder, such as its given code or its checks. Nothing is run.
+
+*Given* code is the code that a lab provides to learners. A lab with several notebooks labels them with a
+letter and a topic, such as ``b_log``.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +18,8 @@ CHECKS = "checks"
 OTHER_WORD = re.compile(r"checks[^\W\d_]")
 """Matches a name such as ``checksum``, in which a letter follows "checks"."""
 DECLARATION = re.compile(rb"(?m)^[ \t]*@checks\(")
+_DUPLICATE_NAME = re.compile(r"(?P<original>\w+)(?: \(.*\)| \d+| copy(?: \d+)?| - .+|-Copy\d+)")
+"""Matches "given (1)", "given 2", "given copy", "given - Copy" and "given-Copy1"."""
 
 
 def files_of(folder: Path, name: str) -> list[Path]:
@@ -24,16 +30,16 @@ def files_of(folder: Path, name: str) -> list[Path]:
     Duplicates that a file manager or JupyterLab made are left out, because they would override the original.
     """
     if name == CHECKS and _is_package(folder / name):
-        found = _files_in_package(folder / name)
+        paths = _files_in_package(folder / name)
     else:
-        found = [*_flat_files(folder, name), *folder.glob(f"[a-z]_*/{name}.py")]
-    return sorted(path for path in found if not _is_duplicate(path))
+        paths = [*_flat_files(folder, name), *folder.glob(f"[a-z]_*/{name}.py")]
+    return sorted(path for path in paths if not _is_duplicate(path))
 
 
 def notebooks_of(id: str, folder: Path) -> list[Path]:
     """Return the notebooks in the folder of lab `id`. Originals precede copies, which have longer names."""
-    found = folder.glob("[!.]*.ipynb")
-    return sorted(found, key=lambda path: (not path.name.startswith(id), len(path.name), path.name))
+    paths = folder.glob("[!.]*.ipynb")
+    return sorted(paths, key=lambda path: (not path.name.startswith(id), len(path.name), path.name))
 
 
 def ignored_checks(folder: Path) -> list[Path]:
@@ -43,12 +49,12 @@ def ignored_checks(folder: Path) -> list[Path]:
 
 def _flat_files(folder: Path, name: str) -> list[Path]:
     """Return the files ``NAME*.py``, except unrelated ones such as a student's ``checksum.py``."""
-    found = list(folder.glob(f"{name}*.py"))
+    paths = list(folder.glob(f"{name}*.py"))
     if name == "given":
-        return [path for path in found if is_given(path.stem)]
+        return [path for path in paths if is_given(path.stem)]
     if name == CHECKS:
-        return [path for path in found if not OTHER_WORD.match(path.stem) or _declares_checks(path)]
-    return found
+        return [path for path in paths if not OTHER_WORD.match(path.stem) or _declares_checks(path)]
+    return paths
 
 
 def is_checks(module: str) -> bool:
@@ -69,17 +75,17 @@ def _is_package(folder: Path) -> bool:
 
 def _files_in_package(package: Path) -> list[Path]:
     """Return the Python files of a package and its subpackages, except hidden files such as ``._a.py``."""
-    found = list(package.glob("[!.]*.py"))
+    paths = list(package.glob("[!.]*.py"))
     for folder in package.iterdir():
         if folder.name.isidentifier() and _is_package(folder):
-            found += _files_in_package(folder)
-    return found
+            paths += _files_in_package(folder)
+    return paths
 
 
 def _is_duplicate(path: Path) -> bool:
     """Whether the file has a name like ``given (1).py`` or ``given-Copy1.py``, next to ``given.py``."""
-    found = re.fullmatch(r"(\w+)(?: \(.*\)| \d+| copy(?: \d+)?| - .+|-Copy\d+)", path.stem)
-    return found is not None and path.with_stem(found[1]).exists()
+    match = _DUPLICATE_NAME.fullmatch(path.stem)
+    return match is not None and path.with_stem(match["original"]).exists()
 
 
 def module_name(path: Path) -> str:
@@ -91,13 +97,17 @@ def module_name(path: Path) -> str:
     if CHECKS in packages:
         outermost_first = reversed(packages[: packages.index(CHECKS) + 1])
         return ".".join([*outermost_first, path.stem]).removesuffix(".__init__")
-    part = path.parent.name
-    return f"{path.stem}_{part}" if re.match("[b-z]_", part) else path.stem
+
+    is_for_later_notebook = re.match("[b-z]_", path.parent.name)
+    return f"{path.stem}_{path.parent.name}" if is_for_later_notebook else path.stem
 
 
 @lru_cache(maxsize=512)
 def checked_ids(source: bytes) -> tuple[str, ...]:
     """Return the exercise or part id of each ``@checks(...)`` decorator in a file."""
-    calls = [node for node in ast.walk(ast.parse(source.decode())) if isinstance(node, ast.Call)]
-    marks = [c.args for c in calls if isinstance(c.func, ast.Name) and c.func.id == "checks" and c.args]
-    return tuple(str(first.value) for first, *_ in marks if isinstance(first, ast.Constant))
+    ids = []
+    for node in ast.walk(ast.parse(source.decode())):
+        match node:
+            case ast.Call(func=ast.Name(id="checks"), args=[ast.Constant(value=exercise), *_]):
+                ids.append(str(exercise))
+    return tuple(ids)

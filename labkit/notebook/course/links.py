@@ -15,7 +15,9 @@ LINKS = re.compile(
     rf"(?:{re.escape(MAP_LINK)}|{re.escape(HOME_LINK)})"
     rf"(?:{SEPARATOR}\[(?:Notes|← Previous|Next)[^\[\]\n]*\]\([\w./-]+\))*"
 )
+"""Matches the home link, and any links after it to the notes and to the previous and next notebooks."""
 LINKS_ID = re.compile(r"text-\d\d-links_\w+")
+"""Matches the id of a cell with navigation links."""
 
 
 def without_links(text: str) -> str:

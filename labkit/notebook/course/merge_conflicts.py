@@ -5,14 +5,18 @@ from __future__ import annotations
 import re
 
 MARKER = re.compile(r"^(<{7}|\|{7}|={7}|>{7})(?: [^\n]*|\r)?(?:\n|\Z)", re.MULTILINE)
-START, MIDDLE, END = "<" * 7, "=" * 7, ">" * 7
-"""The markers before the first version, before the second version, and after both."""
+"""Matches a whole marker line, and captures the marker without its label."""
+START = "<" * 7  # before the first version
+MIDDLE = "=" * 7  # before the second version
+END = ">" * 7  # after both
 
 
 def first_marker(text: str) -> int:
     """Return the number of the line on which the first conflict begins, or 0 if there is none."""
-    start = next((found for found in MARKER.finditer(text) if found[1] == START), None)
-    return text.count("\n", 0, start.start()) + 1 if start else 0
+    for match in MARKER.finditer(text):
+        if match[1] == START:
+            return text.count("\n", 0, match.start()) + 1
+    return 0
 
 
 def versions(text: str) -> tuple[str, str]:
@@ -20,10 +24,14 @@ def versions(text: str) -> tuple[str, str]:
 
     Either may be the user's own, since ``git rebase`` and ``git stash pop`` put theirs second.
     """
-    before, *rest = MARKER.split(text)
-    pieces = list(zip(rest[::2], rest[1::2], strict=True))
-    first, second = (
-        before + "".join(piece for marker, piece in pieces if marker in (side, END))
-        for side in (START, MIDDLE)
-    )
-    return first, second
+    return _version_after(START, text), _version_after(MIDDLE, text)
+
+
+def _version_after(opening_marker: str, text: str) -> str:
+    """Resolve every conflict in favour of the version that follows `opening_marker`."""
+    beginning, *rest = MARKER.split(text)  # `rest` alternates between a marker and the text after it
+    pieces = [beginning]
+    for marker, piece in zip(rest[::2], rest[1::2], strict=True):
+        if marker in (opening_marker, END):
+            pieces.append(piece)
+    return "".join(pieces)

@@ -1,4 +1,7 @@
-"""Read the oldest kit that a copy of the course declares that it needs, and compare it with this kit."""
+"""Read the oldest kit that a copy of the course declares that it needs, and compare it with this kit.
+
+The *kit* is the labkit package. A student may receive newer labs without having upgraded it.
+"""
 
 from __future__ import annotations
 
@@ -33,8 +36,10 @@ def minimum_kit(course: Path, lab: str = "") -> str:
         declared = tomllib.loads(path.read_text(encoding="utf-8-sig"))
     except (OSError, ValueError, RecursionError) as error:
         raise ValueError(f"{path} is damaged or unreadable ({error}).") from error
+
     labs = [lab] if lab else [folder.name[:2] for folder in lab_folders(course)]
-    versions = [str(declared.get(ALL_LABS)), *(str(declared[id]) for id in labs if id in declared)]
+    versions = [str(declared.get(ALL_LABS))]
+    versions += [str(declared[lab_id]) for lab_id in labs if lab_id in declared]
     if not all(map(VERSION.fullmatch, versions)):
         raise ValueError(f'{path} is damaged: expected lines of the form {ALL_LABS} = "YYYY.MM.DD.HHMM".')
     return max(versions)

@@ -17,6 +17,13 @@ JPEG_FRAMES = (0xC0, 0xC1, 0xC2)
 DAMAGED = "its data is damaged"
 WRONG_FORMAT = "it is neither a PNG nor a JPEG"
 
+_PNG_CHUNK_HEADER = struct.Struct(">I4s")  # the length of the content, and the chunk's kind
+_PNG_CHECKSUM = struct.Struct(">I")
+_PNG_DIMENSIONS = struct.Struct(">II")  # width and height, at the start of the first chunk
+_JPEG_MARKER_BYTES = 2
+_JPEG_SEGMENT_HEADER = struct.Struct(">xBH")  # 0xFF (skipped), the marker, and the length after the marker
+_JPEG_DIMENSIONS = struct.Struct(">xHH")  # a frame's precision (skipped), height and width
+
 
 class Picture(NamedTuple):
     """A well-formed PNG or JPEG file."""
@@ -40,6 +47,7 @@ def decode_picture(encoded: str) -> Picture:
         raise ValueError(WRONG_FORMAT)
     if len(data) > PICTURE_BYTES_MAX:
         raise ValueError(f"it has {len(data):,} bytes, and the limit is {PICTURE_BYTES_MAX:,}")
+
     is_png = data.startswith(PNG_START)
     try:
         pixels = _png_pixels(data) if is_png else _jpeg_pixels(data)
@@ -56,28 +64,30 @@ def _png_pixels(data: bytes) -> int:
     """Return the number of pixels, or 0 if a chunk is missing or has a wrong checksum."""
     offset = len(PNG_START)
     kinds: list[bytes] = []
-    while kinds[-1:] != [b"IEND"]:
-        length, kind = struct.unpack_from(">I4s", data, offset)
-        end = offset + 8 + length
-        (checksum,) = struct.unpack_from(">I", data, end)
-        if checksum != zlib.crc32(data[offset + 4 : end]):
+    while not kinds or kinds[-1] != b"IEND":
+        length, kind = _PNG_CHUNK_HEADER.unpack_from(data, offset)
+        start = offset + _PNG_CHUNK_HEADER.size
+        end = start + length
+        (checksum,) = _PNG_CHECKSUM.unpack_from(data, end)
+        if checksum != zlib.crc32(kind + data[start:end]):
             return 0
         kinds.append(kind)
-        offset = end + 4
+        offset = end + _PNG_CHECKSUM.size
+
     if kinds[0] != b"IHDR" or b"IDAT" not in kinds:
         return 0
-    width, height = struct.unpack_from(">II", data, len(PNG_START) + 8)
+    width, height = _PNG_DIMENSIONS.unpack_from(data, len(PNG_START) + _PNG_CHUNK_HEADER.size)
     return int(width * height)
 
 
 def _jpeg_pixels(data: bytes) -> int:
     """Return the number of pixels, or 0 if the frame header or the end marker is missing."""
-    offset = 2
+    offset = _JPEG_MARKER_BYTES  # skip the start marker
     while data.startswith(b"\xff", offset):
-        marker, length = struct.unpack_from(">BH", data, offset + 1)
+        marker, length = _JPEG_SEGMENT_HEADER.unpack_from(data, offset)
         if marker in JPEG_FRAMES:
-            height, width = struct.unpack_from(">HH", data, offset + 5)
+            height, width = _JPEG_DIMENSIONS.unpack_from(data, offset + _JPEG_SEGMENT_HEADER.size)
             return int(width * height) if JPEG_END in data[offset:] else 0
         is_padding = marker == 0xFF
-        offset += 1 if is_padding else 2 + length
+        offset += 1 if is_padding else _JPEG_MARKER_BYTES + length
     return 0

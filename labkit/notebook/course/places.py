@@ -17,7 +17,9 @@ from labkit.notebook.course.lab import Lab
 from labkit.notebook.course.lab_files import CHECKS, notebooks_of
 
 DECLARATION = re.compile(rb"""\n[ \t]*(?:@|\w+ = )checks\(\s*["'](\d+)\.(\w+)["']""")
+"""Matches ``@checks("9.1"`` in a file of checks. Like the next two, it captures both halves of the id."""
 CELL_ID = re.compile(rb'"check-(\d\d)-(\w+)"')
+"""Matches the id of a check cell in a notebook's JSON."""
 CALL = re.compile(rb'check\(\\"(\d+)\.(\w+)\\"')
 """Matches a call of ``check`` in a notebook's JSON, where quotes are escaped."""
 
@@ -27,6 +29,7 @@ class Place(NamedTuple):
 
     path: Path
     offset: int = 0
+    """The position in the file, in bytes."""
 
 
 def places_of(lab: Lab, preferred: str = "") -> dict[str, Place]:
@@ -36,10 +39,10 @@ def places_of(lab: Lab, preferred: str = "") -> dict[str, Place]:
     """
     notebooks = sorted(notebooks_of(lab.id, lab.folder), key=lambda path: path.name != preferred)
     questions = _search(DECLARATION, lab.files(CHECKS))
-    found = _search(CELL_ID, notebooks)
-    if questions.keys() - found.keys():
-        found = _search(CALL, notebooks) | found
-    return _in_order({id: found.get(id, Place(lab.folder)) for id in questions})
+    places = _search(CELL_ID, notebooks)
+    if questions.keys() - places.keys():  # some editors replace cell ids
+        places = _search(CALL, notebooks) | places
+    return _in_order({question: places.get(question, Place(lab.folder)) for question in questions})
 
 
 def running_notebook() -> Path | None:
@@ -50,27 +53,36 @@ def running_notebook() -> Path | None:
 
 def _in_order(places: dict[str, Place]) -> dict[str, Place]:
     """Order the notebooks by their first exercise, since file names may have changed."""
-    first = {place.path: math.inf for place in places.values()}
-    for id, place in places.items():
-        number = id.partition(".")[2]
+    first_exercise = {place.path: math.inf for place in places.values()}
+    for question, place in places.items():
+        number = question.partition(".")[2]
         if number.isdecimal():
-            first[place.path] = min(first[place.path], int(number))
-    ordered = sorted(places, key=lambda id: (first[places[id].path], places[id]))
-    return {id: places[id] for id in ordered}
+            first_exercise[place.path] = min(first_exercise[place.path], int(number))
+
+    def position(question: str) -> tuple[float, Place]:
+        place = places[question]
+        return first_exercise[place.path], place
+
+    return {question: places[question] for question in sorted(places, key=position)}
 
 
 def _search(pattern: re.Pattern[bytes], paths: list[Path]) -> dict[str, Place]:
     """Return the first match for each id."""
-    found: dict[str, Place] = {}
+    places: dict[str, Place] = {}
     for path in paths:
         with suppress(OSError):  # skip unreadable files, such as an editor's dangling lock symlink
             status = path.stat()
-            for id, offset in _matches(pattern, path, (status.st_mtime_ns, status.st_size)):
-                found.setdefault(id, Place(path, offset))
-    return found
+            for question, offset in _matches(pattern, path, (status.st_mtime_ns, status.st_size)):
+                places.setdefault(question, Place(path, offset))
+    return places
 
 
 @lru_cache(maxsize=1024)
 def _matches(pattern: re.Pattern[bytes], path: Path, _version: tuple[int, int]) -> list[tuple[str, int]]:
-    matches = pattern.finditer(path.read_bytes())
-    return [(f"{int(match[1])}.{match[2].decode()}", match.start()) for match in matches]
+    """Return the question id and offset of each match. `_version` only invalidates the cache."""
+    matches = []
+    for match in pattern.finditer(path.read_bytes()):
+        lab_number, suffix = match.groups()
+        question = f"{int(lab_number)}.{suffix.decode()}"
+        matches.append((question, match.start()))
+    return matches

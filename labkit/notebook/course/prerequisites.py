@@ -22,8 +22,11 @@ class Listing:
     summary: str = ""
     group: str = "elective"
     requires: list[str] = field(default_factory=list)
+    """The prerequisites, each a lab id such as "04", or alternatives such as "04 or 05"."""
     notebooks: list[str] = field(default_factory=list)
+    """A label for each notebook, in order."""
     moved: dict[str, str] = field(default_factory=dict)
+    """Maps the former names of the lab's modules to their current ones."""
 
     @property
     def choices(self) -> list[list[str]]:
@@ -32,7 +35,7 @@ class Listing:
 
     def is_ready(self, done: Collection[str]) -> bool:
         """Whether the labs in `done` satisfy every prerequisite."""
-        return all(any(id in done for id in choice) for choice in self.choices)
+        return all(set(alternatives).intersection(done) for alternatives in self.choices)
 
 
 def read_listing(folder: Path) -> Listing:
@@ -42,7 +45,8 @@ def read_listing(folder: Path) -> Listing:
         listing = Listing(**tomllib.loads(path.read_text(encoding="utf-8-sig")))
         _validate(listing)
     except FileNotFoundError:
-        return Listing(folder.name[3:].replace("_", " ").capitalize())
+        topic = folder.name[len("NN_") :]
+        return Listing(title=topic.replace("_", " ").capitalize())
     except (OSError, TypeError, ValueError) as error:
         raise CourseError(
             f"{path} is invalid ({error}); correct it, or delete it and run labkit lab"
@@ -55,31 +59,37 @@ def read_listings(folders: Mapping[str, Path]) -> dict[str, Listing]:
 
     Old copies of the course have no ``lab.toml`` files. In that case, each lab requires the previous lab.
     """
-    listings = {id: read_listing(folder) for id, folder in folders.items()}
+    listings = {lab_id: read_listing(folder) for lab_id, folder in folders.items()}
     if not any((folder / LISTING_FILE).exists() for folder in folders.values()):
-        listings |= {id: replace(listings[id], requires=[before]) for before, id in pairwise(sorted(folders))}
+        for previous, lab_id in pairwise(sorted(folders)):
+            listings[lab_id] = replace(listings[lab_id], requires=[previous])
     return listings
 
 
 def _validate(listing: Listing) -> None:
     if listing.group not in GROUPS:
         raise ValueError(f"group must be one of {', '.join(GROUPS)}")
-    if not (isinstance(listing.title, str) and isinstance(listing.summary, str)):
+    if not _are_strings([listing.title, listing.summary]):
         raise ValueError("title and summary must be strings")
     for values in (listing.requires, listing.notebooks):
-        if not (isinstance(values, list) and all(isinstance(value, str) for value in values)):
+        if not (isinstance(values, list) and _are_strings(values)):
             raise ValueError('requires and notebooks must be lists of strings, such as ["04"]')
-    if not (isinstance(listing.moved, dict) and all(isinstance(new, str) for new in listing.moved.values())):
+    if not (isinstance(listing.moved, dict) and _are_strings(listing.moved.values())):
         raise ValueError('moved must be a table of strings, such as checks_driver = "checks.driver"')
+
+
+def _are_strings(values: Iterable[object]) -> bool:
+    return all(isinstance(value, str) for value in values)
 
 
 def ancestors(listings: Mapping[str, Listing], labs: Iterable[str]) -> set[str]:
     """Return the transitive prerequisites of `labs`, ignoring those with alternatives ("04 or 05")."""
-    found: set[str] = set()
-    waiting = list(labs)
-    while waiting:
-        choices = listings.get(waiting.pop(), Listing()).choices
-        new = [choice[0] for choice in choices if len(choice) == 1 and choice[0] not in found]
-        found.update(new)
-        waiting += new
-    return found
+    required: set[str] = set()
+    to_visit = list(labs)
+    while to_visit:
+        listing = listings.get(to_visit.pop(), Listing())
+        for lab_id, *alternatives in listing.choices:
+            if not alternatives and lab_id not in required:
+                required.add(lab_id)
+                to_visit.append(lab_id)
+    return required

@@ -1,4 +1,7 @@
-"""Read the instructor's settings that a handout carries: the title, optional notebooks and points."""
+"""Read the instructor's settings that a handout carries: the title, optional notebooks and points.
+
+A *handout* is the copy of the course that an instructor makes for a class, with the ``handout`` command.
+"""
 
 from __future__ import annotations
 
@@ -59,8 +62,8 @@ def is_settings_note(source: str) -> bool:
 def _validate(settings: CourseSettings) -> None:
     if not isinstance(settings.title, str):
         raise TypeError("the title is not a string")
-    for ids in settings.optional.values():
-        if not (isinstance(ids, list) and all(isinstance(id, str) for id in ids)):
+    for questions in settings.optional.values():
+        if not (isinstance(questions, list) and all(isinstance(question, str) for question in questions)):
             raise TypeError("a notebook's questions are not a list of strings")
     if not all(0 <= points < math.inf for points in settings.points.values()):
         raise ValueError("points are out of range")
