@@ -1,4 +1,7 @@
-"""Help for learners: progressive hints, a progress overview and reference solutions."""
+"""Help for learners: progressive hints, a progress overview and reference solutions.
+
+In *strict* mode, when a grading tool runs the notebook, the output is plain text and reveals no hints.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +10,7 @@ from contextlib import suppress
 from html import escape
 from pathlib import Path
 from textwrap import fill, indent
-from typing import Any
+from typing import NamedTuple
 
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError, Lab, course_root, is_strict, lab_around, lab_of
@@ -21,63 +24,92 @@ from labkit.notebook.study.predictions import Text, predict
 __all__ = ["hint", "predict", "progress", "solution"]
 
 STEPS = ("where to look", "the idea", "almost the solution")
+"""The subtitles of an exercise's three hints. The hints of a project lab have none."""
+_HINT_COLUMNS = 74
 
 
-def hint(exercise: str, number: int | None = None) -> Any:
+class _LabelledHint(NamedTuple):
+    label: str
+    text: str
+
+
+def hint(exercise: str, number: int | None = None) -> Text:
     """Show the three hints for an exercise, collapsed: click to open them one at a time.
 
     Running the cell reveals nothing, so Run All is safe. ``hint("1.3", 2)`` shows the first two
     hints as plain text, which also works in a terminal. An instructor can withhold hints.
     """
     lab = lab_of(exercise)
-    hints, notice = _available(lab, exercise)
+    hints, notice = _available_hints(lab, exercise)
     count = len(lab.hints().get(exercise, ()))
     if not count:
         raise CourseError(f"there are no hints for {exercise!r} in lab {lab.id}")
     if number is not None and (type(number) is not int or not 1 <= number <= count):
         raise ValueError(f"exercise {exercise} has hints 1 to {count}, but got {number!r}")
+
     if is_strict():
         return Text(f"hints for {exercise}: {len(hints)}\n{notice}".strip())
     if not hints:
         return Text(notice)
-    steps = [""] * len(hints) if project_of(lab) else [f": {step}" for step in STEPS]
-    labelled = [(f"Hint {n}{steps[n - 1]}", text) for n, text in enumerate(hints, 1)]
+    labelled = _with_labels(lab, hints)
     if number is None:
         return _Collapsed(exercise, labelled, notice)
-    lines = [f"{label}\n{indent(fill(text, 74), '  ')}" for label, text in labelled[:number]]
-    more = f'For the next hint, run hint("{exercise}", {number + 1}).' if number < len(hints) else notice
-    return Text("\n".join([*lines, more]).rstrip())
+
+    lines = []
+    for label, text in labelled[:number]:
+        lines.append(label)
+        lines.append(indent(fill(text, _HINT_COLUMNS), "  "))
+    if number < len(hints):
+        lines.append(f'For the next hint, run hint("{exercise}", {number + 1}).')
+    else:
+        lines.append(notice)
+    return Text("\n".join(lines).rstrip())
+
+
+def _with_labels(lab: Lab, hints: list[str]) -> list[_LabelledHint]:
+    is_project = project_of(lab) is not None
+    labelled = []
+    for index, text in enumerate(hints):
+        label = f"Hint {index + 1}"
+        if not is_project:
+            label += f": {STEPS[index]}"
+        labelled.append(_LabelledHint(label, text))
+    return labelled
 
 
 def advice_when_stuck(lab: Lab, exercise: str) -> str:
     """Return a message that refers the learner to an exercise's hints, or "" if there are no hints."""
-    hints, notice = _available(lab, exercise)
+    hints, notice = _available_hints(lab, exercise)
     return f'Stuck? Try hint("{exercise}"). {notice}'.strip() if hints else notice
 
 
-def _available(lab: Lab, exercise: str) -> tuple[list[str], str]:
+def _available_hints(lab: Lab, exercise: str) -> tuple[list[str], str]:
     """Return the hints that the learner may see, and a notice if any hints are withheld."""
     # nbgrader puts an assignment outside the course folder, so `lab` is the installed copy with all hints.
     # The assignment's own hints file is in the working directory. Prefer that file if it withholds hints.
-    beside = Lab(lab.id, Path.cwd())
+    assignment = Lab(lab.id, Path.cwd())
     with suppress(CourseError, OSError):  # an unrelated file may have the hint file's name
-        if beside.withheld_hints() and exercise in beside.hints():
-            lab = beside
-    texts, withheld = lab.hints().get(exercise, ()), lab.withheld_hints()
+        if assignment.withheld_hints() and exercise in assignment.hints():
+            lab = assignment
+
+    texts = lab.hints().get(exercise, ())
+    withheld = lab.withheld_hints()
     hints = [text for number, text in enumerate(texts, 1) if number not in withheld]
     if len(hints) == len(texts):
         return hints, ""
-    return hints, f"Your instructor has withheld {'the last hint' if hints else 'the hints'} for {exercise}."
+    which_hints = "the last hint" if hints else "the hints"
+    return hints, f"Your instructor has withheld {which_hints} for {exercise}."
 
 
 class _Collapsed(Text):
     """Hints as nested ``<details>`` elements, which need no widgets, scripts or kernel."""
 
-    def __init__(self, exercise: str, hints: list[tuple[str, str]], notice: str) -> None:
+    def __init__(self, exercise: str, hints: list[_LabelledHint], notice: str) -> None:
         count = counted(len(hints), "hint")
         text = f'Exercise {exercise} has {count}. To see the first, run hint("{exercise}", 1).'
         super().__init__(f"{text} {notice}".strip())
-        self._hints, self._notice = hints, notice
+        self._hints = hints
+        self._notice = notice
 
     def _repr_html_(self) -> str:
         html = ""
@@ -89,7 +121,7 @@ class _Collapsed(Text):
         return f'<div class="tex2jax_ignore mathjax_ignore">{html}{notice}</div>'
 
 
-def solution(exercise: str) -> Any:
+def solution(exercise: str) -> Text:
     """Show the reference solution, if the solutions are installed and you have run the exercise's check."""
     lab = lab_of(exercise)
     if not answers.course_sources(lab):
@@ -98,13 +130,13 @@ def solution(exercise: str) -> Any:
         raise CourseError(
             f'try exercise {exercise} first: the solution is available once you have run check("{exercise}")'
         )
-    found = answers.course_answer(lab, exercise)
-    if found is None:
+    source = answers.course_answer(lab, exercise)
+    if source is None:
         raise CourseError(f"lab {lab.id} has no exercise {exercise!r}")
-    return Text(found)
+    return Text(source)
 
 
-def progress() -> Any:
+def progress() -> Text:
     """Show the exercises that you have passed, and suggest a next step based on the labs' prerequisites."""
     labs = _labs_here()
     if not labs:
@@ -131,16 +163,19 @@ class _Progress(Text):
 
 
 def _as_text(overview: Overview) -> str:
-    lines = ["You have finished your labs.", ""]
     if overview.suggested:
         first = overview.suggested[0]
         lines = [f"Next: {first.progress.next_question}, in {first.entry.name}", ""]
+    else:
+        lines = ["You have finished your labs.", ""]
+
     if overview.settings.title:
         lines.append(overview.settings.title)
     for lab in overview.labs:
         bar = "".join("●" if has_passed else "○" for has_passed in lab.results)
         lines.append(f"{lab.lab.folder.name:<32} {bar} {sum(lab.results)} of {len(bar)}")
     lines += overview.grading_notes
+
     if others := overview.suggested[1:]:
         lines.append("\nOther labs that you are ready for:")
         lines += [f"  {lab.lab.id} {lab.progress.listing.title}" for lab in others]
@@ -150,6 +185,7 @@ def _as_text(overview: Overview) -> str:
 
 def _labs_here() -> list[Lab]:
     """Return the standalone lab that contains the working directory, or else the labs of the course."""
-    if (lab := lab_around(Path.cwd())) and lab.is_standalone:
+    lab = lab_around(Path.cwd())
+    if lab and lab.is_standalone:
         return [lab]
     return labs_in(course_root())

@@ -1,4 +1,8 @@
-"""Collect what the home page and ``progress()`` show: the learner's labs, progress and next step."""
+"""Collect what the home page and ``progress()`` show: the learner's labs, progress and next step.
+
+A *question* is anything that ``check`` takes, such as the exercise "9.1". A lab's *record* is the content of
+its progress file: a JSON object with sections such as "passed" and "attempts", mostly keyed by question.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +26,7 @@ from labkit.notebook.program.check_history import LATEST_FAILED, PASSED_CODE
 POSITION = "position"
 """The section of the progress file that has the latest check. The files of older releases lack it."""
 RELEASED_NAME = re.compile(r"(?P<lab>\d\d)(?P<letter>[a-z]?)_(?P<topic>\w+)")
+"""Matches the name of a notebook as the course supplies it, such as ``09b_log``."""
 
 
 class LatestCheck(NamedTuple):
@@ -43,7 +48,8 @@ class LabOverview:
     @property
     def results(self) -> list[bool]:
         """Whether each graded question has passed. A lab without any counts its optional questions."""
-        return [id in self.progress.passed for id in self.progress.required or self.progress.questions]
+        questions = self.progress.required or self.progress.questions
+        return [question in self.progress.passed for question in questions]
 
     @property
     def entry(self) -> Path:
@@ -55,15 +61,16 @@ class LabOverview:
     @property
     def notebooks(self) -> list[Path]:
         """The notebooks with questions, followed by the lab's other notebooks. Copies are left out."""
-        found = list(dict.fromkeys(place.path for place in self.places.values()))
+        paths = list(dict.fromkeys(place.path for place in self.places.values()))
         for path in notebooks_of(self.lab.id, self.lab.folder):
-            is_copy = any(other.name[:3] == path.name[:3] for other in found)
+            prefix = path.name[:3]  # the lab's number and the notebook's letter, such as "09b"
+            is_copy = any(other.name.startswith(prefix) for other in paths)
             if RELEASED_NAME.fullmatch(path.stem) and not is_copy:
-                found.append(path)
-        return [path for path in found if path != self.lab.folder]
+                paths.append(path)
+        return [path for path in paths if path != self.lab.folder]
 
     def questions_in(self, notebook: Path) -> list[str]:
-        return [id for id, place in self.places.items() if place.path == notebook]
+        return [question for question, place in self.places.items() if place.path == notebook]
 
     def topic_of(self, notebook: Path) -> str:
         """Return a notebook's label in the course map, or else its name."""
@@ -86,11 +93,15 @@ class Overview:
     @property
     def grading_notes(self) -> list[str]:
         """Sentences about the instructor's changes to the grading of these labs."""
-        ids = {lab.lab.id for lab in self.labs}
-        optional = [Path(name).stem for name in self.settings.optional if name[:2] in ids]
-        notes = [f"Optional and not graded: {', '.join(optional)}."] if optional else []
+        lab_ids = {lab.lab.id for lab in self.labs}
+        notes = []
+        optional = [Path(name).stem for name in self.settings.optional if name[:2] in lab_ids]
+        if optional:
+            notes.append(f"Optional and not graded: {', '.join(optional)}.")
+
         for question, points in self.settings.points.items():
-            if question.partition(".")[0].zfill(2) in ids:
+            lab_id = question.partition(".")[0].zfill(2)
+            if lab_id in lab_ids:
                 unit = "point" if points == 1 else "points"
                 notes.append(f"Question {question} is worth {points:g} {unit}.")
         return notes
@@ -100,20 +111,25 @@ def labs_in(root: Path) -> list[Lab]:
     """Return the labs of the course in `root`, without the learner's copies of their folders."""
     labs: dict[str, Lab] = {}
     for folder in lab_folders(root):
-        id = folder.name.partition("_")[0]
-        if re.fullmatch(r"\d\d", id):
-            labs[id] = load_lab(id, root) if id in labs else Lab(id, folder)
+        lab_id = folder.name.partition("_")[0]
+        if lab_id in labs:  # several folders have this number, and ``load_lab`` picks the original
+            labs[lab_id] = load_lab(lab_id, root)
+        elif re.fullmatch(r"\d\d", lab_id):
+            labs[lab_id] = Lab(lab_id, folder)
     return list(labs.values())
 
 
 def read_overview(labs: Sequence[Lab]) -> Overview:
     """Read the learner's progress in one or more labs of a course."""
     settings = read_course_settings(labs[0].root)
-    ungraded = settings.optional_questions | {id for id, points in settings.points.items() if not points}
+    without_points = {question for question, points in settings.points.items() if not points}
+    ungraded = settings.optional_questions | without_points
+
     listings = read_listings({lab.id: lab.folder for lab in labs})
-    found = {lab.id: _read_lab(lab, listings[lab.id], ungraded) for lab in labs}
-    suggested = suggested_labs({id: lab.progress for id, lab in found.items()})
-    return Overview(settings, list(found.values()), [found[id] for id in suggested])
+    overviews = {lab.id: _read_lab(lab, listings[lab.id], ungraded) for lab in labs}
+    progress = {lab_id: overview.progress for lab_id, overview in overviews.items()}
+    suggested = [overviews[lab_id] for lab_id in suggested_labs(progress)]
+    return Overview(settings, list(overviews.values()), suggested)
 
 
 def record_position(lab: Lab, question: str) -> None:
@@ -127,10 +143,23 @@ def _read_lab(lab: Lab, listing: Listing, ungraded: Collection[str]) -> LabOverv
     record = answers.kept(lab)
     latest = _latest_check(lab, record)
     places = places_of(lab, latest.notebook)
-    question = latest.question if latest.question in places else _furthest(list(places), record)
-    in_notebook = [id for id in places if question and places[id].path == places[question].path]
+    questions = list(places)
+
+    latest_question = latest.question if latest.question in places else _furthest(questions, record)
+    in_notebook = []
+    if latest_question:
+        notebook = places[latest_question].path
+        in_notebook = [question for question in questions if places[question].path == notebook]
+
     progress = LabProgress(
-        listing, list(places), _passed(record), latest.time, question, in_notebook, _failing(record), ungraded
+        listing=listing,
+        questions=questions,
+        passed=_passed(record),
+        saved_at=latest.time,
+        latest=latest_question,
+        in_notebook=in_notebook,
+        failing=_failing(record),
+        ungraded=ungraded,
     )
     return LabOverview(lab, progress, places)
 
@@ -145,7 +174,7 @@ def _latest_check(lab: Lab, record: Mapping[str, Any]) -> LatestCheck:
 def _furthest(questions: Sequence[str], record: Mapping[str, Any]) -> str:
     """Estimate the latest check in a progress file that does not record it."""
     reached = _passed(record) | _failing(record) | _section(record, "attempts").keys()
-    return next((id for id in reversed(questions) if id in reached), "")
+    return next((question for question in reversed(questions) if question in reached), "")
 
 
 def _passed(record: Mapping[str, Any]) -> set[str]:
@@ -154,7 +183,8 @@ def _passed(record: Mapping[str, Any]) -> set[str]:
 
 
 def _failing(record: Mapping[str, Any]) -> set[str]:
-    failed = {id for id, has_failed in _section(record, LATEST_FAILED).items() if has_failed}
+    """Return the questions whose latest check failed, unless it was meant to."""
+    failed = {question for question, has_failed in _section(record, LATEST_FAILED).items() if has_failed}
     # An example that is wrong on purpose counts as passed, although no code has ever passed its check.
     on_purpose = _passed(record) - {*_section(record, PASSED_CODE), *_section(record, "answers")}
     return failed - on_purpose

@@ -5,6 +5,7 @@ The questions are precomputed and stored in each core lab's ``practice.json``.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from string import ascii_lowercase
 from typing import Any
@@ -35,13 +36,16 @@ def practice(
     With ``schedules=True``, the question shows a protocol with one change. You deliver and drop messages and
     crash nodes until a property is violated, or decide that the change is harmless.
     """
-    session = (SchedulePractice if schedules else Practice)(load_lab(lab))
+    session_class = SchedulePractice if schedules else Practice
+    session = session_class(load_lab(lab))
+
     count = len(session.questions)
     if number is not None and (type(number) is not int or not 1 <= number <= count):
-        raise ValueError(
-            f"lab {session.lab.id} has practice questions 1 to {count}, but got {number!r}"
-            + "; to answer a question, use answer=[...]" * (not schedules)
-        )
+        message = f"lab {session.lab.id} has practice questions 1 to {count}, but got {number!r}"
+        if not schedules:
+            message += "; to answer a question, use answer=[...]"
+        raise ValueError(message)
+
     if answer is not None:
         if not isinstance(session, Practice):
             raise ValueError("a schedule question takes no answer=...; show it to see the possible steps")
@@ -58,10 +62,11 @@ class Practice(QuestionSequence):
     """The state of a practice cell: its current question and the result of the latest attempt."""
 
     def __init__(self, lab: Lab) -> None:
-        self.questions = _questions(lab)
+        self.questions = _read_questions(lab)
         super().__init__(lab, [question.fingerprint for question in self.questions])
         self.has_schedules = has_puzzles(lab)
         self.marks: list[Mark] = []
+        """The result for each part of the question. It is empty until all answers have been graded."""
         self.problems: dict[int, str] = {}
         """Maps the index of each unparsable answer to its error message."""
 
@@ -71,26 +76,29 @@ class Practice(QuestionSequence):
 
     def show(self, number: int, notice: str = "") -> None:
         super().show(number, notice)
-        self.marks, self.problems = [], {}
+        self.marks = []
+        self.problems = {}
 
     def last_shown(self) -> int:
         """The number of the question that was shown last, in any notebook."""
         turns = [seen.turn for seen in self._history()]
-        if not max(turns) and not is_strict():
+        latest_turn = max(turns)  # 0 if no question has been shown
+        if not latest_turn and not is_strict():
             raise CourseError(
                 f'there is no question to answer: run practice("{self.lab.id}") first, '
                 f'or give its number, as in practice("{self.lab.id}", 1, answer=[...])'
             )
-        return turns.index(max(turns)) + 1
+        return turns.index(latest_turn) + 1
 
     def submit(self, typed: Sequence[str]) -> None:
         """Grade one answer per question part. If any cannot be parsed, nothing is graded or revealed."""
-        marks, self.problems = [], {}
+        marks = []
+        self.problems = {}
         for index, (part, text) in enumerate(zip(self.question.parts, typed, strict=True)):
             try:
                 marks.append(Mark(text.strip(), is_correct(part, text)))
             except UnreadableAnswer as error:
-                self.problems[index] = str(error) if text.strip() else _missing(part)
+                self.problems[index] = str(error) if text.strip() else _unanswered_message(part)
         self.marks = [] if self.problems else marks
         if self.marks:
             self._record(answered=True)
@@ -120,7 +128,7 @@ class Practice(QuestionSequence):
         return practice_view(self, static)
 
 
-def _questions(lab: Lab) -> list[Question]:
+def _read_questions(lab: Lab) -> list[Question]:
     try:
         return read_practice(lab.folder / PRACTICE_FILE)
     except FileNotFoundError:
@@ -134,7 +142,7 @@ def _questions(lab: Lab) -> list[Question]:
         raise CourseError(str(error)) from None
 
 
-def _missing(part: Part) -> str:
+def _unanswered_message(part: Part) -> str:
     return f"This part has no answer yet. {part.instruction}"
 
 
@@ -149,7 +157,8 @@ def _typed_answers(answer: Any, parts: Sequence[Part]) -> list[str]:
         by_letter = {str(key).strip("() ").lower(): value for key, value in answer.items()}
         answer = [by_letter[letter] for letter in letters] if sorted(by_letter) == letters else None
     elif isinstance(answer, str):
-        answer = answer.strip().removesuffix(";").replace(";\n", ";").replace("\n", ";").split(";")
+        answer = re.split(r";\n?|\n", answer.strip().removesuffix(";"))
+
     if not isinstance(answer, list | tuple) or len(answer) != count:
         example = ", ".join(f'"answer to ({letter})"' for letter in letters)
         raise UnreadableAnswer(f"this question has {count} parts, so pass answer=[{example}]")

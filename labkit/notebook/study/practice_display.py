@@ -8,7 +8,7 @@ from string import ascii_lowercase
 from typing import Any, NamedTuple, Protocol
 
 from labkit.notebook.course.lab import Lab
-from labkit.notebook.study.question_format import Block, Figure, Listing, Question
+from labkit.notebook.study.question_format import Block, Figure, Listing, Question, Table
 
 WRAPPED = "white-space: pre-wrap; overflow-wrap: anywhere; margin: 0.6em 0"
 
@@ -26,10 +26,14 @@ class Shown(Protocol):
     lab: Lab
     questions: list[Question]
     number: int
+    """The number of the current question, counted from 1."""
     notice: str
+    """A sentence to show above the question, or ""."""
     has_schedules: bool
+    """Whether the lab also has "find the failing schedule" questions."""
     marks: list[Mark]
     problems: dict[int, str]
+    """Maps the index of each unparsable answer to its error message."""
 
     @property
     def question(self) -> Question: ...
@@ -80,7 +84,8 @@ def _prompt(shown: Shown, index: int) -> str:
 def _feedback(shown: Shown, index: int) -> str:
     if not shown.marks:
         return shown.problems.get(index, "")
-    part, mark = shown.question.parts[index], shown.marks[index]
+    part = shown.question.parts[index]
+    mark = shown.marks[index]
     if mark.is_correct:
         return f"✓ Correct: {part.answer_text}\n{part.explanation}"
     return f"✗ You answered: {mark.typed}\nThe correct answer is: {part.answer_text}\n{part.explanation}"
@@ -88,7 +93,8 @@ def _feedback(shown: Shown, index: int) -> str:
 
 def _summary(shown: Shown) -> str:
     if shown.marks:
-        return f"{sum(mark.is_correct for mark in shown.marks)} of {len(shown.marks)} parts correct."
+        correct = sum(mark.is_correct for mark in shown.marks)
+        return f"{correct} of {len(shown.marks)} parts correct."
     if shown.problems:
         letters = ", ".join(f"({ascii_lowercase[index]})" for index in shown.problems)
         return f"Nothing was checked yet. Complete or retype {letters}, then try again."
@@ -96,8 +102,10 @@ def _summary(shown: Shown) -> str:
 
 
 def _footer(shown: Shown) -> str:
+    if not shown.has_schedules:
+        return ""
     call = f'practice("{shown.lab.id}", schedules=True)'
-    return f"To look for failing schedules in a changed protocol, run {call}." * shown.has_schedules
+    return f"To look for failing schedules in a changed protocol, run {call}."
 
 
 def _paragraphs(shown: Shown) -> Iterator[str]:
@@ -121,6 +129,14 @@ def block_text(block: Block) -> str:
         return f"[Figure: {block.description}]"
     if isinstance(block, Listing):
         return "\n".join(block.lines())
-    rows = [block.header, *block.rows]
+    return _table_text(block)
+
+
+def _table_text(table: Table) -> str:
+    rows = [table.header, *table.rows]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return "\n".join("  ".join(map(str.ljust, row, widths)).rstrip() for row in rows)
+    lines = []
+    for row in rows:
+        padded = [cell.ljust(width) for cell, width in zip(row, widths, strict=True)]
+        lines.append("  ".join(padded).rstrip())
+    return "\n".join(lines)

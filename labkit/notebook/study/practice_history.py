@@ -28,19 +28,23 @@ class QuestionSequence:
     """A position in a list of questions, which are given by their fingerprints and numbered from 1."""
 
     def __init__(self, lab: Lab, fingerprints: list[str]) -> None:
-        self.lab, self.number, self.notice = lab, 1, ""
-        self._keys = fingerprints
-        self._seen = dict.fromkeys(self._keys, _Seen())
+        self.lab = lab
+        self.number = 1
+        self.notice = ""
+        self._fingerprints = fingerprints
+        self._seen = dict.fromkeys(self._fingerprints, _Seen())
 
     def show(self, number: int, notice: str = "") -> None:
         """Switch to a question, and record that the student has seen it."""
-        self.number, self.notice = number, notice
+        self.number = number
+        self.notice = notice
         self._record(answered=False)
 
     def show_next(self) -> None:
         """Switch to the first unseen question. If all have been seen, repeat a question with a notice."""
         history = self._history()
-        chosen, notice = min(history), ""
+        chosen = min(history)
+        notice = ""
         if chosen.turn:
             repeated = "one that you have answered before" if chosen.answered else "one that you skipped"
             notice = f"You have seen all {len(history)} questions for lab {self.lab.id}. Here is {repeated}."
@@ -49,15 +53,17 @@ class QuestionSequence:
     def _history(self) -> list[_Seen]:
         """Return each question's history. Automated runs ignore the saved history, to be reproducible."""
         saved = {} if is_strict() else answers.kept(self.lab).get("practice", {})
-        for key in self._keys:
-            match saved.get(key):
-                case {"answered": bool(answered), "turn": int(turn)} if turn > self._seen[key].turn:
-                    self._seen[key] = _Seen(answered, turn)
-        return [self._seen[key] for key in self._keys]
+        for fingerprint in self._fingerprints:
+            match saved.get(fingerprint):
+                case {"answered": bool(answered), "turn": int(turn)} if turn > self._seen[fingerprint].turn:
+                    self._seen[fingerprint] = _Seen(answered, turn)
+        return [self._seen[fingerprint] for fingerprint in self._fingerprints]
 
     def _record(self, *, answered: bool) -> None:
-        history, key = self._history(), self._keys[self.number - 1]
-        answered, turn = answered or self._seen[key].answered, max(seen.turn for seen in history) + 1
-        self._seen[key] = _Seen(answered, turn)
+        """Make the current question the most recently seen one. Once answered, it stays answered."""
+        turn = max(seen.turn for seen in self._history()) + 1
+        fingerprint = self._fingerprints[self.number - 1]
+        answered = answered or self._seen[fingerprint].answered
+        self._seen[fingerprint] = _Seen(answered, turn)
         if not is_strict():
-            answers.remember(self.lab, "practice", key, {"answered": answered, "turn": turn})
+            answers.remember(self.lab, "practice", fingerprint, {"answered": answered, "turn": turn})

@@ -26,7 +26,13 @@ from labkit.state.text import text
 RESTART = "restart"
 """The local event that stands for a crash and the restart after it. Its handler says what is lost."""
 
-_HANDLER = re.compile(r"^(\w+) on (\w+)(?:\((.*?)\))?(?: if (.+))?:\n((?: .*\n)+)", re.MULTILINE)
+_HANDLER = re.compile(
+    r"^(?P<role>\w+) on (?P<event>\w+)"
+    r"(?:\((?P<parameters>.*?)\))?"
+    r"(?: if (?P<guard>.+))?:\n"
+    r"(?P<body>(?: .*\n)+)",  # the indented lines
+    re.MULTILINE,
+)
 
 
 @message
@@ -45,7 +51,17 @@ class Handler(NamedTuple):
 
     parameters: list[str] | None
     guard: CodeType
+    """The condition under which the handler may run."""
     body: CodeType
+
+
+def _compile_handler(match: re.Match[str]) -> Handler:
+    parameters = None
+    if match["parameters"] is not None:
+        parameters = re.findall(r"\w+", match["parameters"])
+    guard = compile(match["guard"] or "True", "<model>", "eval")
+    body = compile(dedent(match["body"]), "<model>", "exec")
+    return Handler(parameters, guard, body)
 
 
 @dataclass(frozen=True)
@@ -64,27 +80,28 @@ class Model:
 
     @cached_property
     def roles(self) -> dict[NodeId, str]:
-        return {id: role for role, ids, _ in self.nodes for id in ids.split(", ")}
+        """The role of each node, such as "server"."""
+        roles = {}
+        for role, ids, _assignments in self.nodes:
+            for node_id in ids.split(", "):
+                roles[node_id] = role
+        return roles
 
     @cached_property
     def groups(self) -> dict[str, list[NodeId]]:
         """The nodes of each role, under a name such as "servers"."""
-        roles = self.roles
-        return {f"{role}s": [id for id in roles if roles[id] == role] for role in roles.values()}
+        groups: dict[str, list[NodeId]] = {}
+        for node_id, role in self.roles.items():
+            groups.setdefault(f"{role}s", []).append(node_id)
+        return groups
 
     @cached_property
     def handlers(self) -> dict[tuple[str, str], Handler]:
         """The handlers by role and event."""
         if unparsed := _HANDLER.sub("", self.code):
             raise ValueError(f"This code is not part of a handler: {unparsed!r}")
-        return {
-            (match[1], match[2]): Handler(
-                None if match[3] is None else re.findall(r"\w+", match[3]),
-                compile(match[4] or "True", "<model>", "eval"),
-                compile(dedent(match[5]), "<model>", "exec"),
-            )
-            for match in _HANDLER.finditer(self.code)
-        }
+        matches = _HANDLER.finditer(self.code)
+        return {(match["role"], match["event"]): _compile_handler(match) for match in matches}
 
     @cached_property
     def _invariants(self) -> dict[str, CodeType]:
@@ -92,19 +109,23 @@ class Model:
 
     def violated(self, states: Mapping[NodeId, Mapping[str, Any]]) -> list[str]:
         """Return the names of the properties that are false if the nodes have these variables."""
-        nodes = {id: SimpleNamespace(me=id, **state) for id, state in states.items()}
-        scope = nodes | {name: [nodes[id] for id in ids] for name, ids in self.groups.items()}
+        nodes = {node_id: SimpleNamespace(me=node_id, **state) for node_id, state in states.items()}
+        scope: dict[str, object] = dict(nodes)
+        for group, ids in self.groups.items():
+            scope[group] = [nodes[node_id] for node_id in ids]
         return [name for name, invariant in self._invariants.items() if not eval(invariant, scope)]
 
     def experiment(self) -> Experiment:
         """Return the model as a system that the model checker and the debugger can run."""
-        classes = dict.fromkeys(self.roles.values(), type("ModelNode", (ModelNode,), {"model": self}))
+        node_class = type("ModelNode", (ModelNode,), {"model": self})  # a subclass bound to this model
+        classes = dict.fromkeys(self.roles.values(), node_class)
         return Experiment(LocalProgram(classes | {"Packet": Packet}), System.of(self.roles))
 
     def listing(self) -> Listing:
         """Return the code, with its changed lines marked."""
-        pairs = enumerate(zip(self.original.splitlines(), self.code.splitlines(), strict=True), 1)
-        return Listing(self.code, tuple(number for number, (old, new) in pairs if old != new))
+        line_pairs = zip(self.original.splitlines(), self.code.splitlines(), strict=True)
+        changed = tuple(number for number, (old, new) in enumerate(line_pairs, 1) if old != new)
+        return Listing(self.code, marked=changed)
 
     def property_table(self) -> Table:
         rows = tuple((name, sentence) for name, sentence, _ in self.properties)
@@ -112,8 +133,9 @@ class Model:
 
     def statement(self) -> list[Block]:
         """Return everything that a student needs to know to run the model by hand."""
-        listing, before = self.listing(), self.original.splitlines()
-        changes = " ".join(f"Line {number} was “{before[number - 1].strip()}”." for number in listing.marked)
+        listing = self.listing()
+        old_lines = [line.strip() for line in self.original.splitlines()]
+        changes = " ".join(f"Line {number} was “{old_lines[number - 1]}”." for number in listing.marked)
         return [
             self.summary,
             Table(("Role", "Nodes", "Initial variables"), tuple(map(tuple, self.nodes))),
@@ -125,17 +147,13 @@ class Model:
 
     def conventions(self) -> str:
         """Explain the notation and the faults, omitting the names that the code does not use."""
-        names = {"me": "the node itself", "sender": "the message's sender"}
-        names |= {"others": "the other nodes of the same role"}
-        names |= {group: f"[{', '.join(ids)}]" for group, ids in self.groups.items()}
-        used = [f"“{name}” is {what}" for name, what in names.items() if re.search(rf"\b{name}\b", self.code)]
+        legend = self._legend()
         crashes = "".join(
             f"The event “restart” is a crash and restart of a node with the role “{role}”: its variables "
             "survive, except as that handler says. "
             for role, event in self.handlers
             if event == RESTART
         )
-        legend = f"In the code, {'; '.join(used)}. " if used else ""
         return (
             "In each step, one node runs one handler to its end, on its own variables. A handler runs only "
             "if its condition holds. A capitalized event is the delivery of a message; any other event can "
@@ -143,6 +161,20 @@ class Model:
             "sends a separate message to each. The network may lose, delay, reorder and duplicate messages, "
             f"but never alters or invents one. {crashes}There are no other faults."
         )
+
+    def _legend(self) -> str:
+        """Return a sentence that explains the predefined names in the code, or "" if it uses none."""
+        meanings = {
+            "me": "the node itself",
+            "sender": "the message's sender",
+            "others": "the other nodes of the same role",
+        }
+        for group, ids in self.groups.items():
+            meanings[group] = f"[{', '.join(ids)}]"
+
+        used_names = [name for name in meanings if re.search(rf"\b{name}\b", self.code)]
+        definitions = "; ".join(f"“{name}” is {meanings[name]}" for name in used_names)
+        return f"In the code, {definitions}. " if definitions else ""
 
 
 class ModelNode(Node):
@@ -165,12 +197,14 @@ class ModelNode(Node):
         self._run(self.model.handlers[self.model.roles[self.id], name], self._scope())
 
     def _run(self, handler: Handler, scope: dict[str, Any]) -> None:
+        """Run a handler if its guard holds, and copy the node's variables back from `scope`."""
         if eval(handler.guard, scope):
             exec(handler.body, scope)
             vars(self).update({name: scope[name] for name in vars(self)})
             self._set_timers()
 
     def _set_timers(self) -> None:
+        """Keep a timer pending for exactly those local events whose guards hold."""
         scope = self._scope()
         for (role, event), handler in self.model.handlers.items():
             if role == self.model.roles[self.id] and handler.parameters is None:
@@ -182,15 +216,17 @@ class ModelNode(Node):
     def _scope(self) -> dict[str, Any]:
         """Return the names that a handler can use."""
         model = self.model
-        others = [id for id in self.peers if model.roles[id] == model.roles[self.id]]
-        messages = {event: partial(_packet, event) for _, event in model.handlers if event[0].isupper()}
-        own = {"me": self.id, "others": others, "send": self._send_to}
-        return {id: id for id in model.roles} | model.groups | messages | own | vars(self)
+        node_names = {node_id: node_id for node_id in model.roles}
+        message_types = {event: partial(_packet, event) for _, event in model.handlers if event[0].isupper()}
+        others = [peer for peer in self.peers if model.roles[peer] == model.roles[self.id]]
+        predefined = {"me": self.id, "others": others, "send": self._send_to}
+        return node_names | model.groups | message_types | predefined | vars(self)
 
     def _send_to(self, to: NodeId | Container[NodeId], packet: Packet) -> None:
-        for id in self.model.roles:
-            if id in ([to] if isinstance(to, str) else to):
-                self.send(id, packet)
+        receivers = [to] if isinstance(to, str) else to
+        for node_id in self.model.roles:  # a fixed order, even if `to` is a set
+            if node_id in receivers:
+                self.send(node_id, packet)
 
 
 def _packet(name: str, *values: Any) -> Packet:

@@ -6,7 +6,6 @@ property solves it. A lab's puzzles are precomputed, and stored in its ``practic
 
 from __future__ import annotations
 
-import base64
 import hashlib
 import json
 import zlib
@@ -19,8 +18,8 @@ from labkit.notebook.course.lab import CourseError, Lab, is_strict
 from labkit.notebook.study.practice_display import WRAPPED, block_text
 from labkit.notebook.study.practice_history import QuestionSequence
 from labkit.notebook.study.practice_model import RESTART, Model
-from labkit.notebook.study.practice_schedule import Schedule
-from labkit.notebook.study.question_format import Block, Table
+from labkit.notebook.study.practice_schedule import Move, Schedule
+from labkit.notebook.study.question_format import Block, Table, blocks_html, pack_json, unpack_json
 from labkit.state.text import text
 
 PUZZLE_FILE = "practice_schedules.json"
@@ -29,6 +28,8 @@ TASK = "Build a schedule that violates a property, or decide that the changed pr
 
 Call = tuple[Any, ...]
 """The name of a method of `SchedulePractice`, followed by its arguments."""
+Button = tuple[str, Call]
+"""A button's label, and the call that a click makes. The widget receives it as a JSON array."""
 
 
 @dataclass(frozen=True)
@@ -47,8 +48,8 @@ class Puzzle:
 
 def puzzle_text(puzzles: Iterable[Puzzle]) -> str:
     """Serialize puzzles for a lab's file. Compression prevents accidental spoilers."""
-    packed = zlib.compress(json.dumps(list(map(asdict, puzzles))).encode(), 9)
-    return json.dumps({"puzzles": base64.b64encode(packed).decode()}, indent=1) + "\n"
+    packed = pack_json([asdict(puzzle) for puzzle in puzzles])
+    return json.dumps({"puzzles": packed}, indent=1) + "\n"
 
 
 def has_puzzles(lab: Lab) -> bool:
@@ -64,12 +65,17 @@ def read_puzzles(lab: Lab) -> list[Puzzle]:
             f"{PUZZLE_FILE}; if that file is missing, run labkit lab to update the course. {FOR_PROJECTS}"
         )
     try:
-        stored = json.loads(zlib.decompress(base64.b64decode(json.loads(path.read_bytes())["puzzles"])))
-        return [Puzzle(**puzzle | {"model": Model(**puzzle["model"])}) for puzzle in stored]
+        packed = json.loads(path.read_bytes())["puzzles"]
+        return [_decode_puzzle(stored) for stored in unpack_json(packed)]
     except OSError as error:
         raise CourseError(f"{path} cannot be read: {error.strerror}") from None
     except (ValueError, KeyError, TypeError, zlib.error):
         raise CourseError(f"{path} is damaged. Replace it with a fresh copy from the course.") from None
+
+
+def _decode_puzzle(stored: dict[str, Any]) -> Puzzle:
+    fields = stored | {"model": Model(**stored["model"])}
+    return Puzzle(**fields)
 
 
 class SchedulePractice(QuestionSequence):
@@ -78,7 +84,7 @@ class SchedulePractice(QuestionSequence):
     def __init__(self, lab: Lab) -> None:
         self.questions = read_puzzles(lab)
         super().__init__(lab, [puzzle.fingerprint for puzzle in self.questions])
-        self._serial = 0
+        self._serial = 0  # counts the states sent to the widget, to recognize a click on an old one
         self.reset()
 
     @property
@@ -115,7 +121,8 @@ class SchedulePractice(QuestionSequence):
 
     def reset(self) -> Self:
         """Take back all steps."""
-        self.schedule, self.feedback = Schedule(self.question.model), ""
+        self.schedule = Schedule(self.question.model)
+        self.feedback = ""
         return self
 
     def safe(self) -> Self:
@@ -134,7 +141,7 @@ class SchedulePractice(QuestionSequence):
         self.reset()
         for move in self.question.solution:
             self.schedule.take(*move)
-        self._conclude(f"This is a shortest schedule that violates {self._violated()}.")
+        self._conclude(f"This is a shortest schedule that violates {self._violated_names()}.")
         return self
 
     def next(self) -> Self:
@@ -148,14 +155,14 @@ class SchedulePractice(QuestionSequence):
         try:
             self.schedule.take(*move)
         except ValueError as error:
-            raise ValueError(f"{error}. {self._calls()}") from None
+            raise ValueError(f"{error}. {self._usage()}") from None
         self.feedback = ""
         if self.schedule.violated:
             steps = f"The shortest violation takes {len(self.question.solution)} steps."
-            self._conclude(f"✓ Correct: your schedule violates {self._violated()}. {steps}")
+            self._conclude(f"✓ Correct: your schedule violates {self._violated_names()}. {steps}")
         return self
 
-    def _violated(self) -> str:
+    def _violated_names(self) -> str:
         return " and ".join(f"“{name}”" for name in self.schedule.violated)
 
     def _conclude(self, verdict: str) -> None:
@@ -169,25 +176,44 @@ class SchedulePractice(QuestionSequence):
 
     def _progress(self) -> list[Block]:
         """Return the steps so far, and the nodes' current variables."""
-        variables = tuple(
-            (id, "; ".join(f"{name} = {text(value)}" for name, value in state.items()))
-            for id, state in self.schedule.states.items()
-        )
-        return [*self.schedule.lines(), Table(("Node", "Current variables"), variables)]
+        rows = []
+        for node_id, state in self.schedule.states.items():
+            variables = "; ".join(f"{name} = {text(value)}" for name, value in state.items())
+            rows.append((node_id, variables))
+        return [*self.schedule.lines(), Table(("Node", "Current variables"), tuple(rows))]
 
-    def _rows(self) -> dict[str, list[tuple[str, Call]]]:
-        """Return each button's text and call, grouped by the node or message that it acts on."""
-        rows: dict[str, list[tuple[str, Call]]] = {}
-        for move, subject in () if self.schedule.violated else self.schedule.options().items():
-            if move[0] != "fire":
-                button = move[0].capitalize() + " again" * (move in self.schedule.moves), move
-            else:
-                button = ("Crash and restart", ("crash", subject)) if move[2] == RESTART else (move[2], move)
-            rows.setdefault(subject, []).append(button)
-        rows[""] = [("Undo", ("undo",)), ("Start over", ("reset",))] if self.schedule.moves else []
-        rows[""] += [] if self.schedule.violated else [("It is safe", ("safe",))]
-        rows[""] += [("Show the solution", ("solution",)), ("Next question", ("next",))]
+    def _button_rows(self) -> dict[str, list[Button]]:
+        """Return the buttons, grouped by the node or message that they act on. The rest are under ""."""
+        rows: dict[str, list[Button]] = {}
+        if not self.schedule.violated:
+            for move, subject in self.schedule.options().items():
+                rows.setdefault(subject, []).append(self._move_button(move))
+        rows[""] = self._control_buttons()
         return rows
+
+    def _move_button(self, move: Move) -> Button:
+        method, *arguments = move
+        if method == "fire":
+            node, event = arguments
+            if event == RESTART:
+                return "Crash and restart", ("crash", node)
+            return event, move
+
+        label = method.capitalize()
+        if move in self.schedule.moves:
+            label += " again"
+        return label, move
+
+    def _control_buttons(self) -> list[Button]:
+        methods = {}
+        if self.schedule.moves:
+            methods["Undo"] = "undo"
+            methods["Start over"] = "reset"
+        if not self.schedule.violated:
+            methods["It is safe"] = "safe"
+        methods["Show the solution"] = "solution"
+        methods["Next question"] = "next"
+        return [(label, (method,)) for label, method in methods.items()]
 
     def look(self) -> dict[str, Any]:
         """The state for js/practice.js. It omits the solution until the student has answered or asked."""
@@ -197,25 +223,30 @@ class SchedulePractice(QuestionSequence):
             "serial": self._serial,
             "heading": self._heading(),
             "notice": self.notice,
-            "body": _html([*self.question.model.statement(), TASK]),
-            "progress": _html(self._progress()),
-            "rows": list(self._rows().items()),
+            "body": blocks_html([*self.question.model.statement(), TASK]),
+            "progress": blocks_html(self._progress()),
+            "rows": list(self._button_rows().items()),
             "summary": self.feedback,
         }
 
     def apply(self, command: Mapping[str, Any]) -> None:
         """Handle a click in the widget. A click on a button that is no longer current is ignored."""
-        method, *arguments = call = tuple(command["call"])
-        offered = [offer for buttons in self._rows().values() for _, offer in buttons]
+        call = tuple(command["call"])
+        method, *arguments = call
+        offered: list[Call] = []
+        for buttons in self._button_rows().values():
+            offered += [button_call for _label, button_call in buttons]
         if command["serial"] == self._serial and call in offered:
             getattr(self, method)(*arguments)
 
-    def _calls(self) -> str:
+    def _usage(self) -> str:
         """List the possible calls for a student without widgets."""
         lines = [f'With q = practice("{self.lab.id}", {self.number}, schedules=True), you can now call:']
-        for subject, buttons in self._rows().items():
-            calls = (f"q.{method}({', '.join(map(repr, given))})" for _, (method, *given) in buttons)
-            lines.append(f"  {'  '.join(calls):<28} {subject * subject.startswith('#')}".rstrip())
+        for subject, buttons in self._button_rows().items():
+            calls = "  ".join(_call_source(call) for _label, call in buttons)
+            is_message = subject.startswith("#")
+            remark = subject if is_message else ""
+            lines.append(f"  {calls:<28} {remark}".rstrip())
         return "\n".join(lines)
 
     def __repr__(self) -> str:
@@ -225,7 +256,7 @@ class SchedulePractice(QuestionSequence):
             statement = [model.listing(), model.property_table()]
         progress = "\n".join(map(block_text, self._progress()))
         parts = [self.notice, self._heading(), *map(block_text, statement), progress, self.feedback]
-        return "\n\n".join(filter(None, [*parts, self._calls()]))
+        return "\n\n".join(filter(None, [*parts, self._usage()]))
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, Any]:
         style = f"{WRAPPED}; font-size: 90%"
@@ -238,5 +269,8 @@ class SchedulePractice(QuestionSequence):
         return practice_view(self, static)
 
 
-def _html(blocks: Iterable[Block]) -> str:
-    return "".join(f"<p>{escape(block)}</p>" if isinstance(block, str) else block.html() for block in blocks)
+def _call_source(call: Call) -> str:
+    """Return a call as the student would type it, such as ``q.deliver(3)``."""
+    method, *arguments = call
+    argument_list = ", ".join(map(repr, arguments))
+    return f"q.{method}({argument_list})"

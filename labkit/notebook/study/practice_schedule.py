@@ -1,4 +1,8 @@
-"""Build a schedule of a protocol model step by step, as a branch in the debugger."""
+"""Build a schedule of a protocol model step by step, as a branch in the debugger.
+
+A *schedule* is an order of events, which a student chooses in a "find the failing schedule" question. To
+*fire* an event is to run a handler that needs no message, such as a timeout.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +48,7 @@ class Schedule:
     @property
     def states(self) -> dict[NodeId, dict[str, Any]]:
         """Each node's variables."""
-        return {id: self._session.state(id) for id in self.model.roles}
+        return {node_id: self._session.state(node_id) for node_id in self.model.roles}
 
     @property
     def violated(self) -> list[str]:
@@ -54,31 +58,41 @@ class Schedule:
     @property
     def messages(self) -> list[Event]:
         """The ``send`` event of every message so far."""
-        return [sent for step in self._steps() for sent in step.sent]
+        sends: list[Event] = []
+        for step in self._steps():
+            sends += step.sent
+        return sends
 
     def options(self) -> dict[Move, str]:
-        """Return the possible steps, each with the event or message that it concerns.
+        """Return the possible steps, each with the node or message that it concerns.
 
         A delivered message can be delivered again, as a duplicate. A dropped one is gone.
         """
-        found: dict[Move, str] = {}
+        subjects: dict[Move, str] = {}
         for action in self._session.options():
             if action.method == "fire":
-                found[("fire", *action.arguments)] = action.arguments[0]
+                node = action.arguments[0]
+                subjects[("fire", *action.arguments)] = node
+
         for sent in self.messages:
+            deliver = ("deliver", sent.id)
+            drop = ("drop", sent.id)
+            if drop in self.moves:
+                continue
             subject = f"#{sent.id} {sent.node} → {sent.peer}: {sent.data}"
-            if ("drop", sent.id) not in self.moves:
-                found["deliver", sent.id] = subject
-                if ("deliver", sent.id) not in self.moves:
-                    found["drop", sent.id] = subject
-        return found
+            subjects[deliver] = subject
+            if deliver not in self.moves:
+                subjects[drop] = subject
+        return subjects
 
     def lines(self) -> list[str]:
         """Describe each step and its effects in a numbered line."""
-        return [
-            f"{index + 1}. {_describe(step, is_repeated=self.moves[index] in self.moves[:index])}"
-            for index, step in enumerate(self._steps())
-        ]
+        lines = []
+        for index, step in enumerate(self._steps()):
+            is_repeated = self.moves[index] in self.moves[:index]
+            description = _describe(step, is_repeated=is_repeated)
+            lines.append(f"{index + 1}. {description}")
+        return lines
 
     def _steps(self) -> list[Step]:
         return self._session.timeline.steps[self._start + 1 : self._session.position + 1]
@@ -88,14 +102,29 @@ def _describe(step: Step, *, is_repeated: bool) -> str:
     event = step.event
     if event.kind == "drop":
         return f"{event.data} from {event.peer} to {event.node} is lost."
+
     if event.kind == "deliver":
-        title = f"{event.node} receives {event.data} from {event.peer}{' again' * is_repeated}"
+        title = f"{event.node} receives {event.data} from {event.peer}"
+        if is_repeated:
+            title += " again"
+    elif event.data == RESTART:
+        title = f"{event.node} crashes and restarts"
     else:
-        title = f"{event.node} " + ("crashes and restarts" if event.data == RESTART else f"runs {event.data}")
-    before, after = step.before.attributes or {}, step.after.attributes or {}
-    effects = [f"{name} = {text(value)}" for name, value in after.items() if value != before[name]]
+        title = f"{event.node} runs {event.data}"
+
+    effects = "; ".join(_describe_changes(step) + _describe_sends(step)) or "no effect"
+    return f"{title}: {effects}."
+
+
+def _describe_changes(step: Step) -> list[str]:
+    before = step.before.attributes or {}
+    after = step.after.attributes or {}
+    return [f"{name} = {text(value)}" for name, value in after.items() if value != before[name]]
+
+
+def _describe_sends(step: Step) -> list[str]:
+    """Describe each distinct message that the step sends, with all of its receivers."""
     receivers: dict[str, list[str]] = {}
     for sent in step.sent:
         receivers.setdefault(str(sent.data), []).append(sent.peer or "")
-    effects += [f"sends {packet} to {', '.join(ids)}" for packet, ids in receivers.items()]
-    return f"{title}: {'; '.join(effects) or 'no effect'}."
+    return [f"sends {packet} to {', '.join(ids)}" for packet, ids in receivers.items()]

@@ -33,26 +33,37 @@ class Question:
     text: str
     options: Mapping[Any, str]
 
+    @property
+    def _has_stable_key(self) -> bool:
+        """Whether the author chose the key. Otherwise it is made of the exercise id and the text."""
+        return self.key.isidentifier()
+
     def guess(self) -> Any:
         """Return the saved guess, or None if there is no guess or its option has been removed."""
-        guess = _saved(self.lab, self.key)
-        is_keyed = self.key.isidentifier()
-        return None if is_keyed and self.options and guess not in list(self.options) else guess
+        guess = _read_guess(self.lab, self.key)
+        if self._has_stable_key and self.options and guess not in list(self.options):
+            return None
+        return guess
 
     def save(self, guess: Any) -> Any:
         """Save a guess, given as an option's key or label, and return the stored value."""
-        if self.key.isidentifier():
+        if self._has_stable_key:
             guess = self.option(guess)
         answers.remember(self.lab, "predictions", self.key, guess)
         return guess
 
     def option(self, value: Any) -> Any:
         """Look up an option by key or label, and return its key. If there are no options, return `value`."""
-        found = [key for key in self.options if str(key) == str(value)]
-        found += [key for key, text in self.options.items() if text == str(value)]
-        if self.options and not found:
-            raise NotAnOption(f"{value!r} is not an option; use one of {', '.join(map(repr, self.options))}")
-        return found[0] if found else value
+        if not self.options:
+            return value
+        for key in self.options:
+            if str(key) == str(value):
+                return key
+        for key, label in self.options.items():
+            if label == str(value):
+                return key
+        keys = ", ".join(map(repr, self.options))
+        raise NotAnOption(f"{value!r} is not an option; use one of {keys}")
 
     def label(self, value: Any) -> str:
         """Return the label of the option with key `value`, or ``str(value)`` for a free-form answer."""
@@ -79,12 +90,16 @@ def predict(
     """
     if key is not None and not (isinstance(key, str) and re.fullmatch(r"[A-Za-z_]\w*", key, re.ASCII)):
         raise ValueError(f'key={key!r} is not a name; use letters, digits and _, such as "stale_read"')
-    texts = options if isinstance(options, Mapping) else {option: str(option) for option in options or ()}
-    asked = Question(lab_of(exercise), key or f"{exercise} {question}", question, texts)
+
+    if not isinstance(options, Mapping):
+        options = {option: str(option) for option in options or ()}
+    asked = Question(lab_of(exercise), key=key or f"{exercise} {question}", text=question, options=options)
     if key:
         _asked[key] = asked
+
     if answer is not None:
-        return Text(f"{question}\nyour guess: {asked.label(asked.save(answer))}")
+        guess = asked.save(answer)
+        return Text(f"{question}\nyour guess: {asked.label(guess)}")
     return _Prediction(asked)
 
 
@@ -94,24 +109,28 @@ def reveal(key: str, outcome: Any, detail: str = "") -> Any:
     Compute `outcome` from the run: an option's key, or any value if the question has no options.
     `detail` is a sentence with the evidence, such as "5 of 8 reads were stale."
     """
-    asked = _asked.get(key)
-    if asked is None:
+    question = _asked.get(key)
+    if question is None:
         if is_strict():  # an automated run executes all cells in order, so the key must be wrong
-            raise CourseError(f"no question above has key={key!r}; known keys: {', '.join(_asked) or 'none'}")
+            known_keys = ", ".join(_asked) or "none"
+            raise CourseError(f"no question above has key={key!r}; known keys: {known_keys}")
         return Text(f"Run the cell with the question ({key}) first, then run this cell again.")
-    outcome, guess = asked.option(outcome), asked.guess()
-    guessed = "none yet" if guess is None else asked.label(guess)
-    if guess is not None and asked.options:
-        guessed += " (correct)" if guess == outcome else " (the run disagrees)"
-    lines = [asked.text, f"Your guess: {guessed}", f"Outcome:    {asked.label(outcome)}", detail]
+
+    outcome = question.option(outcome)
+    guess = question.guess()
+    guess_text = "none yet" if guess is None else question.label(guess)
+    if guess is not None and question.options:
+        guess_text += " (correct)" if guess == outcome else " (the run disagrees)"
+
+    lines = [question.text, f"Your guess: {guess_text}", f"Outcome:    {question.label(outcome)}", detail]
     shown = _Outcome("\n".join(filter(None, lines)))
-    shown.paragraph = f"{asked.text} Your guess: {guessed}. Outcome: {asked.label(outcome)} {detail}"
+    shown.paragraph = f"{question.text} Your guess: {guess_text}. Outcome: {question.label(outcome)} {detail}"
     return shown
 
 
 def saved_guess(lab: str, key: str) -> Any:
     """Return the saved guess (an option key or a free-form value) for a lab's question, or None."""
-    return _saved(load_lab(lab), key)
+    return _read_guess(load_lab(lab), key)
 
 
 def reworded(lab: Lab) -> dict[str, Any]:
@@ -126,7 +145,7 @@ def reworded(lab: Lab) -> dict[str, Any]:
         raise CourseError(f"{path} is damaged ({error}); delete it, then run labkit lab") from None
 
 
-def _saved(lab: Lab, key: str) -> Any:
+def _read_guess(lab: Lab, key: str) -> Any:
     """Return a saved guess, or None.
 
     Entries in the old format are converted on each read and left unchanged on disk, because old notebooks
@@ -135,9 +154,11 @@ def _saved(lab: Lab, key: str) -> Any:
     saved = answers.kept(lab)["predictions"]
     if key in saved:
         return saved[key]
-    for old, new in reworded(lab).items():
-        if new and new["key"] == key and old in saved:
-            return new.get("options", {}).get(str(saved[old]), saved[old])
+    for old_text, migration in reworded(lab).items():
+        if migration and migration["key"] == key and old_text in saved:
+            old_guess = saved[old_text]
+            option_keys = migration.get("options", {})
+            return option_keys.get(str(old_guess), old_guess)
     return None
 
 
@@ -167,15 +188,25 @@ class _Prediction(Text):
 
     def __init__(self, asked: Question) -> None:
         guess = asked.guess()
-        self._asked, self.question, self.options = asked, asked.text, tuple(asked.options.values())
+        self._asked = asked
+        self.question = asked.text
+        self.options = tuple(asked.options.values())
         self.before = None if guess is None else asked.label(guess)
-        choices = f"\noptions: {', '.join(self.options)}" if self.options else ""
-        last = "no guess yet: click one, or add answer=... to the call"
-        super().__init__(f"{asked.text}{choices}\n{last if guess is None else f'your guess: {self.before}'}")
+        """The label of the guess that was saved earlier, for the widget."""
+
+        text = f"{asked.text}\n"
+        if self.options:
+            text += f"options: {', '.join(self.options)}\n"
+        if guess is None:
+            text += "no guess yet: click one, or add answer=... to the call"
+        else:
+            text += f"your guess: {self.before}"
+        super().__init__(text)
 
     def keep(self, guess: Any) -> None:
         """Save the option that the learner clicked, or the text that they typed."""
-        self._asked.save(next((key for key, text in self._asked.options.items() if text == guess), guess))
+        matching_keys = [key for key, label in self._asked.options.items() if label == guess]
+        self._asked.save(matching_keys[0] if matching_keys else guess)
 
     def _repr_mimebundle_(self, **_: Any) -> Any:
         from labkit.figures import predict_view  # imported late: only a notebook needs widgets

@@ -19,11 +19,20 @@ from typing import Any, Literal
 
 PRACTICE_FILE = "practice.json"
 FORMAT = 1
+"""The version of the practice file's format."""
 MAX_ANSWER_LENGTH = 500
 NEGATIVE_OPTIONS = frozenset({"nobody", "no anomaly", "none of these"})
 """Multiple-choice options for which the student may also type "none"."""
 
+_EMPTY_SETS = ("{}", "[]", "()", "∅")
+_TOKEN = re.compile(
+    r"[^\W\d_]+"  # letters
+    r"|\d+"  # digits
+    r"|[^\s,;()\[\]{}'\"‘’“”]"  # any other character, except separators, brackets and quotes
+)
+
 Answer = str | int | tuple[str, ...] | tuple[int, ...]
+"""A choice or a text, an integer, a subset of the options, or a vector."""
 
 
 class UnreadableAnswer(ValueError):
@@ -38,10 +47,14 @@ class Table:
     rows: tuple[tuple[str, ...], ...]
 
     def html(self) -> str:
-        head = "".join(f"<th>{escape(cell)}</th>" for cell in self.header)
-        rows = ("".join(f"<td>{escape(cell)}</td>" for cell in row) for row in self.rows)
-        body = "".join(f"<tr>{row}</tr>" for row in rows)
-        return f"<table><thead><tr>{head}</tr></thead><tbody>{body}</tbody></table>"
+        head = _row_html(self.header, "th")
+        body = "".join(_row_html(row, "td") for row in self.rows)
+        return f"<table><thead>{head}</thead><tbody>{body}</tbody></table>"
+
+
+def _row_html(cells: Iterable[str], tag: str) -> str:
+    content = "".join(f"<{tag}>{escape(cell)}</{tag}>" for cell in cells)
+    return f"<tr>{content}</tr>"
 
 
 @dataclass(frozen=True)
@@ -65,8 +78,11 @@ class Listing:
 
     def lines(self) -> list[str]:
         """Return the numbered lines as plain text, with ">" in front of each marked line."""
-        numbered = enumerate(self.code.splitlines(), 1)
-        return [f"{'>' if number in self.marked else ' '}{number:3}  {line}" for number, line in numbered]
+        lines = []
+        for number, line in enumerate(self.code.splitlines(), 1):
+            marker = ">" if number in self.marked else " "
+            lines.append(f"{marker}{number:3}  {line}")
+        return lines
 
     def html(self) -> str:
         lines = (f"<b>{escape(line)}</b>" if line[0] == ">" else escape(line) for line in self.lines())
@@ -74,6 +90,12 @@ class Listing:
 
 
 Block = str | Table | Figure | Listing
+"""A piece of a question's body. A string is a paragraph."""
+
+
+def blocks_html(blocks: Iterable[Block]) -> str:
+    """Render blocks as HTML, one after the other."""
+    return "".join(f"<p>{escape(block)}</p>" if isinstance(block, str) else block.html() for block in blocks)
 
 
 @dataclass(frozen=True)
@@ -98,7 +120,9 @@ class Part:
         if not isinstance(self.answer, tuple):
             return str(self.answer)
         items = ", ".join(map(str, self.answer))
-        return f"({items})" if self.type == "vector" else items or "none"
+        if self.type == "vector":
+            return f"({items})"
+        return items or "none"
 
     @property
     def instruction(self) -> str:
@@ -140,9 +164,10 @@ class Question:
         return self.instance or hashlib.sha256(json.dumps(shown).encode()).hexdigest()[:16]
 
     def body_html(self) -> str:
-        return "".join(
-            f"<p>{escape(item)}</p>" if isinstance(item, str) else item.html() for item in self.body
-        )
+        return blocks_html(self.body)
+
+
+# -- checking answers ----------------------------------------------------------------------------
 
 
 def is_correct(part: Part, typed: str) -> bool:
@@ -153,13 +178,14 @@ def is_correct(part: Part, typed: str) -> bool:
     if len(typed) > MAX_ANSWER_LENGTH:
         raise UnreadableAnswer(f"An answer may have at most {MAX_ANSWER_LENGTH} characters.")
     text = unicodedata.normalize("NFKC", typed).replace("−", "-").replace("–", "-").strip()
+
     if part.type in ("integer", "vector"):
         expected = part.answer if isinstance(part.answer, tuple) else (part.answer,)
-        listed = re.sub(r"^[<⟨〈{](.*)[>⟩〉}]$", r"\1", text.removesuffix(".")).replace(" and ", " ")
-        items = re.findall(r"[^\s,;()\[\]'\"]+", listed)
-        if len(items) != len(expected) or not all(re.fullmatch(r"[+-]?\d+", item) for item in items):
+        numbers = _parse_integers(text)
+        if numbers is None or len(numbers) != len(expected):
             raise UnreadableAnswer(f"Could not read {typed!r}. {part.instruction}")
-        return tuple(map(int, items)) == expected
+        return numbers == expected
+
     chosen = _named_options(part, text)
     if part.type == "subset" and chosen is not None and isinstance(part.answer, tuple):
         return chosen == set(part.answer)
@@ -169,30 +195,72 @@ def is_correct(part: Part, typed: str) -> bool:
     raise UnreadableAnswer(f"Could not read {typed!r}. {part.instruction} The options are: {listed}.")
 
 
+def _parse_integers(text: str) -> tuple[int, ...] | None:
+    """Parse a list such as "(1, 2)", "<1 2>" or "1 and 2". Return None if an item is not an integer."""
+    unbracketed = re.sub(r"^[<⟨〈{](.*)[>⟩〉}]$", r"\1", text.removesuffix("."))
+    items = re.findall(r"[^\s,;()\[\]'\"]+", unbracketed.replace(" and ", " "))
+    if not all(re.fullmatch(r"[+-]?\d+", item) for item in items):
+        return None
+    return tuple(map(int, items))
+
+
 def _words(text: str) -> list[str]:
     """Tokenize an answer, so that "S1" and "s 1" give the same tokens, but "1 2" and "12" do not."""
-    return re.findall(r"[^\W\d_]+|\d+|[^\s,;()\[\]{}'\"‘’“”]", text.casefold().removesuffix("."))
+    return _TOKEN.findall(text.casefold().removesuffix("."))
 
 
 def _named_options(part: Part, text: str) -> set[str] | None:
     """Return the options named in `text`, or None if `text` is not a list of options."""
     words = _words(re.sub("-+>|→", " to ", text))
-    if part.type == "subset" and (words == ["none"] or text.replace(" ", "") in ("{}", "[]", "()", "∅")):
+    says_none = words == ["none"]
+    if part.type == "subset" and (says_none or text.replace(" ", "") in _EMPTY_SETS):
         return set()
-    if words == ["none"] and (negative := NEGATIVE_OPTIONS.intersection(part.options)):
-        return set(negative)
-    longest_first = sorted(((_words(name), name) for name in part.options), key=lambda pair: -len(pair[0]))
+    negative_options = NEGATIVE_OPTIONS.intersection(part.options)
+    if says_none and negative_options:
+        return set(negative_options)
+    return _match_options(words, part.options)
+
+
+def _match_options(words: list[str], options: Iterable[str]) -> set[str] | None:
+    """Read `words` as one or more options, always taking the longest that fits. Return None on failure."""
+    spellings = {option: _words(option) for option in options}
     chosen = set()
     while words:
-        for spelling, name in longest_first:
-            if words[: len(spelling)] == spelling:
-                chosen.add(name)
-                del words[: len(spelling)]
-                break
+        fitting = [option for option, spelling in spellings.items() if words[: len(spelling)] == spelling]
+        if fitting:
+            longest = max(fitting, key=lambda option: len(spellings[option]))
+            chosen.add(longest)
+            words = words[len(spellings[longest]) :]
+        elif words[0] == "and":
+            words = words[1:]
         else:
-            if words.pop(0) != "and":
-                return None
+            return None
     return chosen or None
+
+
+# -- the practice file ---------------------------------------------------------------------------
+
+
+def pack_json(value: object) -> str:
+    """Encode a value as compressed JSON, in Base64."""
+    compressed = zlib.compress(json.dumps(value).encode(), zlib.Z_BEST_COMPRESSION)
+    return base64.b64encode(compressed).decode()
+
+
+def unpack_json(packed: str) -> Any:
+    """Decode the output of ``pack_json``."""
+    return json.loads(zlib.decompress(base64.b64decode(packed)))
+
+
+def _stored_question(question: Question) -> dict[str, Any]:
+    return {
+        "kind": question.kind,
+        "title": question.title,
+        "minutes": question.minutes,
+        "instance": question.instance,
+        "body": _stored_body(question),
+        "parts": [_stored_part(part) for part in question.parts],
+    }
 
 
 def _stored_body(question: Question) -> list[Any]:
@@ -201,18 +269,15 @@ def _stored_body(question: Question) -> list[Any]:
 
 def _stored_part(part: Part) -> dict[str, Any]:
     """Omit empty criteria, so that a kit that does not know this field can still read the file."""
-    return {name: value for name, value in asdict(part).items() if name != "criteria" or value}
+    stored = asdict(part)
+    if not part.criteria:
+        del stored["criteria"]
+    return stored
 
 
 def practice_text(lab: str, questions: Iterable[Question]) -> str:
     """Serialize questions for a practice file. Compression saves space and prevents accidental spoilers."""
-    stored = [
-        {"kind": question.kind, "title": question.title, "minutes": question.minutes}
-        | {"instance": question.instance}
-        | {"body": _stored_body(question), "parts": list(map(_stored_part, question.parts))}
-        for question in questions
-    ]
-    packed = base64.b64encode(zlib.compress(json.dumps(stored).encode(), 9)).decode()
+    packed = pack_json([_stored_question(question) for question in questions])
     return json.dumps({"format": FORMAT, "lab": lab, "questions": packed}, indent=1) + "\n"
 
 
@@ -222,20 +287,22 @@ def read_practice(path: str | Path) -> list[Question]:
     try:
         stored = json.loads(content)
         if stored["format"] == FORMAT:
-            questions = json.loads(zlib.decompress(base64.b64decode(stored["questions"])))
+            questions = unpack_json(stored["questions"])
             if not questions:
                 raise ValueError("no questions")
-            return [_question(stored["lab"], **question) for question in questions]
+            return [_decode_question(stored["lab"], **question) for question in questions]
     except (ValueError, KeyError, TypeError, zlib.error) as error:
         raise ValueError(f"{path} is damaged. Replace it with a fresh copy from the course.") from error
     raise ValueError(f"{path} has format {stored['format']!r}, but labkit reads {FORMAT}. Upgrade labkit.")
 
 
-def _question(lab: str, body: list[Any], parts: list[dict[str, Any]], **fields: Any) -> Question:
-    return Question(lab=lab, body=tuple(map(_block, body)), parts=tuple(map(_part, parts)), **fields)
+def _decode_question(lab: str, body: list[Any], parts: list[dict[str, Any]], **fields: Any) -> Question:
+    return Question(
+        lab=lab, body=tuple(map(_decode_block, body)), parts=tuple(map(_decode_part, parts)), **fields
+    )
 
 
-def _block(stored: Any) -> Block:
+def _decode_block(stored: Any) -> Block:
     if isinstance(stored, str):
         return stored
     if "svg" in stored:
@@ -245,7 +312,7 @@ def _block(stored: Any) -> Block:
     return Table(tuple(stored["header"]), tuple(map(tuple, stored["rows"])))
 
 
-def _part(stored: dict[str, Any]) -> Part:
+def _decode_part(stored: dict[str, Any]) -> Part:
     fields: dict[str, Any] = {
         name: tuple(value) if isinstance(value, list) else value for name, value in stored.items()
     }

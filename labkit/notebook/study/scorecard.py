@@ -47,7 +47,8 @@ class Scorecard:
             try:
                 with watched():
                     for row, value in measurement():
-                        yours[row] = round(max(value, yours.get(row, value)), 1)
+                        highest = max(value, yours.get(row, value))
+                        yours[row] = round(highest, 1)
             except CheckViolation as failure:
                 problems.append(failure.what.partition("\n")[0])
         return cls(yours, reference_figures(recording, yours), problems, limits or {})
