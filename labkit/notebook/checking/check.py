@@ -30,11 +30,11 @@ from labkit.notebook.checking.runner import (
     check_bundle,
     in_process,
     in_workers,
-    is_part,
     on_ray,
     run_job,
 )
 from labkit.notebook.checking.suite import Job
+from labkit.notebook.course.cells import is_part
 from labkit.notebook.course.lab import Lab, is_strict, lab_of
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
@@ -71,39 +71,42 @@ def check(
     """
     if on not in ("here", "ray"):
         raise ValueError(f'on={on!r} is not valid; use on="here" or on="ray"')
-    lab, strict = lab_of(exercise), is_strict()  # read these before the learner's code runs
+
+    # Read these before the learner's code runs, since it could change the directory or the environment.
+    lab = lab_of(exercise)
+    strict = is_strict()
+
     program = current_program(lab)
-    if (report := program.cannot_run(exercise)) and exercise in lab.questions():
+    unusable_report = program.cannot_run(exercise)
+    if unusable_report and exercise in lab.questions():
         answers.count(lab, "attempts", exercise)
         note_check(lab, exercise)
         if strict:
-            _fail(report)
-        return report
+            _fail(unusable_report)
+        return unusable_report
 
     job = Job(lab, program.bundle(), exercise, budget or os.environ.get("LABKIT_BUDGET", "public"))
     attempt = answers.count(lab, "attempts", exercise)
     executor = on_ray(address) if on == "ray" else _local_executor(program, exercise, strict=strict)
-    with breakpoints.ignored() if strict else nullcontext(), Ticker(exercise) as ticker:
-        result = run_job(job, executor, ticker)
+    breakpoint_policy = breakpoints.ignored() if strict else nullcontext()
+    with breakpoint_policy, Ticker(exercise) as ticker:
+        runner_report = run_job(job, executor, ticker)
 
-    report = mark_not_run(result, lab, job.bundle)
+    report = mark_not_run(runner_report, lab, job.bundle)
     as_expected = report.passed == (should == "pass")
-    counterexample = _record(job, report, as_expected=as_expected)
+    counterexample_path = _record(job, report, as_expected=as_expected)
     if strict and not as_expected:
-        with breakpoints.ignored():
-            used = [] if program.project else failing_prerequisites(job, report.verdicts)
-        _fail(report, used)
+        _fail(report, _failing_exercises_used(program, job, report))
 
-    warnings = [*report.warnings, *program.warnings(), *portability_warnings(job.bundle, lab.root)]
-    if program.code and not report.passed:
-        warnings += program.code.omissions
-    is_blocked = report.only_waits or report.verdicts != result.verdicts  # by a cell not written or not run
-    is_elsewhere = any(verdict.blame for verdict in report.verdicts)
-    if attempt >= STUCK_AFTER and not (as_expected or is_blocked or is_elsewhere):
-        warnings += filter(None, [advice_when_stuck(lab, exercise)])
-    report = replace(report, warnings=tuple(warnings))
+    report = _with_program_warnings(report, program, job)
+    has_unrun_cell = report.verdicts != runner_report.verdicts
+    if attempt >= STUCK_AFTER and not as_expected and not has_unrun_cell:
+        report = _with_hint_advice(report, job)
+
     _define_suggested_functions()
-    return _with_debugger(report, lab, job.bundle, counterexample) if counterexample else report
+    if counterexample_path:
+        return _with_debugger(report, lab, job.bundle, counterexample_path)
+    return report
 
 
 def _local_executor(program: CurrentProgram, exercise: str, *, strict: bool) -> Executor:
@@ -125,6 +128,33 @@ def _record(job: Job, report: Report, *, as_expected: bool) -> Path | None:
     return failures.note_latest(job.lab, job.exercise, report.verdicts)
 
 
+def _failing_exercises_used(program: CurrentProgram, job: Job, report: Report) -> list[str]:
+    """Return the earlier exercises that the failed checks use, and that fail too. A project has none."""
+    if program.project:
+        return []
+    with breakpoints.ignored():
+        return failing_prerequisites(job, report.verdicts)
+
+
+def _with_program_warnings(report: Report, program: CurrentProgram, job: Job) -> Report:
+    """Add the warnings about the learner's cells and files."""
+    warnings = list(report.warnings)
+    warnings += program.warnings()
+    warnings += portability_warnings(job.bundle, job.lab.root)
+    if program.code and not report.passed:
+        warnings += program.code.omissions
+    return replace(report, warnings=tuple(warnings))
+
+
+def _with_hint_advice(report: Report, job: Job) -> Report:
+    """Refer the learner to the exercise's hints, unless another exercise is unwritten or at fault."""
+    if report.only_waits or any(verdict.blame for verdict in report.verdicts):
+        return report
+    if advice := advice_when_stuck(job.lab, job.exercise):
+        return replace(report, warnings=(*report.warnings, advice))
+    return report
+
+
 def _define_suggested_functions() -> None:
     """Define the functions that reports suggest, in case the notebook has not imported them."""
     if shell := notebook_shell():
@@ -133,6 +163,7 @@ def _define_suggested_functions() -> None:
 
 
 def _fail(report: Report, uses_failing: Sequence[str] = ()) -> NoReturn:
+    """Show the report and raise CheckFailed. `uses_failing` lists the exercises that may be the cause."""
     if uses_failing:
         note = f"This check uses {', '.join(uses_failing)}, which also failed. The mistake may be there."
         report = replace(report, warnings=(note, *report.warnings))
@@ -162,7 +193,8 @@ def replay(exercise: str, name: str = "", *, file: str | Path | None = None) -> 
     bundle = latest_bundle(lab)
     with Ticker(exercise) as ticker:
         report = check_bundle(lab, bundle, exercise, file=path, ticker=ticker)
-    return _with_debugger(replace(mark_not_run(report, lab, bundle), whole=True), lab, bundle, path)
+    report = mark_not_run(report, lab, bundle)
+    return _with_debugger(replace(report, whole=True), lab, bundle, path)
 
 
 def show(report: Report, metadata: dict[str, list[str]] | None = None) -> None:
@@ -175,7 +207,7 @@ def show(report: Report, metadata: dict[str, list[str]] | None = None) -> None:
         display(report, metadata=metadata)
 
 
-# Released names.
+# Released names, which existing notebooks and scripts may still call.
 
 
 def check_part(lab: Lab, bundle: Bundle, exercise: str, budget: str, ticker: Ticker | None = None) -> Report:

@@ -1,4 +1,10 @@
-"""``debug(...)``: open the debugger on a failed check, a simulated run or a real cluster's trace."""
+"""``debug(...)``: open the debugger on a failed check, a simulated run or a real cluster's trace.
+
+A failure is saved as a *counterexample*. Repeating it on the learner's current code gives a *timeline*, the
+recorded steps that the debugger shows. The debugger's ``rerun()`` gets edited code from a ``reload``
+function, which returns a new ``Setup`` and a status note. A *hidden* check is one that only the grader has:
+its run can be repeated here, but not judged.
+"""
 
 from __future__ import annotations
 
@@ -13,6 +19,7 @@ from labkit.debugger.recording import record
 from labkit.debugger.step_checks import record_step_check
 from labkit.debugger.stepper import Setup
 from labkit.debugger.steps import DebuggerError
+from labkit.debugger.timeline import Timeline
 from labkit.judging.reproduce import FailingRun, NotReproducible, reproduce, reproduce_quickly
 from labkit.judging.verdict import Verdict
 from labkit.judging.watchdog import watched
@@ -28,6 +35,8 @@ from labkit.notebook.display.shell import notebook_shell
 from labkit.state.text import cut_message
 
 WHAT_MAX = 400
+"""The maximum length of a failure's description in a note."""
+
 HIDDEN = "This run is from a hidden check, so only your nodes' own invariants are checked here."
 OWN_TEST = "This run is from your own test; run the test again to see whether it passes."
 MINIMIZED = "This run has been minimized, so it differs from the one in the original report."
@@ -45,14 +54,17 @@ def debug(source: Any = None, name: str = "", *, file: str | Path | None = None)
         return _debug_test(Path(file))
     if isinstance(source, str):
         lab = lab_of(source)
-        return debug_failure(lab, latest_bundle(lab), source, failures.path_of(lab, source, name, file))
+        bundle = latest_bundle(lab)
+        path = failures.path_of(lab, source, name, file)
+        return debug_failure(lab, bundle, source, path)
     if name or file:
         raise TypeError('`name` and `file` need an exercise, as in debug("9.1", file="feedback.json")')
     if isinstance(source, DebuggableReport):
         return source.debugger
     with watched():
         timeline = record(source)
-    return Debugger(timeline, opened_by=f"debug({_variable(source)})", reload=_with_classes, guard=watched)
+    call = f"debug({_variable_name(source)})"
+    return Debugger(timeline, opened_by=call, reload=_with_classes, guard=watched)
 
 
 def debug_failure(lab: Lab, bundle: Bundle, exercise: str, path: Path) -> Debugger:
@@ -61,35 +73,58 @@ def debug_failure(lab: Lab, bundle: Bundle, exercise: str, path: Path) -> Debugg
     def reload(setup: Setup, classes: tuple[type[Node], ...]) -> tuple[Setup, str]:
         if classes:
             raise DebuggerError("a check runs your exercise cells; edit and run them, then call rerun()")
-        again = _reproduced(lab, latest_bundle(lab), exercise, path)[0]
-        if again.run is None or again.experiment is None:
+        rerun, _ = _reproduced(lab, latest_bundle(lab), exercise, path)
+        if rerun.run is None or rerun.experiment is None:
             raise DebuggerError("the check no longer runs this scenario on your code; run the check again")
-        run, judge = again.run, again.experiment.judge
-        return replace(setup, program=run.program, derive=run.derive, judge=judge), _outcome(again.verdict)
+        setup = replace(
+            setup, program=rerun.run.program, derive=rerun.run.derive, judge=rerun.experiment.judge
+        )
+        return setup, _outcome(rerun.verdict)
 
-    failing, example, _ = _reproduced(lab, bundle, exercise, path)
-    with watched():
-        if failing.run is None or failing.experiment is None:
-            timeline = record_step_check(
-                failing.trace, failing.history, failing.harness_steps, failing.violation
-            )
-        else:
-            timeline = record(failing.run, failing.experiment.judge, failing.violation)
-    is_hidden = failing.verdict is None
-    if timeline.setup and timeline.failed_at is None and (is_hidden or example.setup.get("kind") == "run"):
-        timeline.setup = replace(timeline.setup, unchecked=UNCHECKED, is_hidden=is_hidden)
-    if failing.verdict is None:
-        timeline.note += f" {HIDDEN} The original failure: {cut_message(example.what, WHAT_MAX)}"
-    elif failing.verdict.status != "failed":
-        timeline.note += f" {_outcome(failing.verdict)}"
-    is_own = path.parent == failures.folder(lab)
-    arguments = f'"{exercise}", ' + (f'"{path.stem}"' if is_own else f"file={str(path)!r}")
-    shown = failing.verdict.counterexample if failing.verdict else None
-    if shown and shown.setup.get("omitted", []) != example.setup.get("omitted", []):
+    failing, example = _reproduced(lab, bundle, exercise, path)
+    timeline = _record_timeline(failing)
+    _note_verdict(timeline, failing.verdict, example)
+
+    arguments = _call_arguments(lab, exercise, path)
+    if _was_minimized(example, failing.verdict):
         timeline.note += f" {MINIMIZED} Its step numbers are those of replay({arguments})."
-    line = f"debug({arguments})"
+
     position = timeline.index_of_event(failing.focus)
-    return Debugger(timeline, position, opened_by=line, reload=reload, guard=watched)
+    return Debugger(timeline, position, opened_by=f"debug({arguments})", reload=reload, guard=watched)
+
+
+def _record_timeline(failing: FailingRun) -> Timeline:
+    with watched():
+        if failing.run is None or failing.experiment is None:  # a test of a single node
+            return record_step_check(failing.trace, failing.history, failing.harness_steps, failing.violation)
+        return record(failing.run, failing.experiment.judge, failing.violation)
+
+
+def _note_verdict(timeline: Timeline, verdict: Verdict | None, example: Counterexample) -> None:
+    """Say in the timeline if the check no longer fails, or cannot be applied. A hidden one has no verdict."""
+    is_hidden = verdict is None
+    lacks_tests = is_hidden or failures.is_timed(example.setup)
+    if timeline.setup and timeline.failed_at is None and lacks_tests:
+        timeline.setup = replace(timeline.setup, unchecked=UNCHECKED, is_hidden=is_hidden)
+
+    if verdict is None:
+        timeline.note += f" {HIDDEN} The original failure: {cut_message(example.what, WHAT_MAX)}"
+    elif verdict.status != "failed":
+        timeline.note += f" {_outcome(verdict)}"
+
+
+def _call_arguments(lab: Lab, exercise: str, path: Path) -> str:
+    """Return the arguments, as source code, that select this counterexample in ``debug`` and ``replay``."""
+    if path.parent == failures.folder(lab):
+        return f'"{exercise}", "{path.stem}"'
+    return f'"{exercise}", file={str(path)!r}'
+
+
+def _was_minimized(saved: Counterexample, verdict: Verdict | None) -> bool:
+    """Whether the replay that led to `verdict` omits other faults or operations than the saved run."""
+    if verdict is None or verdict.counterexample is None:
+        return False
+    return bool(verdict.counterexample.setup.get("omitted", []) != saved.setup.get("omitted", []))
 
 
 def _debug_test(path: Path) -> Debugger:
@@ -102,10 +137,13 @@ def _debug_test(path: Path) -> Debugger:
     with watched():
         timeline = record(failing.run, None, failing.violation)
     if timeline.failed_at is None:
-        timeline.setup = timeline.setup and replace(timeline.setup, unchecked=UNCHECKED, is_hidden=True)
+        if timeline.setup:
+            timeline.setup = replace(timeline.setup, unchecked=UNCHECKED, is_hidden=True)
         timeline.note += f" {OWN_TEST} The original failure: {cut_message(example.what, WHAT_MAX)}"
-    position, line = timeline.index_of_event(failing.focus), f"debug(file={str(path)!r})"
-    return Debugger(timeline, position, opened_by=line, reload=_with_classes, guard=watched)
+
+    position = timeline.index_of_event(failing.focus)
+    call = f"debug(file={str(path)!r})"
+    return Debugger(timeline, position, opened_by=call, reload=_with_classes, guard=watched)
 
 
 def _outcome(verdict: Verdict | None) -> str:
@@ -118,9 +156,8 @@ def _outcome(verdict: Verdict | None) -> str:
     return f"With your current code, the check {result} this scenario: {cut_message(verdict.what, WHAT_MAX)}"
 
 
-def _reproduced(
-    lab: Lab, bundle: Bundle, exercise: str, path: Path
-) -> tuple[FailingRun, Counterexample, LocalProgram]:
+def _reproduced(lab: Lab, bundle: Bundle, exercise: str, path: Path) -> tuple[FailingRun, Counterexample]:
+    """Repeat the counterexample in `path` on `bundle`. Return the new run and the saved counterexample."""
     loaded = bundle.load()
     program = LocalProgram(loaded.namespace)
     example = failures.read_counterexample(path, program)
@@ -128,48 +165,70 @@ def _reproduced(
     if check is not None and check.runtime != "simulation":
         raise CourseError("this check runs real processes, so its run cannot be repeated in the debugger")
     try:
-        return reproduce_quickly(check, program, example), example, program
+        return reproduce_quickly(check, program, example), example
     except NotReproducible as reason:
         raise CourseError(f"there is no run to debug: {reason}") from None
 
 
-def _variable(value: Any) -> str:
+def _variable_name(value: Any) -> str:
     """Return the name of a notebook variable that refers to `value`, or "run" if there is none."""
-    shell = notebook_shell()
-    names = [name for name, one in shell.user_ns.items() if one is value] if shell else []
-    return next((name for name in names if not name.startswith("_")), "run")
+    if shell := notebook_shell():
+        for name, candidate in shell.user_ns.items():
+            if candidate is value and not name.startswith("_"):
+                return str(name)
+    return "run"
 
 
 def _with_classes(setup: Setup, classes: tuple[type[Node], ...]) -> tuple[Setup, str]:
     """Replace the node classes in `setup` for ``rerun``. Return the new setup and an empty status note.
 
-    Each class is updated to its current definition. Then each of `classes` replaces the class with the same
-    name. If no name matches, the new class replaces its base class. Failing that, it replaces the only class
-    of the same kind (client or server).
+    Each class is updated to its current definition. Then each of `classes` replaces one of them. A *role* is
+    the name by which the system refers to a node class.
     """
-    program, shell = setup.program, notebook_shell()
+    program = setup.program
     if not isinstance(program, LocalProgram):
         raise DebuggerError(f"cannot replace the classes in a {type(program).__name__}; simulate it again")
-    roles = {name: program.role(name) for _, name in setup.system.members}
-    reloaded: dict[str, Any] = {}
-    for name, old in roles.items():
-        reload = getattr(sys.modules.get(old.__module__), "__reload__", None)  # set by load_project
-        reloaded = reloaded or (vars(reload()) if reload else {})
-        current: Any = (reloaded if reload else shell.user_ns if shell else {}).get(old.__name__)
-        roles[name] = current if _is_node_class(current) else old
-    for new in classes:
-        if not _is_node_class(new):
-            raise TypeError(f"rerun takes node classes, but got {new!r}")
-        fitting = [name for name in roles if name == new.__name__]
-        fitting = fitting or [name for name in roles if issubclass(new, program.role(name))]
-        fitting = fitting or [
-            name for name in roles if issubclass(roles[name], Client) == issubclass(new, Client)
-        ]
-        if len(fitting) != 1:
-            raise DebuggerError(f"{new.__name__} must be named after, or extend, one of {', '.join(roles)}")
-        roles[fitting[0]] = new
+
+    roles = _current_definitions({name: program.role(name) for _, name in setup.system.members})
+    for new_class in classes:
+        if not _is_node_class(new_class):
+            raise TypeError(f"rerun takes node classes, but got {new_class!r}")
+        roles[_role_to_replace(new_class, roles, program)] = new_class
+
     namespace = {**program.namespace, **LocalProgram.of(*roles.values()).namespace, **roles}
     return replace(setup, program=LocalProgram(namespace)), ""
+
+
+def _current_definitions(roles: dict[str, type[Node]]) -> dict[str, type[Node]]:
+    """Look up each role's class again, in the reloaded project or the notebook. Keep it if it is gone."""
+    shell = notebook_shell()
+    notebook_namespace = shell.user_ns if shell else {}
+    project_namespace: dict[str, Any] = {}
+
+    current = {}
+    for name, old_class in roles.items():
+        module = sys.modules.get(old_class.__module__)
+        reload_project = getattr(module, "__reload__", None)  # set by load_project
+        if reload_project and not project_namespace:
+            project_namespace = vars(reload_project())
+        namespace = project_namespace if reload_project else notebook_namespace
+        definition: Any = namespace.get(old_class.__name__)
+        current[name] = definition if _is_node_class(definition) else old_class
+    return current
+
+
+def _role_to_replace(new_class: type[Node], roles: dict[str, type[Node]], original: LocalProgram) -> str:
+    """Choose the role with the class's name, or else its base class, or else its kind (client or server)."""
+    if new_class.__name__ in roles:
+        return new_class.__name__
+
+    candidates = [name for name in roles if issubclass(new_class, original.role(name))]
+    if not candidates:
+        is_client = issubclass(new_class, Client)
+        candidates = [name for name in roles if issubclass(roles[name], Client) == is_client]
+    if len(candidates) != 1:
+        raise DebuggerError(f"{new_class.__name__} must be named after, or extend, one of {', '.join(roles)}")
+    return candidates[0]
 
 
 def _is_node_class(value: Any) -> bool:

@@ -46,13 +46,14 @@ def note_latest(lab: Lab, exercise: str, verdicts: Iterable[Verdict]) -> Path | 
 
 
 def _latest_file(lab: Lab, exercise: str) -> Path:
+    """Return the file with the name of the latest failure's counterexample. It is empty if there was none."""
     return lab.own_folder / "latest_failures" / f"{exercise}.txt"
 
 
 def path_of(lab: Lab, exercise: str, name: str, file: str | Path | None) -> Path:
     """Return the path of the counterexample selected by `file` or `name`. Default to the latest failure."""
     if file is not None:
-        return _of_exercise(Path(file), exercise)
+        return _require_exercise(Path(file), exercise)
     if not name:
         try:
             name = _latest_file(lab, exercise).read_text(encoding="utf-8").strip()
@@ -64,10 +65,10 @@ def path_of(lab: Lab, exercise: str, name: str, file: str | Path | None) -> Path
         )
     if str(name).endswith(".json"):
         raise CourseError(f"{name!r} is a file, not the id of a failure; pass it as file={name!r}")
-    return _of_exercise(folder(lab) / f"{name}.json", exercise)
+    return _require_exercise(folder(lab) / f"{name}.json", exercise)
 
 
-def _of_exercise(path: Path, exercise: str) -> Path:
+def _require_exercise(path: Path, exercise: str) -> Path:
     """Return `path`, or raise CourseError if its counterexample belongs to another exercise.
 
     Such a counterexample matches none of this exercise's checks, so it would be attributed to a hidden check.
@@ -88,7 +89,8 @@ def _newest(lab: Lab, exercise: str) -> Path:
 
     This is the fallback for failures saved by older versions of labkit, which did not record the latest one.
     """
-    for path in sorted(folder(lab).glob("*.json"), key=lambda path: path.stat().st_mtime_ns, reverse=True):
+    newest_first = sorted(folder(lab).glob("*.json"), key=lambda path: path.stat().st_mtime_ns, reverse=True)
+    for path in newest_first:
         with suppress(OSError, ValueError, KeyError, TypeError):
             if json.loads(path.read_text(encoding="utf-8"))["check"] == exercise:
                 return path
@@ -97,11 +99,11 @@ def _newest(lab: Lab, exercise: str) -> Path:
 
 def check_behind(checks: list[Check], program: LocalProgram, example: Counterexample) -> Check | None:
     """Return the check that produced `example`. Return None for a hidden check, which is not in `checks`."""
-    name = example.setup.get("name") or _find_check(checks, program, example)
+    name = example.setup.get("name") or _infer_check_name(checks, program, example)
     return next((check for check in checks if check.name == name), None)
 
 
-def _find_check(checks: list[Check], program: LocalProgram, example: Counterexample) -> str:
+def _infer_check_name(checks: list[Check], program: LocalProgram, example: Counterexample) -> str:
     """Infer the name of the check that produced a model-checking counterexample, or return "".
 
     Older releases did not save the name. Among the checks that explore the same system, prefer the first that
@@ -109,21 +111,25 @@ def _find_check(checks: list[Check], program: LocalProgram, example: Counterexam
     """
     if example.seed != model_checking.SEED:
         return ""
-    passing = ""
-    for one in (check for check in checks if check.runtime == "simulation"):
-        verdict = run_check(one, program, budget="small", replaying=example)
+
+    first_passing = ""
+    for check in checks:
+        if check.runtime != "simulation":
+            continue
+        verdict = run_check(check, program, budget="small", replaying=example)
         if verdict.counterexample and verdict.counterexample.seed == model_checking.SEED:
-            return one.name
-        passing = passing or (one.name if Outcome.NO_LONGER_FAILS in verdict.outcomes else "")
-    return passing
+            return check.name
+        if not first_passing and Outcome.NO_LONGER_FAILS in verdict.outcomes:
+            first_passing = check.name
+    return first_passing
 
 
 def checks_of(lab: Lab, loaded: Loaded, exercise: str) -> list[Check]:
     """Return the public checks with this id, such as "9.1" or "9.E". Raises CourseError if there are none."""
-    found = [check for check in lab.load_checks(loaded.given) if check.exercise == exercise]
-    if not found:
+    checks = [check for check in lab.load_checks(loaded.given) if check.exercise == exercise]
+    if not checks:
         raise CourseError(f"lab {lab.id} has no check for {exercise!r}; its checks are in {lab.folder}")
-    return found
+    return checks
 
 
 def read_counterexample(path: Path, program: LocalProgram) -> Counterexample:
@@ -132,7 +138,7 @@ def read_counterexample(path: Path, program: LocalProgram) -> Counterexample:
     try:
         example = Counterexample.from_encoded(raw, program.classes)
     except ValueError:
-        if not (isinstance(raw, dict) and _is_timed(raw.get("setup"))):
+        if not (isinstance(raw, dict) and is_timed(raw.get("setup"))):
             raise
         # A message class has changed. Drop the stored steps: a simulation can be rerun from its seed alone.
         example = Counterexample.from_encoded(raw | {"steps": [], "results": []}, program.classes)
@@ -141,7 +147,8 @@ def read_counterexample(path: Path, program: LocalProgram) -> Counterexample:
     return example
 
 
-def _is_timed(setup: Any) -> bool:
+def is_timed(setup: object) -> bool:
+    """Whether a counterexample's `setup` describes a timed simulation, as opposed to a list of steps."""
     return isinstance(setup, dict) and setup.get("kind") == "run"
 
 

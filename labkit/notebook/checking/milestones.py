@@ -6,6 +6,7 @@ A *project* is a lab in which the learner writes one whole program. It is graded
 from __future__ import annotations
 
 import types
+from collections.abc import Iterator
 from pathlib import Path
 
 from labkit.notebook.checking.check import check, show
@@ -28,7 +29,8 @@ def load_project() -> types.ModuleType:
     """
     __tracebackhide__ = True  # pytest shows the message without the kit's frames
     try:
-        return project_module(_current()[0])
+        lab, _ = _current_project()
+        return project_module(lab)
     except CourseError as error:
         raise error.with_traceback(None) from None
 
@@ -38,30 +40,46 @@ def check_project(*, budget: str = "") -> None:
 
     If your code does not return, as in an infinite loop, the later milestones are skipped.
     """
-    reports, milestones = [], _current()[1].milestones
-    for milestone in milestones:
-        reports.append(report := check(milestone, budget=budget))
+    _, project = _current_project()
+    milestones = project.milestones
+    reports = []
+    for index, milestone in enumerate(milestones):
+        report = check(milestone, budget=budget)
+        reports.append(report)
         print(report.summary, flush=True)
-        if report.never_returned and (later := milestones[len(reports) :]):
-            print(skipped_milestones(later, report))
+
+        remaining = milestones[index + 1 :]
+        if report.never_returned and remaining:
+            print(skipped_milestones(remaining, report))
             break
+
     passed = sum(report.passed for report in reports)
     print(f"{passed} of {len(milestones)} milestones pass the public checks.")
-    if failed := next((report for report in reports if report.has_failed), None):
-        show(failed)
+    failed = [report for report in reports if report.has_failed]
+    if failed:
+        show(failed[0])
 
 
-def _current() -> tuple[Lab, Project]:
+def _current_project() -> tuple[Lab, Project]:
     """Return the lab and project of the current notebook or script, or raise CourseError if it has none."""
-    if not is_in_notebook():
-        found = next(filter(None, map(lab_around, [*calling_files(), Path.cwd()])), None)
-        if found and (project := project_of(found)):
-            return found, project
-    id = lab_in(ran.cell for ran in recorder.executed()) or current_lab_id()
-    if id and (project := project_of(lab := load_lab(id))):
-        return lab, project
+    for lab in _candidate_labs():
+        if project := project_of(lab):
+            return lab, project
     raise CourseError(
         "load_project() and check_project() work only in the notebook or the folder of a project lab, which "
         "has given.py, project.json and checks/. "
         "In other labs, run check(...) for each exercise, and use your classes directly."
     )
+
+
+def _candidate_labs() -> Iterator[Lab]:
+    """Yield the lab that contains the calling script, then that of the cells or the working directory."""
+    if not is_in_notebook():
+        for path in [*calling_files(), Path.cwd()]:
+            if lab := lab_around(path):
+                yield lab
+                break
+
+    lab_id = lab_in(execution.cell for execution in recorder.executed()) or current_lab_id()
+    if lab_id:
+        yield load_lab(lab_id)

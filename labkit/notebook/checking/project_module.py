@@ -1,4 +1,8 @@
-"""Load a project's program as a module, for the learner's own experiments and tests."""
+"""Load a project's program as a module, for the learner's own experiments and tests.
+
+A *project* is a lab in which the learner writes one whole program, in a file or in a notebook. A *bundle* is
+that program's source code. *Given* code is the code that the lab provides, in ``given*.py``.
+"""
 
 from __future__ import annotations
 
@@ -34,9 +38,11 @@ def calling_files() -> Iterator[Path]:
     """Yield the files of the code that called into the kit, innermost first."""
     frame: types.FrameType | None = sys._getframe()
     while frame is not None:
-        names, frame = frame.f_globals, frame.f_back
-        if names.get("__file__") and not str(names.get("__name__")).startswith("labkit."):
-            yield Path(names["__file__"])
+        file = frame.f_globals.get("__file__")
+        module_name = str(frame.f_globals.get("__name__"))
+        frame = frame.f_back
+        if file and not module_name.startswith("labkit."):
+            yield Path(file)
 
 
 def project_module(lab: Lab) -> types.ModuleType:
@@ -44,25 +50,31 @@ def project_module(lab: Lab) -> types.ModuleType:
     project = project_of(lab)
     if project is None:
         raise CourseError(f"{lab.folder} is not the folder of a project lab")
+
     given = _given_module(lab)
     bundle = current_bundle(lab) if is_in_notebook() else _saved_bundle(lab, project, given)
     loaded = Bundle().load_given(given=given)
     with located_in(lab.folder):
         loaded.add(bundle.sections, modules=bundle.modules)
-    if loaded.problems and not loaded.namespace.keys() >= {*project.classes}:
+
+    has_required_classes = all(name in loaded.namespace for name in project.classes)
+    if loaded.problems and not has_required_classes:
         raise ProjectError("\n".join(loaded.problems))
     for warning in (*loaded.omissions, *loaded.problems):
         print(f"! {warning}")
+
     loaded.namespace[LAB] = lab
     reload = partial(project_module, lab)  # the debugger's rerun() calls this to load edited code
-    for names in namespaces_of(loaded.namespace):
-        vars(import_module(names["__name__"]))["__reload__"] = reload
+    for namespace in namespaces_of(loaded.namespace):
+        module = import_module(namespace["__name__"])
+        vars(module)["__reload__"] = reload
     return import_module(loaded.namespace["__name__"])
 
 
 def latest_bundle(lab: Lab) -> Bundle:
     """Bundle the program in this kernel or, in a script or a Python prompt, a project's saved program."""
-    if is_in_notebook() or (project := project_of(lab)) is None:
+    project = None if is_in_notebook() else project_of(lab)
+    if project is None:
         return current_bundle(lab)
     given = Bundle(lab.given_source).load_given().given or types.ModuleType("given")
     return _saved_bundle(lab, project, given)
@@ -75,13 +87,14 @@ def _given_module(lab: Lab) -> types.ModuleType:
     given = types.ModuleType("given")
     for path in lab.files("given"):
         module = import_module(path.stem)
-        other = lab_around(Path(module.__file__ or lab.folder))
-        if other is not None and other.id != lab.id:
+        other_lab = lab_around(Path(module.__file__ or lab.folder))
+        if other_lab is not None and other_lab.id != lab.id:
             raise ProjectError(
-                f"this process uses the {path.name} of lab {other.id}, so it cannot load lab {lab.id}. "
+                f"this process uses the {path.name} of lab {other_lab.id}, so it cannot load lab {lab.id}. "
                 f"Start Python or the notebook in {lab.folder}."
             )
-        vars(given).update({name: value for name, value in vars(module).items() if name[:2] != "__"})
+        definitions = {name: value for name, value in vars(module).items() if not name.startswith("__")}
+        vars(given).update(definitions)
     return given
 
 
@@ -94,19 +107,33 @@ def _saved_bundle(lab: Lab, project: Project, given: types.ModuleType) -> Bundle
     code = _saved_code(lab, project)
     if code.unwritten:
         print(f"! {project.file}: {code.unwritten}")
-    return replace(code, cells=code.ordered(vars(given))).bundle(lab.given_source)
+    ordered_cells = code.ordered(vars(given))
+    return replace(code, cells=ordered_cells).bundle(lab.given_source)
 
 
 def _saved_code(lab: Lab, project: Project) -> Code:
     """Find the program in a lab's folder. An unreadable notebook matters only if none is found."""
-    notebooks: list[list[Cell]] = []
+    notebooks, errors = _read_notebooks(lab)
+    if not notebooks:
+        notebooks = [[]]  # no cells, but the program may be in its file
+
+    candidates = [saved_code(project, cells, lab.folder) for cells in notebooks]
+    for code in candidates:
+        if not code.unwritten:
+            return code
+    return Code(problem=errors[0]) if errors else candidates[0]
+
+
+def _read_notebooks(lab: Lab) -> tuple[list[list[Cell]], list[str]]:
+    """Return the cells of each of the lab's notebooks, and an error message for each unreadable file."""
+    notebooks = []
     errors = []
     for path in notebooks_of(lab.id, lab.folder):
         try:
-            notebooks.append(read_notebook(path))
+            cells = read_notebook(path)
         except ValueError as error:
             errors.append(str(error))
-    own = [cells for cells in notebooks if lab_in(cells) == lab.id] or [[]]
-    codes = [saved_code(project, cells, lab.folder) for cells in own]
-    written = next((code for code in codes if not code.unwritten), None)
-    return written or (Code(problem=errors[0]) if errors else codes[0])
+            continue
+        if lab_in(cells) == lab.id:
+            notebooks.append(cells)
+    return notebooks, errors

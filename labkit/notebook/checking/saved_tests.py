@@ -1,8 +1,7 @@
 """Save the failing run of a learner's own test, and load its program again for the debugger.
 
-The file is a counterexample that belongs to no exercise. Like one from a hidden check, it repeats the run
-without the test's code. It also lists the program's *sources*, each as (name, module, path): the class called
-`name`, or the whole module if `name` is empty. For a project, `path` is the lab's folder.
+The file is a counterexample that belongs to no exercise. Like one from the grader's hidden checks, it repeats
+the run without the test's code. It also lists the program's *sources*: where to import each class or module.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ from functools import cache
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
-from typing import Any
+from typing import Any, NamedTuple
 
 from labkit.judging.reproduce import reproduce
 from labkit.judging.verdict import Check
@@ -36,8 +35,20 @@ from labkit.runs.scripted import ScriptedSimulation
 Part = type[Node] | ModuleType
 """A node class, or a module that defines node classes."""
 
-SOURCES, PROJECT = "sources", "<project>"
-"""The key of the sources in ``Counterexample.setup``, and the module name that stands for a project."""
+SOURCES = "sources"
+"""The key of the sources in ``Counterexample.setup``."""
+PROJECT = "<project>"
+"""The module name that stands for a program from ``load_project()``."""
+
+
+class _PartSource(NamedTuple):
+    """Where a part of the program comes from. It is saved as a list."""
+
+    class_name: str
+    """The name of the class, or "" for the whole module."""
+    module_name: str
+    location: str
+    """The module's file, the lab's folder for a project, or "" for a notebook."""
 
 
 class NotSaved(Exception):
@@ -47,29 +58,31 @@ class NotSaved(Exception):
 def program_of(parts: Sequence[Part]) -> LocalProgram:
     """Build a program from modules and classes. A class replaces a module's class of the same name."""
     namespace: dict[str, Any] = {}
-    for module in (part for part in parts if isinstance(part, ModuleType)):
-        namespace |= vars(module)
+    for part in parts:
+        if isinstance(part, ModuleType):
+            namespace |= vars(part)
     classes = [part for part in parts if isinstance(part, type)]
-    own = {cls.__name__: cls for cls in classes}
-    return LocalProgram({**LocalProgram.of(*classes).namespace, **namespace, **own})
+    classes_by_name = {cls.__name__: cls for cls in classes}
+    return LocalProgram({**LocalProgram.of(*classes).namespace, **namespace, **classes_by_name})
 
 
-def save(found: Counterexample, check: Check, parts: Sequence[Part]) -> Path:
+def save(example: Counterexample, check: Check, parts: Sequence[Part]) -> Path:
     """Save a counterexample that `check` found in the program made of `parts`, and return its path."""
-    if found.setup.get("kind") == "by hand":
+    if example.setup.get("kind") == "by hand":
         raise NotSaved("a test of a single node has only the steps above")
-    setup = {**found.setup, SOURCES: list(map(_source_of, parts))}
+    setup = {**example.setup, SOURCES: [list(_source_of(part)) for part in parts]}
     if setup["kind"] == "run" and "script" not in setup:  # a check omits the script of a very long run
-        setup["script"] = _script(found, check, program_of(parts))
+        setup["script"] = _script(example, check, program_of(parts))
     try:
-        return replace(found, setup=setup).save(_folder())
+        return replace(example, setup=setup).save(_folder())
     except OSError as error:
         raise NotSaved(f"it cannot be written: {error}") from error
 
 
-def _script(found: Counterexample, check: Check, program: LocalProgram) -> dict[str, Any]:
+def _script(example: Counterexample, check: Check, program: LocalProgram) -> dict[str, Any]:
+    """Repeat a timed run, and return its script, which can replay it without the test's code."""
     try:
-        rerun = reproduce(check, program, found).rerun
+        rerun = reproduce(check, program, example).rerun
         run = rerun(program) if rerun else None
         if isinstance(run, ScriptedSimulation):
             return run.script()
@@ -80,30 +93,53 @@ def _script(found: Counterexample, check: Check, program: LocalProgram) -> dict[
 
 def _folder() -> Path:
     """Return the course's folder for counterexamples or, outside a course, one beside the test's file."""
-    file = None if is_in_notebook() else next(calling_files(), None)
-    place = file.resolve().parent if file else Path.cwd()
-    lab = lab_around(place)
-    return failures.folder(lab) if lab else place / ".labkit" / "counterexamples"
+    test_file = None if is_in_notebook() else next(calling_files(), None)
+    test_folder = test_file.resolve().parent if test_file else Path.cwd()
+    lab = lab_around(test_folder)
+    return failures.folder(lab) if lab else test_folder / ".labkit" / "counterexamples"
 
 
-def _source_of(part: Part) -> list[str]:
+def _source_of(part: Part) -> _PartSource:
     name = part.__name__ if isinstance(part, type) else ""
-    programs = [module for key, module in list(sys.modules.items()) if key.startswith("labkit_program_")]
-    for module in programs:
-        if LAB in vars(module) and (module is part or vars(module).get(name) is part):
-            return [name, PROJECT, str(vars(module)[LAB].folder.resolve())]
-    home = sys.modules.get(part.__module__) if isinstance(part, type) else part
-    if home is None or (name and vars(home).get(name) is not part):
+    for project in _loaded_projects():
+        if project is part or vars(project).get(name) is part:
+            lab = vars(project)[LAB]
+            return _PartSource(name, PROJECT, str(lab.folder.resolve()))
+
+    module = sys.modules.get(part.__module__) if isinstance(part, type) else part
+    if module is None or (name and vars(module).get(name) is not part):
         raise NotSaved(f"the debugger can only load classes from the top level of a file; move {name} there")
-    file = vars(home).get("__file__")
-    return [name, home.__name__, str(Path(file).resolve()) if file else ""]
+    return _PartSource(name, module.__name__, _file_of(module))
+
+
+def _loaded_projects() -> list[ModuleType]:
+    """Return the modules that ``load_project()`` has created."""
+    programs = [module for name, module in list(sys.modules.items()) if name.startswith("labkit_program_")]
+    return [module for module in programs if LAB in vars(module)]
 
 
 def load(path: Path) -> tuple[Counterexample, LocalProgram]:
     """Read a file that ``save`` wrote, and load the current code of its program."""
+    module_at = cache(_module_at)  # so that a project is loaded only once for all of its classes
+    parts: list[Part] = []
+    for source in _read_sources(path):
+        module = module_at(source.module_name, source.location)
+        if not source.class_name:
+            parts.append(module)
+        elif source.class_name in vars(module):
+            parts.append(vars(module)[source.class_name])
+        else:
+            location = source.location or "this session"
+            raise CourseError(f"{location} no longer defines {source.class_name}; run the test again")
+
+    program = program_of(parts)
+    return failures.read_counterexample(path, program), program
+
+
+def _read_sources(path: Path) -> list[_PartSource]:
     try:
         sources = json.loads(path.read_text(encoding="utf-8"))["setup"][SOURCES]
-        sources = [(str(name), str(module), str(place)) for name, module, place in sources]
+        return [_PartSource(str(name), str(module), str(location)) for name, module, location in sources]
     except OSError as error:
         raise CourseError(f"{path} cannot be read: {error.strerror}; run the test again") from None
     except (ValueError, KeyError, TypeError):
@@ -111,46 +147,50 @@ def load(path: Path) -> tuple[Counterexample, LocalProgram]:
             f"{path.name} is not the saved run of a test. For the failure of a check, also pass its "
             'exercise, as in debug("9.1", file=...)'
         ) from None
-    module_at, parts = cache(_module_at), []
-    for name, module, place in sources:
-        home = module_at(module, place)
-        if name and name not in vars(home):
-            raise CourseError(f"{place or 'this session'} no longer defines {name}; run the test again")
-        parts.append(vars(home)[name] if name else home)
-    program = program_of(parts)
-    return failures.read_counterexample(path, program), program
 
 
-def _module_at(name: str, place: str) -> ModuleType:
-    """Import the module `name`, whose file was `place` when the test ran. A notebook has no file."""
-    path = Path(place)
+def _module_at(name: str, location: str) -> ModuleType:
+    """Import the module `name`, whose file was `location` when the test ran. A notebook has no file."""
+    path = Path(location)
     if not path.exists():
-        raise CourseError(f"{place} no longer exists; run the test again")
+        raise CourseError(f"{location} no longer exists; run the test again")
     if name == PROJECT:
-        if (lab := lab_around(path)) is None:
-            raise CourseError(f"{place} is no longer the folder of a lab; run the test again")
+        lab = lab_around(path)
+        if lab is None:
+            raise CourseError(f"{location} is no longer the folder of a lab; run the test again")
         return project_module(lab)
-    if name in sys.modules and _is_at(sys.modules[name], place):
+    if name in sys.modules and _file_of(sys.modules[name]) == location:
         return sys.modules[name]
-    if not place:
+    if not location:
         raise CourseError("the classes of this run were defined in a notebook; open it there")
-    name = path.stem if name == "__main__" else name
-    root = str(path.parents[name.count(".") + (path.stem == "__init__")])
-    if root not in sys.path:
-        sys.path.insert(0, root)
+
+    if name == "__main__":
+        name = path.stem
+    _make_importable(name, path)
     try:
         module = import_module(name)
     except Exception as error:
         first_line = str(error).partition("\n")[0]
         raise CourseError(
-            f"importing {place} raised {type(error).__name__}: {first_line}. If the file runs its test, put "
-            'that call under if __name__ == "__main__":'
+            f"importing {location} raised {type(error).__name__}: {first_line}. If the file runs its test, "
+            'put that call under if __name__ == "__main__":'
         ) from None
-    if not _is_at(module, place):
+    if _file_of(module) != location:
         raise CourseError(f"another module called {name} is in use; start Python in {path.parent}")
     return module
 
 
-def _is_at(module: ModuleType, place: str) -> bool:
+def _make_importable(name: str, file: Path) -> None:
+    """Add the folder to ``sys.path`` from which ``import name`` finds `file`."""
+    package_depth = name.count(".")
+    if file.stem == "__init__":
+        package_depth += 1
+    root = str(file.parents[package_depth])
+    if root not in sys.path:
+        sys.path.insert(0, root)
+
+
+def _file_of(module: ModuleType) -> str:
+    """Return the absolute path of a module's file, or "" if it has none."""
     file = vars(module).get("__file__")
-    return (str(Path(file).resolve()) if file else "") == place
+    return str(Path(file).resolve()) if file else ""

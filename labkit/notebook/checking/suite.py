@@ -21,9 +21,13 @@ class Job:
 
     lab: Lab
     bundle: Bundle
+    """The source code of the learner's program, and of the code that the lab provides."""
     exercise: str
+    """The id to check: an exercise ("9.1"), a part that spans several ("9.E"), or a project's milestone."""
     budget: str = "public"
+    """The name of the budget, which sets how many runs each check explores."""
     seed: str = "public"
+    """The base seed, from which the checks derive the seeds of their runs."""
     names: tuple[str, ...] = ()
     """The names of the checks to run. If it is empty, all checks of the exercise run."""
 
@@ -35,8 +39,9 @@ class Job:
     @classmethod
     def from_encoded(cls, encoded: list[Any]) -> Job:
         """Rebuild a job from the output of ``encoded``."""
-        (id, folder), bundle, exercise, budget, seed, names = encoded
-        return cls(Lab(id, Path(folder)), Bundle.from_encoded(bundle), exercise, budget, seed, tuple(names))
+        (lab_id, folder), bundle, exercise, budget, seed, names = encoded
+        lab = Lab(lab_id, Path(folder))
+        return cls(lab, Bundle.from_encoded(bundle), exercise, budget, seed, tuple(names))
 
 
 class Suite:
@@ -56,5 +61,7 @@ class Suite:
         """Run one check in this process. `seed` overrides the job's seed."""
         # A check on real processes gets the source code, which each of those processes loads.
         subject: Any = self.job.bundle if check.runtime == "cluster" else self.program
-        seed, budget = seed or self.job.seed, self.job.budget
-        return run_check(check, subject, seed=seed, budget=budget, replaying=replaying, minimize=minimize)
+        seed = seed or self.job.seed
+        return run_check(
+            check, subject, seed=seed, budget=self.job.budget, replaying=replaying, minimize=minimize
+        )

@@ -1,4 +1,8 @@
-"""``verify(...)``: run a check on your own node classes, outside any lab."""
+"""``verify(...)``: run a check on your own node classes, outside any lab.
+
+The learner's function runs like a lab's check, and its verdict becomes a return value or an exception that
+suits pytest. While it runs, ``trial()`` returns the record of what it has explored so far.
+"""
 
 from __future__ import annotations
 
@@ -41,11 +45,11 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
     model checking is skipped. Outside a notebook, a goal that no run reached causes a warning.
     """
     __tracebackhide__ = True  # hide this frame from pytest's tracebacks
-    if not classes or not all(map(_is_part, classes)):
+    if not classes or not all(map(_is_node_class_or_module, classes)):
         raise TypeError(
             "verify(check, *classes) needs the check first, and then one or more Node subclasses or modules"
         )
-    raised: list[Exception] = []
+    raised: list[Exception] = []  # keeps the exception that ``run_check`` turns into a verdict
 
     @wraps(check)
     def run(program: Program) -> None:
@@ -61,55 +65,65 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
             raise
         _require_exploration()
 
-    own = Check("", getattr(check, "__name__", "check").replace("<lambda>", "check"), run)
-    verdict = run_check(own, saved_tests.program_of(classes), seed=str(seed))
+    title = getattr(check, "__name__", "check").replace("<lambda>", "check")
+    wrapped_check = Check(exercise="", title=title, function=run)
+    verdict = run_check(wrapped_check, saved_tests.program_of(classes), seed=str(seed))
     if Cause.IGNORED_BREAKPOINT in verdict.causes:
         warn(verdict.causes[Cause.IGNORED_BREAKPOINT], stacklevel=2)
+
     if verdict.passed:
         # pytest does not show the returned summary
         if Outcome.GOALS_MISSED in verdict.outcomes and not is_in_notebook():
             warn(f"a part of the test never ran: {verdict.evidence}", stacklevel=2)
         return verdict.evidence
-    if raised and verdict.causes.keys() & {Cause.MALFORMED_RESULT, Cause.CHECK_CRASHED}:
-        raise _without_kit_frames(raised[0])  # a bug in the test: its traceback is more useful than a report
+
+    is_bug_in_test = Cause.MALFORMED_RESULT in verdict.causes or Cause.CHECK_CRASHED in verdict.causes
+    if raised and is_bug_in_test:
+        raise _without_kit_frames(raised[0])  # its traceback is more useful than a report
     if raised and isinstance(raised[0], Unwritten):
         raise _NotWritten(f"the test needs code that is not written yet ({raised[0]})")
-    lines = _report(verdict, own, classes)
+
+    lines = _report(verdict, wrapped_check, classes)
     if Cause.MISSING_FUNCTION in verdict.causes:  # a program has a method ``call``, as a driver does
         lines.append(NOT_A_SCENARIO)
     raise AssertionError("\n".join(lines))
 
 
-def _is_part(part: object) -> bool:
+def _is_node_class_or_module(part: object) -> bool:
     return isinstance(part, ModuleType) or (isinstance(part, type) and issubclass(part, Node))
 
 
 def _report(verdict: Verdict, check: Check, parts: Sequence[saved_tests.Part]) -> list[str]:
     """Return the lines that describe a failure, and save its run for the debugger."""
-    found = verdict.counterexample
-    if found is None:
+    example = verdict.counterexample
+    if example is None:
         return [f"{check.title}: {verdict.status}", verdict.what]
     try:
-        path = saved_tests.save(found, check, parts)
-        last = f"To open this run: from labkit import debug; debug(file={str(path)!r})"
+        path = saved_tests.save(example, check, parts)
+        debug_advice = f"To open this run: from labkit import debug; debug(file={str(path)!r})"
     except saved_tests.NotSaved as reason:
-        last = f"This run was not saved for the debugger: {reason}."
-    return [f"{found.rule}: {verdict.status}", verdict.what, found.text(), last]
+        debug_advice = f"This run was not saved for the debugger: {reason}."
+    return [f"{example.rule}: {verdict.status}", verdict.what, example.text(), debug_advice]
 
 
 def _without_kit_frames(error: Exception) -> Exception:
     """Remove kit and library frames from a traceback, unless the error may be a bug in the kit."""
-    entries, trace = [], error.__traceback__
-    while trace is not None:
-        entries.append(trace)
-        trace = trace.tb_next
-    kept = [entry for entry in entries if not entry.tb_frame.f_code.co_filename.startswith(NOT_THEIRS)]
+    entries = []
+    traceback = error.__traceback__
+    while traceback is not None:
+        entries.append(traceback)
+        traceback = traceback.tb_next
+
     is_from_kit = entries[-1].tb_frame.f_code.co_filename.startswith(KIT)
     if is_from_kit and not isinstance(error, TypeError | ValueError):
         return error
-    for entry in reversed(kept):
-        trace = TracebackType(trace, entry.tb_frame, entry.tb_lasti, entry.tb_lineno)
-    return error.with_traceback(trace)
+
+    shortened = None
+    for entry in reversed(entries):
+        is_learner_code = not entry.tb_frame.f_code.co_filename.startswith(NOT_THEIRS)
+        if is_learner_code:
+            shortened = TracebackType(shortened, entry.tb_frame, entry.tb_lasti, entry.tb_lineno)
+    return error.with_traceback(shortened)
 
 
 def _require_exploration() -> None:
@@ -121,7 +135,8 @@ def _require_exploration() -> None:
     for evidence in current.evidence:
         if isinstance(evidence, Evidence) and evidence.outcome is Outcome.SEARCH_SKIPPED:
             raise Undecided(evidence)
-    # A check that only calls ``model_based_test`` records no evidence or steps, but it uses the seed
-    # (`drawn`).
-    if not (current.evidence or current.taken or current.drawn):
+
+    harness_steps = current.taken
+    has_used_seed = current.drawn  # the only sign of ``model_based_test``, which records nothing else
+    if not (current.evidence or harness_steps or has_used_seed):
         raise NotExercised("the check ran nothing; call drive, walks, scenarios or model_check in it")

@@ -3,6 +3,13 @@
 Each worker loads the program from source and runs one check at a time; the kernel only dispatches and
 displays. Forking would be faster, but would copy a kernel whose other threads may hold locks. Verdicts are
 yielded in the order of the checks, so that a report does not depend on which worker was faster.
+
+The pool and a worker take turns to write one line, on the worker's stdin and stdout:
+
+1. The pool sends ``[sys.path, job]``. The worker loads the program, and replies ``ready``.
+2. The pool sends ``[index of a check, seed]``. The worker replies with the verdict as JSON. This repeats.
+3. Before a verdict, the worker may send its progress in minimizing a counterexample, as a percentage. The
+   pool acknowledges that with ``null``.
 """
 
 from __future__ import annotations
@@ -17,7 +24,7 @@ from contextlib import ExitStack, redirect_stdout, suppress
 from functools import partial
 from pathlib import Path
 from selectors import EVENT_READ, DefaultSelector
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from labkit.judging import minimize
 from labkit.judging.explanation import seeks_cause_of_storm
@@ -25,13 +32,19 @@ from labkit.judging.parallel import decoded, encoded
 from labkit.judging.verdict import Check, Verdict
 from labkit.notebook.checking.suite import Job, Suite
 
+if TYPE_CHECKING:
+    from queue import SimpleQueue
+    from subprocess import Popen
+
 PROCESSES = 2
 PROGRAM = "from labkit.notebook.checking import workers; workers.serve()"
 ENDED = {
     "status": "failed",
     "what": "the process running this check died: your code made it exit, or used too much memory",
-    "evidence": "", "counterexample": None, "printed": "",
-}  # fmt: skip
+    "evidence": "",
+    "counterexample": None,
+    "printed": "",
+}
 """The encoded verdict for a check whose worker process died."""
 
 Task = tuple[Check, str]
@@ -43,24 +56,29 @@ def verdicts(
 ) -> Iterator[tuple[Verdict, str]]:
     """Yield each task's verdict and printed output, in order, up to and including the first failure.
 
-    If that is a message storm, continue up to the first violation of a safety property.
+    If that is a message storm (messages multiply without end), continue up to the first safety violation.
 
     On Windows, in a browser, or if a check needs a real cluster (which this process must manage), no workers
     are started, and the checks run in this process.
     """
     if sys.platform in ("win32", "emscripten") or any(check.runtime != "simulation" for check, _ in tasks):
         processes = 0
+    elif processes is None:
+        processes = PROCESSES
+
     requests = [(suite.checks.index(check), seed) for check, seed in tasks]
     failed: list[Verdict] = []
     with ExitStack() as stack:
-        pool = _WorkerPool(suite.job, requests, stack, PROCESSES if processes is None else processes)
+        pool = _WorkerPool(suite.job, requests, stack, processes)
         for index, (check, seed) in enumerate(tasks):
             result = pool.result(index)
-            if result is None:
+            if result is None:  # there are no workers
                 verdict, printed = with_output(partial(suite.run, check, seed))
             else:
-                verdict, printed = decoded(check, result, suite.program.classes), result["printed"]
+                verdict = decoded(check, result, suite.program.classes)
+                printed = result["printed"]
             yield verdict, printed
+
             if verdict.status == "failed":
                 failed.append(verdict)
                 if not seeks_cause_of_storm(failed):
@@ -70,7 +88,8 @@ def verdicts(
 def with_output(run: Callable[[], Verdict]) -> tuple[Verdict, str]:
     """Run a check, and return its verdict and its captured stdout."""
     with redirect_stdout(io.StringIO()) as printed:
-        return run(), printed.getvalue()
+        verdict = run()
+        return verdict, printed.getvalue()
 
 
 class _WorkerPool:
@@ -81,57 +100,73 @@ class _WorkerPool:
     ) -> None:
         self._unassigned = deque(enumerate(requests))
         self._results: dict[int, dict[str, Any]] = {}
-        self._busy: dict[Any, int | None] = {}  # each worker's task index; None while it loads
-        self._ready = stack.enter_context(DefaultSelector())
+        self._busy: dict[Popen[str], int | None] = {}  # each worker's task index; None while it loads
+        self._selector = stack.enter_context(DefaultSelector())
         for _ in requests[:processes]:
             process = stack.enter_context(_started())
             stack.callback(process.kill)
-            self._ready.register(process.stdout, EVENT_READ, process)
-            self._send(process, None, [sys.path, job.encoded()])
+            assert process.stdout is not None
+            self._selector.register(process.stdout, EVENT_READ, data=process)
+            self._send(process, index=None, value=[sys.path, job.encoded()])
 
     def result(self, index: int) -> dict[str, Any] | None:
         """Wait for task number `index` and return its encoded verdict, or None if no workers remain."""
         while index not in self._results and self._busy:
-            for key, _ in self._ready.select():
+            for key, _ in self._selector.select():
                 self._receive(key.data, index)
         return self._results.pop(index, None)
 
-    def _receive(self, process: Any, awaited: int) -> None:
+    def _receive(self, process: Popen[str], awaited: int) -> None:
         """Handle one line from a worker: a progress update, "ready", a verdict or EOF.
 
         A worker waits for a reply after each line. Otherwise a second line could sit in the read buffer,
-        where ``select`` would not see it.
+        where ``select`` would not see it. Progress is shown only for the task with the index `awaited`.
         """
-        index, line = self._busy.pop(process), process.stdout.readline()
-        if line.strip().isdigit():  # minimization progress, in percent
-            if index == awaited and (report := minimize.progress.get()):
-                report(int(line))
-            self._send(process, index, None)
-            return
-        if index is not None:
-            self._results[index] = json.loads(line) if line else ENDED
-        if not line:
-            self._ready.unregister(process.stdout)
-        elif self._unassigned:
-            self._send(process, *self._unassigned.popleft())
+        assert process.stdout is not None
+        index = self._busy.pop(process)
+        line = process.stdout.readline()
 
-    def _send(self, process: Any, index: int | None, value: Any) -> None:
+        if line.strip().isdigit():
+            report_progress = minimize.progress.get()
+            if index == awaited and report_progress:
+                report_progress(int(line))
+            self._send(process, index, value=None)
+            return
+
+        has_exited = not line
+        if index is not None:
+            self._results[index] = ENDED if has_exited else json.loads(line)
+
+        if has_exited:
+            self._selector.unregister(process.stdout)
+        elif self._unassigned:
+            next_index, request = self._unassigned.popleft()
+            self._send(process, next_index, request)
+
+    def _send(self, process: Popen[str], index: int | None, value: object) -> None:
         """Send `value` to a worker, and mark the worker as busy with the task at index `index`."""
+        assert process.stdin is not None
         self._busy[process] = index
         with suppress(BrokenPipeError):  # the worker has exited; _receive will read its EOF
             process.stdin.write(json.dumps(value) + "\n")
             process.stdin.flush()
 
 
-def _started() -> Any:
+def _started() -> Popen[str]:
+    """Start a worker process that imports this copy of labkit."""
     import subprocess  # imported late: this module must also load in a browser (Pyodide)
 
-    path = os.pathsep.join([str(Path(__file__).parents[3]), os.environ.get("PYTHONPATH", "")])
+    labkit_parent = Path(__file__).parents[3]
+    path = os.pathsep.join([str(labkit_parent), os.environ.get("PYTHONPATH", "")])
     return subprocess.Popen(
         [sys.executable, "-P", "-c", PROGRAM],  # -P: a file in the lab's folder must not replace a module
-        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, encoding="utf-8",
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        text=True,
+        encoding="utf-8",
         env={**os.environ, "PYTHONPATH": path.strip(os.pathsep)},
-    )  # fmt: skip
+    )
 
 
 def serve() -> None:
@@ -141,16 +176,20 @@ def serve() -> None:
 
     requests: SimpleQueue[Any] = SimpleQueue()
     Thread(target=_read_requests, args=(requests,), daemon=True).start()
-    responses = os.fdopen(os.dup(1), "w", encoding="utf-8")
-    os.dup2(os.open(os.devnull, os.O_WRONLY), 1)  # keep other output out of the verdict stream
-    sys.path[:], job = requests.get()
-    suite = Suite(Job.from_encoded(job))
 
-    def report(percent: int) -> None:
+    stdout_fd = 1
+    responses = os.fdopen(os.dup(stdout_fd), "w", encoding="utf-8")
+    os.dup2(os.open(os.devnull, os.O_WRONLY), stdout_fd)  # keep other output out of the verdict stream
+
+    import_path, encoded_job = requests.get()
+    sys.path[:] = import_path
+    suite = Suite(Job.from_encoded(encoded_job))
+
+    def report_progress(percent: int) -> None:
         print(percent, file=responses, flush=True)
-        requests.get()
+        requests.get()  # the acknowledgement
 
-    minimize.progress.set(report)
+    minimize.progress.set(report_progress)
     print("ready", file=responses, flush=True)
     while True:
         index, seed = requests.get()
@@ -158,7 +197,7 @@ def serve() -> None:
         print(json.dumps({**encoded(verdict), "printed": printed}), file=responses, flush=True)
 
 
-def _read_requests(requests: Any) -> None:
+def _read_requests(requests: SimpleQueue[Any]) -> None:
     """Queue requests from stdin. Exit the process at EOF, even if the main thread is in an infinite loop."""
     for line in sys.stdin:
         requests.put(json.loads(line))
