@@ -35,45 +35,52 @@ def _not_empty(value: Any) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Signature:
-    """The validators of an operation's argument (`takes`) and result (`gives`).
+    """The validators of an operation's argument (`takes`) and result (`returns`).
 
-    `takes` is None if the operation has no argument, and `gives` is None if it has no result. `words`
+    `takes` is None if the operation has no argument, and `returns` is None if it has no result. `expected`
     describes a valid value in error messages.
     """
 
     takes: Callable[[Any], bool] | None = None
-    gives: Callable[[Any], bool] | None = None
-    words: str = "a value"
+    returns: Callable[[Any], bool] | None = None
+    expected: str = "a value"
 
 
 def _is_transaction(value: Any) -> bool:
-    return isinstance(value, list) and all(map(_is_access, value))
+    return isinstance(value, list) and all(map(_is_step, value))
 
 
-def _is_access(value: Any) -> bool:
+def _is_step(value: Any) -> bool:
     """Whether `value` is a valid transaction step, such as ``["append", "x", 1]`` or ``["r", "x", [1]]``.
 
     Keys and list elements must be strings or numbers.
     """
     if not (_is_list(value) and len(value) == 3 and value[0] in ("append", "r")):
         return False
-    f, key, what = value
-    values = [what] if f == "append" else [] if what is None else what
-    return _is_list(values) and all(_is_text(one) or is_number(one) for one in [key, *values])
+    action, key, operand = value
+    if not _is_scalar(key):
+        return False
+    if action == "append":
+        return _is_scalar(operand)
+    return operand is None or (_is_list(operand) and all(map(_is_scalar, operand)))
 
 
-ACCESSES = 'a list of ["append", "x", 1] and ["r", "x", null] (in a response: ["r", "x", [1]])'
+def _is_scalar(value: Any) -> bool:
+    return _is_text(value) or is_number(value)
+
+
+VALID_STEPS = 'a list of ["append", "x", 1] and ["r", "x", null] (in a response: ["r", "x", [1]])'
 WRITE = Signature(takes=_anything)
-CAS = Signature(takes=_is_pair, words="[expected, new]")
+CAS = Signature(takes=_is_pair, expected="[expected, new]")
 # For each --model name: its sequential specification, and the signature of each operation.
 CALLS: dict[str, tuple[type[Model] | None, dict[str, Signature]]] = {
-    "register": (Register, {"read": Signature(gives=_anything), "write": WRITE, "cas": CAS}),
+    "register": (Register, {"read": Signature(returns=_anything), "write": WRITE, "cas": CAS}),
     "kv": (
         KeyValue,
         {
-            "get": Signature(gives=_anything),
+            "get": Signature(returns=_anything),
             "put": WRITE,
-            "append": Signature(takes=_is_text, words="a string"),
+            "append": Signature(takes=_is_text, expected="a string"),
             "delete": Signature(),
             "cas": CAS,
         },
@@ -81,21 +88,23 @@ CALLS: dict[str, tuple[type[Model] | None, dict[str, Signature]]] = {
     "counter": (
         Counter,
         {
-            "add": Signature(takes=is_number, words="a number"),
-            "read": Signature(gives=is_number, words="a number"),
+            "add": Signature(takes=is_number, expected="a number"),
+            "read": Signature(returns=is_number, expected="a number"),
         },
     ),
-    "set": (GrowSet, {"add": WRITE, "read": Signature(gives=_is_list, words="a list")}),
+    "set": (GrowSet, {"add": WRITE, "read": Signature(returns=_is_list, expected="a list")}),
     "queue": (
         Queue,
         {
-            "enqueue": Signature(takes=_not_empty, words='a value other than null and "" (those mean empty)'),
-            "dequeue": Signature(gives=_anything),
+            "enqueue": Signature(
+                takes=_not_empty, expected='a value other than null and "" (those mean empty)'
+            ),
+            "dequeue": Signature(returns=_anything),
         },
     ),
-    "log": (Log, {"append": WRITE, "read": Signature(gives=_is_list, words="a list")}),
+    "log": (Log, {"append": WRITE, "read": Signature(returns=_is_list, expected="a list")}),
     "lock": (Lock, {"acquire": Signature(), "release": Signature()}),
-    "transactions": (None, {"txn": Signature(_is_transaction, _is_transaction, ACCESSES)}),
+    "transactions": (None, {"txn": Signature(_is_transaction, _is_transaction, VALID_STEPS)}),
 }
 # For the models that restrict their initial state: a validator, and a description for error messages.
 INITIAL: dict[str, tuple[Callable[[Any], bool], str]] = {

@@ -55,56 +55,66 @@ def main(argv: list[str], draw: Draw | None = None) -> int:
     `draw` saves a diagram of the result to a file. If `draw` is None, the --picture option is not offered.
     """
     try:
-        given = _arguments(argv, can_draw=draw is not None)
+        args = _parse_arguments(argv, can_draw=draw is not None)
     except SystemExit as stop:  # argparse has already printed its message
         return int(stop.code or 0)
-    is_ignored = given.model != "transactions" and given.level in isolation.LEVELS
-    default = "serializable" if given.model == "transactions" else "linearizable"
-    name = default if is_ignored or given.level is None else given.level
-    level = Level(name, given.budget, given.max_versions, given.max_ms)
-    about = {"file": str(given.file), "model": given.model, "level": level.name}
+
+    level = Level(_level_to_check(args), args.budget, args.max_versions, args.max_ms)
+    metadata = {"file": str(args.file), "model": args.model, "level": level.name}
     try:
-        result = _check(given, level)
-        if draw and given.picture:
-            draw(result, given.picture)
+        result = _check(args, level)
+        if draw and args.picture:
+            draw(result, args.picture)
     except (BadInput, OSError) as error:
-        return _refuse(given, about, error)
-    if is_ignored:
-        note = f"Note: {given.level!r} applies only to transactions, so linearizability was checked."
+        return _report_error(args, metadata, error)
+
+    if _is_level_ignored(args):
+        note = f"Note: {args.level!r} applies only to transactions, so linearizability was checked."
         result = replace(result, notes=(*result.notes, note))
-    _say(json.dumps(about | result.data()) if given.json else result.text())
-    return ANSWERS[result.judgement.verdict][0]
+    _print_escaped(json.dumps(metadata | result.data()) if args.json else result.text())
+    return ANSWERS[result.judgement.verdict].exit_status
 
 
-def _check(given: argparse.Namespace, level: Level) -> Result:
-    level.validate(given.model)
-    initial = ABSENT if given.initial is None else parse_json(given.initial)
+def _level_to_check(args: argparse.Namespace) -> str:
+    requested: str | None = args.level
+    if requested is not None and not _is_level_ignored(args):
+        return requested
+    return "serializable" if args.model == "transactions" else "linearizable"
+
+
+def _is_level_ignored(args: argparse.Namespace) -> bool:
+    """Whether --level names an isolation level, although the model has no transactions."""
+    return args.model != "transactions" and args.level in isolation.LEVELS
+
+
+def _check(args: argparse.Namespace, level: Level) -> Result:
+    level.validate(args.model)
+    initial = ABSENT if args.initial is None else parse_json(args.initial)
     try:
-        recording, model = read_events(
-            given.file, given.model, initial, independent_keys=given.independent_keys
-        )
-        return judge(recording, model, level, given.order)
+        recording, model = read_events(args.file, args.model, initial, independent_keys=args.independent_keys)
+        return judge(recording, model, level, args.order)
     except MemoryError:
         return Result(Judgement("unknown", OUT_OF_MEMORY), History(), [])
     except OSError as error:
         raise BadInput(f"cannot read the file: {error.strerror}") from None
 
 
-def _refuse(given: argparse.Namespace, about: dict[str, Any], error: BadInput | OSError) -> int:
-    message = f"cannot write {given.picture}: {error.strerror}" if isinstance(error, OSError) else str(error)
-    _say(f"{given.file}: {message}", sys.stderr)
-    if given.json:
-        _say(json.dumps(about | {"verdict": "invalid", "message": message}))
+def _report_error(args: argparse.Namespace, metadata: dict[str, Any], error: BadInput | OSError) -> int:
+    message = f"cannot write {args.picture}: {error.strerror}" if isinstance(error, OSError) else str(error)
+    _print_escaped(f"{args.file}: {message}", sys.stderr)
+    if args.json:
+        _print_escaped(json.dumps(metadata | {"verdict": "invalid", "message": message}))
     return BAD_INPUT
 
 
-def _arguments(argv: list[str], *, can_draw: bool) -> argparse.Namespace:
+def _parse_arguments(argv: list[str], *, can_draw: bool) -> argparse.Namespace:
     parser = _Parser(
         prog="labkit check-history",
         description="Check a recorded history against a consistency or isolation level.",
         epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
+
     add = parser.add_argument
     add("file", type=Path, help=f"the history, plain or compressed with gzip. The formats are {FORMATS}")
     add("--model", required=True, choices=CALLS, help="the type of object under test")
@@ -121,23 +131,24 @@ def _arguments(argv: list[str], *, can_draw: bool) -> argparse.Namespace:
     add("--json", action="store_true", help="print the result as one JSON object")
     if can_draw:
         add("--picture", type=Path, metavar="FILE", help="save a diagram as FILE.html or FILE.svg")
-    given = parser.parse_args(argv, argparse.Namespace(picture=None))
-    if not all(bound is None or bound >= 0 for bound in (given.max_versions, given.max_ms)):
+
+    args = parser.parse_args(argv, argparse.Namespace(picture=None))
+    if not all(bound is None or bound >= 0 for bound in (args.max_versions, args.max_ms)):
         parser.error("--max-versions and --max-ms must be zero or positive")
-    if given.picture and given.picture.suffix not in (".html", ".svg"):
+    if args.picture and args.picture.suffix not in (".html", ".svg"):
         parser.error("the name of the --picture file must end in .html or .svg")
-    if given.picture and given.picture.resolve() == given.file.resolve():
+    if args.picture and args.picture.resolve() == args.file.resolve():
         parser.error("--picture would overwrite the history")
-    return given
+    return args
 
 
 def _level_name(text: str) -> str:
     return text.lower().replace("-", " ").replace("_", " ")
 
 
-def _say(text: str, stream: TextIO | None = None) -> None:
+def _print_escaped(text: str, stream: TextIO | None = None) -> None:
     """Print `text`, escaping control characters and any characters that the stream cannot encode."""
     stream = stream or sys.stdout
     encoding = stream.encoding or "utf-8"
-    text = CONTROL_CHARACTER.sub(lambda found: repr(found[0])[1:-1], text)
+    text = CONTROL_CHARACTER.sub(lambda match: repr(match[0])[1:-1], text)
     print(text.encode(encoding, "backslashreplace").decode(encoding), file=stream)

@@ -1,5 +1,8 @@
 """Read events from EDN, the format of Jepsen's and Maelstrom's history.edn and of Porcupine's logs.
 
+EDN is Clojure's data notation, as in ``{:process 1, :type :ok, :value #{2 3}}``. A *form* is the text of one
+value. Commas count as white space, and a semicolon starts a comment.
+
 Values become JSON values: a keyword or symbol becomes a string, a set becomes a sorted list, and tags are
 dropped. The `edn_format` package can parse any value, but takes about a millisecond per call. The faster
 `parse_simple` therefore handles the few constructs that make up almost every history. Tests check that the
@@ -11,7 +14,7 @@ from __future__ import annotations
 import json
 import math
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from numbers import Number
 from typing import Any
 
@@ -19,13 +22,19 @@ from labkit.consistency.formats.json_events import MAX_DEPTH, STRING, TOO_DEEP, 
 from labkit.consistency.formats.recording import BadInput, Entry
 
 TAG = r"(?<![^\s,\[({])#[a-zA-Z][\w.\-/$]*"
+"""A tag before a value, such as #inst or #jepsen.history.Op."""
 CLOJURE_PREFIX = "#'|#(?=\")"
 """The prefix of a Clojure var or regex. Neither is EDN, but Jepsen prints them inside exceptions."""
 BETWEEN_EVENTS = re.compile(rf"(?>(?:[\s,]+|;.*|{TAG})*)")
+"""Any amount of white space, comments and tags."""
 FLAT_MAP = re.compile(r'\{(?>(?:[^{}"\\;]+|"[^"\\]*+")*)\}')
+"""A map without nested maps or sets, escapes or comments, whose end is therefore easy to find."""
 STRUCTURE = re.compile(rf'{STRING.pattern}|\\.|;.*|{TAG}|{CLOJURE_PREFIX}|[\[\](){{}}"]')
+"""A bracket, a tag, a stray quote, or text that may hide one: a string, character literal or comment."""
 SIMPLE_TOKEN = re.compile(r'"[^"\\]*"|#?\{|[\[\]}()]|[^\s,\[\]{}()"]+|"')
+"""A string without escapes, a bracket, a bare word, or a stray quote."""
 SIMPLE_ATOM = re.compile(r":[a-zA-Z][\w?-]*|-?(?:0|[1-9][0-9]{0,99})")
+"""A keyword or an integer."""
 SIMPLE_FLOAT = re.compile(r"-?(?:0|[1-9][0-9]{0,99})\.[0-9]+")
 CONSTANTS = {"nil": None, "true": True, "false": False}
 CLOSING = {"[": "]", "(": ")", "{": "}", "#{": "}"}
@@ -36,21 +45,38 @@ NOT_SIMPLE: Any = object()
 
 def edn_events(text: str) -> Iterator[tuple[int, Entry]]:
     """Yield (starting line number, event) for each EDN map. The maps may be inside a vector or a list."""
-    line, counted, position, closing = 1, 0, 0, ""
-    while (position := BETWEEN_EVENTS.match(text, position).end()) < len(text):  # type: ignore[union-attr]
-        line += text.count("\n", counted, position)
-        counted, first = position, text[position]
-        if first == closing or (not closing and first in "[("):
-            position, closing = position + 1, "" if closing else CLOSING[first]
+    position = 0
+    line = 1
+    lines_counted_to = 0
+    closing = ""  # inside a vector or list of events: the bracket that will end it
+    while True:
+        if skipped := BETWEEN_EVENTS.match(text, position):
+            position = skipped.end()
+        if position >= len(text):
+            break
+        line += text.count("\n", lines_counted_to, position)
+        lines_counted_to = position
+
+        character = text[position]
+        if character == closing:
+            closing = ""
+            position += 1
             continue
+        if not closing and character in "[(":
+            closing = CLOSING[character]
+            position += 1
+            continue
+
         try:
-            if first != "{":
+            if character != "{":
                 raise BadInput("expected an EDN map such as {:process 1, :type :ok, :f :read, :value 3}")
-            start, position = position, _end_of_map(text, position)
-            event = _event(text[start:position])
+            end = _end_of_map(text, position)
+            event = _event(text[position:end])
         except BadInput as error:
             raise BadInput(f"line {line}: {error}") from None
         yield line, event
+        position = end
+
     if closing:
         raise BadInput(f"line {line}: the file ends before the closing {closing}; it may have been cut off")
 
@@ -60,14 +86,18 @@ def _end_of_map(text: str, start: int) -> int:
         return flat.end()
     depth = 0
     for token in STRUCTURE.finditer(text, start):
-        depth += _nesting(token[0])
+        depth += _depth_change(token[0])
         if not depth:
             return token.end()
     raise BadInput("this EDN map is never closed; the file may have been cut off")
 
 
-def _nesting(token: str) -> int:
-    return (token in "[({") - (token in "])}")
+def _depth_change(token: str) -> int:
+    if token in "[({":
+        return 1
+    if token in "])}":
+        return -1
+    return 0
 
 
 def _event(form: str) -> Entry:
@@ -79,15 +109,20 @@ def _event(form: str) -> Entry:
             return {"process": "nemesis", "type": "info", "f": None}
         # ##Inf and ##NaN are allowed in fields that the checkers ignore. Parse once with 0 and once with 1 in
         # their place. If USED_FIELDS are equal in both results, those fields contain only finite numbers.
-        one, other = (_used_fields(form, number) for number in ("0", "1"))
-        if one != other:
+        fields = _used_fields(form, for_non_finite="0")
+        if fields != _used_fields(form, for_non_finite="1"):
             raise
-        return one
+        return fields
     return event
 
 
 def _used_fields(form: str, for_non_finite: str) -> Entry:
-    event = parse(NON_FINITE.sub(lambda token: token[0] if token[0][0] == '"' else for_non_finite, form))
+    """Parse an event with ##Inf and ##NaN replaced by `for_non_finite`, and return its `USED_FIELDS`."""
+
+    def replace_unless_string(match: re.Match[str]) -> str:
+        return match[0] if match[0].startswith('"') else for_non_finite
+
+    event = parse(NON_FINITE.sub(replace_unless_string, form))
     return {name: value for name, value in event.items() if name in USED_FIELDS}
 
 
@@ -102,8 +137,8 @@ def parse_simple(form: str) -> Any:
 
     This handles keywords, plain numbers, constants, strings without escapes, and collections of these.
     """
-    items: list[Any] = []
-    outer: list[tuple[str, list[Any]]] = []
+    items: list[Any] = []  # of the innermost open collection
+    outer: list[tuple[str, list[Any]]] = []  # for each open collection: (its bracket, its parent's items)
     for token in SIMPLE_TOKEN.findall(form):
         if SIMPLE_ATOM.fullmatch(token):
             items.append(token[1:] if token[0] == ":" else int(token))
@@ -116,12 +151,27 @@ def parse_simple(form: str) -> Any:
         elif token in CLOSING and len(outer) < MAX_DEPTH:
             outer.append((token, items))
             items = []
-        elif outer and token == CLOSING[outer[-1][0]] and (outer[-1][0] != "{" or len(items) % 2 == 0):
-            inner, (opening, items) = items, outer.pop()
-            items.append(inner if opening in "[(" else _map(inner) if opening == "{" else _set(inner))
+        elif outer:
+            opening, parent_items = outer.pop()
+            collection = _close_collection(opening, items, token)
+            if collection is NOT_SIMPLE:
+                return NOT_SIMPLE
+            items = parent_items
+            items.append(collection)
         else:
             return NOT_SIMPLE
     return items[0] if len(items) == 1 and not outer else NOT_SIMPLE
+
+
+def _close_collection(opening: str, items: list[Any], closing: str) -> Any:
+    """Return the collection of `items` between two tokens, or NOT_SIMPLE if they do not form one."""
+    if closing != CLOSING[opening]:
+        return NOT_SIMPLE
+    if opening == "{":
+        return _as_dict(items) if len(items) % 2 == 0 else NOT_SIMPLE
+    if opening == "#{":
+        return _as_sorted_list(items)
+    return items
 
 
 def parse_with_library(form: str) -> Any:
@@ -130,11 +180,13 @@ def parse_with_library(form: str) -> Any:
 
     depth = 0
     for token in STRUCTURE.finditer(form):
-        if (depth := depth + _nesting(token[0])) > MAX_DEPTH:
+        depth += _depth_change(token[0])
+        if depth > MAX_DEPTH:
             raise BadInput(TOO_DEEP)
         if token[0] == '"':
             raise BadInput(f"not EDN: a string is never closed in {form[:40]!r}")
-    untagged = STRUCTURE.sub(lambda token: " " if token[0][0] == "#" else token[0], form)
+
+    untagged = STRUCTURE.sub(lambda token: " " if token[0].startswith("#") else token[0], form)
     try:
         values = edn_format.loads_all(untagged, write_ply_tables=False)
     except RecursionError:
@@ -147,21 +199,27 @@ def parse_with_library(form: str) -> Any:
 
 
 def _as_json(value: Any, depth: int) -> Any:
+    """Convert a value from `edn_format`, found at nesting level `depth`, to a JSON value."""
     if isinstance(value, str):
         return str(value)
     if value is None or isinstance(value, int):
         return value
     if isinstance(value, Number):
         return _finite(value)
-    if not isinstance(value, Mapping | Sequence | frozenset):
-        # a keyword or symbol has a name; anything else is a value wrapped in metadata
-        return value.name if hasattr(value, "name") else _as_json(value.value, depth)
+    if isinstance(value, Mapping | Sequence | frozenset):
+        return _collection_as_json(value, depth)
+    if hasattr(value, "name"):  # a keyword or symbol
+        return value.name
+    return _as_json(value.value, depth)  # a value wrapped in metadata
+
+
+def _collection_as_json(value: Collection[Any], depth: int) -> Entry | list[Any]:
     if depth > MAX_DEPTH:
         raise BadInput(TOO_DEEP)
     if isinstance(value, Mapping):
-        return _map([_as_json(part, depth + 1) for pair in value.items() for part in pair])
+        return _as_dict([_as_json(part, depth + 1) for pair in value.items() for part in pair])
     items = [_as_json(item, depth + 1) for item in value]
-    return _set(items) if isinstance(value, frozenset) else items
+    return _as_sorted_list(items) if isinstance(value, frozenset) else items
 
 
 def _finite(number: Any) -> float:
@@ -173,10 +231,11 @@ def _finite(number: Any) -> float:
     raise BadInput("numbers must be finite")
 
 
-def _map(items: list[Any]) -> Entry:
+def _as_dict(items: list[Any]) -> Entry:
+    """Convert alternating keys and values to a dict. A key that is not a string becomes its JSON text."""
     keys = [key if type(key) is str else json.dumps(key) for key in items[::2]]
     return unique_keys(list(zip(keys, items[1::2], strict=True)))
 
 
-def _set(items: list[Any]) -> list[Any]:
+def _as_sorted_list(items: list[Any]) -> list[Any]:
     return sorted(items) if all(type(item) is int for item in items) else sorted(items, key=json.dumps)

@@ -20,21 +20,29 @@ def has_independent_keys(events: Iterable[dict[str, Any]], model: str) -> bool:
     A write of ``[1, 2]`` is ambiguous, since it may write a list. A read invoked with ``[1, null]`` is
     unambiguous.
     """
+    # The process "nemesis" is Jepsen's fault injector, not a client.
     invocations = [
-        event for event in events if _name(event, "type") == "invoke" and _name(event, "process") != "nemesis"
+        event
+        for event in events
+        if _keyword(event, "type") == "invoke" and _keyword(event, "process") != "nemesis"
     ]
-    if model == "transactions" or not all(
-        is_pair(e.get("value")) and e.get("key") is None for e in invocations
-    ):
+    if model == "transactions":
         return False
-    return model == "counter" or any(_needs_key(_name(e, "f"), *e["value"]) for e in invocations)
+    for event in invocations:
+        if not is_pair(event.get("value")) or event.get("key") is not None:
+            return False
+    if model == "counter":  # a counter's own values are never lists
+        return True
+    return any(_is_certainly_keyed(_keyword(event, "f"), *event["value"]) for event in invocations)
 
 
-def _name(event: dict[str, Any], field: str) -> str:
+def _keyword(event: dict[str, Any], field: str) -> str:
+    """Return a field of the event in normal form, so that both ":ok" and "OK" become "ok"."""
     return str(event.get(field)).lstrip(":").lower()
 
 
-def _needs_key(f: str, first: Any, second: Any) -> bool:
+def _is_certainly_keyed(f: str, first: Any, second: Any) -> bool:
+    """Whether ``[first, second]`` must be ``[key, value]``, since it is no argument for the operation `f`."""
     if f == "cas":
         return not isinstance(first, list) and isinstance(second, list) and len(second) == 2
     return second is None and f in ("read", "get", "dequeue", "delete", "acquire", "release")

@@ -20,18 +20,24 @@ EVENT = re.compile(r"(\S+)\s+:(invoke|ok|fail|info)\s+:(\S+)(?:\s+(.*))?")
 COLOUR = re.compile(r"\x1b\[[\d;]*m")
 ERROR_LINE = re.compile(r"(?!.*\s:)(?:\s+[A-Za-z]|[A-Za-z]+:? +\S).*")
 """Matches a continuation line of an error, such as PostgreSQL's "  Detail: ...", but never an event."""
+EVENT_START = re.compile(r"\d+(\s+:|$)")
+"""Matches a log message that starts with a process number, even if the rest of the event is damaged."""
+PROCESS_NUMBER = re.compile(r"[0-9]{1,18}")
+TRAILING_HINT = re.compile(r"(?<!\s)\s+:hint\s+\d+$")
 EXPECTED = "expected an event such as '1 :ok :read 3'"
 
 
 def jepsen_events(text: str) -> Iterator[tuple[int, Entry]]:
     """Yield (line number, event) for each event in `text`."""
     is_log = bool(LOG.search(text)) and not EVENT.match(text.lstrip())
+    parse_line = _parse_log_line if is_log else _parse_event
+
     after_error = False
     for number, line in enumerate(COLOUR.sub("", text).split("\n"), 1):
-        if after_error and not is_log and ERROR_LINE.fullmatch(line) and not CLIENT_EVENT.search(line):
+        if after_error and not is_log and _continues_error(line):
             continue
         try:
-            event = _log_line(line.strip()) if is_log else _event(line.strip())
+            event = parse_line(line.strip())
         except BadInput as error:
             advice = "; if this line continues an error message, use history.edn" if after_error else ""
             raise BadInput(f"line {number}: {error}{advice}") from None
@@ -40,17 +46,30 @@ def jepsen_events(text: str) -> Iterator[tuple[int, Entry]]:
             yield number, event
 
 
-def _log_line(line: str) -> Entry | None:
-    if (old := JEPSEN.fullmatch(line)) and not old["keyword"]:
+def _continues_error(line: str) -> bool:
+    return bool(ERROR_LINE.fullmatch(line)) and not CLIENT_EVENT.search(line)
+
+
+def _parse_log_line(line: str) -> Entry | None:
+    """Parse a line of a log. Return None if it holds no event."""
+    etcd_event = JEPSEN.fullmatch(line)  # the older syntax of Jepsen's etcd logs
+    if etcd_event and not etcd_event["keyword"]:
         return read_jepsen(line)
+
     logger = LOGGER.search(line)
-    before, message = (line[: logger.start()], line[logger.end() :]) if logger else (line, "")
-    if CLIENT_EVENT.search(STRING.sub("", before)):
+    prefix = line[: logger.start()] if logger else line
+    if CLIENT_EVENT.search(STRING.sub("", prefix)):
         raise BadInput("an event that was not logged by jepsen.util or jepsen.print; use history.edn instead")
-    return _event(message) if CLIENT_EVENT.search(message) or re.match(r"\d+(\s+:|$)", message) else None
+    if logger is None:
+        return None
+
+    message = line[logger.end() :]
+    if CLIENT_EVENT.search(message) or EVENT_START.match(message):
+        return _parse_event(message)
+    return None
 
 
-def _event(text: str) -> Entry | None:
+def _parse_event(text: str) -> Entry | None:
     if not text:
         return None
     match = EVENT.fullmatch(text)
@@ -59,10 +78,12 @@ def _event(text: str) -> Entry | None:
     process, kind, f, rest = match.groups("")
     if CLIENT_EVENT.search(STRING.sub("", rest)):
         raise BadInput(SEVERAL_EVENTS)
+
     event: Entry = {"type": kind, "f": f}
-    event["process"] = int(process) if re.fullmatch(r"[0-9]{1,18}", process) else process.removeprefix(":")
-    if kind in ("invoke", "ok") and event["process"] != "nemesis":
+    event["process"] = int(process) if PROCESS_NUMBER.fullmatch(process) else process.removeprefix(":")
+    if kind in ("invoke", "ok") and event["process"] != "nemesis":  # the nemesis injects faults
         if not rest:
             raise BadInput(f"the event has no value; {EXPECTED}")
-        event["value"] = edn.parse(re.sub(r"(?<!\s)\s+:hint\s+\d+$", "", rest.partition("\t")[0]))
+        value, _, _ = rest.partition("\t")
+        event["value"] = edn.parse(TRAILING_HINT.sub("", value))
     return event

@@ -15,24 +15,30 @@ INSIDE_STRING = r'(?>(?:[^"\\]+|\\.)*)'
 STRING = re.compile(rf'(?<!\\)"{INSIDE_STRING}"')
 """Matches a string literal. The lookbehind avoids quadratic time on an unclosed string with escaped quotes.
 """
-SEPARATORS = re.compile(r"[\s,]*")
+SEPARATORS = re.compile(r"[\s,]+")
 TOO_DEEP = f"nested deeper than {MAX_DEPTH} levels"
 
 
 def json_events(text: str) -> Iterator[tuple[int, Entry]]:
     """Yield (starting line number, event) for each event in `text`."""
-    line, counted, position, is_in_array = 1, 0, 0, False
+    position = 0
+    line = 1
+    lines_counted_to = 0
+    is_in_array = False
     while position < len(text):
-        first = text[position]
-        if first != "{":
-            if first.isspace() or first == ",":
-                position = SEPARATORS.match(text, position).end()  # type: ignore[union-attr]
+        character = text[position]
+        if character != "{":
+            if separators := SEPARATORS.match(text, position):
+                position = separators.end()
                 continue
-            if first == ("]" if is_in_array else "["):
-                position, is_in_array = position + 1, not is_in_array
+            next_bracket = "]" if is_in_array else "["
+            if character == next_bracket:
+                position += 1
+                is_in_array = not is_in_array
                 continue
-        line += text.count("\n", counted, position)
-        counted = position
+
+        line += text.count("\n", lines_counted_to, position)
+        lines_counted_to = position
         try:
             event, position = decode(text, position)
             if type(event) is not dict:
@@ -40,7 +46,9 @@ def json_events(text: str) -> Iterator[tuple[int, Entry]]:
         except BadInput as error:
             raise BadInput(f"line {line}: {error}") from None
         yield line, event
-        position += text.startswith("\n", position)
+        if text.startswith("\n", position):  # a fast path for the usual separator
+            position += 1
+
     if is_in_array:
         raise BadInput(f"line {line}: the file ends inside a JSON array; it may have been cut off")
 
@@ -56,9 +64,12 @@ def decode(text: str, start: int = 0) -> tuple[Any, int]:
     except BadInput:
         raise
     except ValueError as error:  # an integer has too many digits; only the error message says how many
-        digits = re.search(r"has (\d+) digits", str(error))
-        raise BadInput(f"a number of {digits[1] if digits else 'so many'} digits is too large") from None
-    if end - start > 2 * MAX_DEPTH and _is_too_deep(text[start:end]):
+        match = re.search(r"has (\d+) digits", str(error))
+        digits = match[1] if match else "so many"
+        raise BadInput(f"a number of {digits} digits is too large") from None
+
+    may_be_too_deep = end - start > 2 * MAX_DEPTH  # each level takes two brackets
+    if may_be_too_deep and _is_too_deep(text[start:end]):
         raise BadInput(TOO_DEEP)
     return value, end
 
@@ -76,25 +87,27 @@ def _is_too_deep(text: str) -> bool:
 
 def unique_keys(pairs: list[tuple[str, Any]]) -> Entry:
     """Return the pairs as a dict. Raise `BadInput` if a key occurs twice."""
-    found = dict(pairs)
-    if len(found) < len(pairs):
+    fields = dict(pairs)
+    if len(fields) < len(pairs):
         seen: set[str] = set()
         for name, _ in pairs:
             if name in seen:
                 raise BadInput(f"the name {shown(name)} appears twice in one object")
             seen.add(name)
-    return found
+    return fields
 
 
-def _constant(name: str) -> NoReturn:
+def _reject_constant(name: str) -> NoReturn:
     raise BadInput(f"{name} is not a JSON value; numbers must be finite")
 
 
-def _float(text: str) -> float:
+def _finite_float(text: str) -> float:
     number = float(text)
     if number in (float("inf"), float("-inf")):
         raise BadInput(f"the number {text[:40]} is too large")
     return number
 
 
-_DECODER = json.JSONDecoder(object_pairs_hook=unique_keys, parse_constant=_constant, parse_float=_float)
+_DECODER = json.JSONDecoder(
+    object_pairs_hook=unique_keys, parse_constant=_reject_constant, parse_float=_finite_float
+)

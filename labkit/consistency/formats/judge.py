@@ -32,29 +32,64 @@ def judge(recording: HistoryBuilder, model: Model | None, level: Level, order: s
 
     `order` selects how events are ordered: by "lines", by "time", or "auto" to infer the order from the file.
     """
-    if not recording.calls:
-        raise BadInput("the file contains no client operations; check that the test recorded its history")
-    if order == "time" and None in recording.times:
-        raise BadInput(f"line {recording.lines[recording.times.index(None)]}: --order time needs a time")
-    is_merged = order == "auto" and is_concatenated(recording)
-    events = time_order(recording) if is_merged or order == "time" else None
-    history = recording.build(events)
+    event_order = _choose_event_order(recording, order)
+    history = recording.build(event_order)
     judgement = _check(history, model, level)
-    notes = [MERGED] if is_merged else []
-    if level.name in REAL_TIME_LEVELS and judgement.verdict != "unknown":
-        if events is not None:
-            judgement = _unless_ties_matter(judgement, recording, events, model, level)
+
+    notes = []
+    if order == "auto" and event_order is not None:
+        notes.append(MERGED)
+
+    relies_on_real_time = level.name in REAL_TIME_LEVELS and judgement.verdict != "unknown"
+    if relies_on_real_time:
+        if event_order is not None:
+            judgement = _unless_ties_matter(judgement, recording, event_order, model, level)
             if judgement.verdict == "ok" and has_ties(recording):
                 notes.append(TIES)
-        elif order == "auto" and not is_in_time_order(recording):
-            _require_agreement(judgement, _check(recording.build(time_order(recording)), model, level))
-        elif order == "auto" and _lacks_times(recording) and has_clients_in_blocks(recording):
-            notes.append(MAYBE_CONCATENATED)
+        elif order == "auto":
+            notes += _verify_line_order(judgement, recording, model, level)
+
     if judgement.verdict == "violation":
         notes += hints(recording, history, model)
-    line = recording.lines
-    lines = [(line[c.start], None if c.end is None else line[c.end]) for c in recording.calls_in(events)]
-    return Result(judgement, history, lines, tuple(notes))
+    return Result(judgement, history, _line_numbers(recording, event_order), tuple(notes))
+
+
+def _choose_event_order(recording: HistoryBuilder, order: str) -> list[int] | None:
+    """Return the indexes of the events sorted by time, or None to keep the order of the lines."""
+    if not recording.calls:
+        raise BadInput("the file contains no client operations; check that the test recorded its history")
+    if order == "time":
+        if None in recording.times:
+            line = recording.lines[recording.times.index(None)]
+            raise BadInput(f"line {line}: --order time needs a time")
+        return time_order(recording)
+    if order == "auto" and is_concatenated(recording):
+        return time_order(recording)
+    return None
+
+
+def _verify_line_order(
+    by_lines: Judgement, recording: HistoryBuilder, model: Model | None, level: Level
+) -> list[str]:
+    """Test the assumption that the lines are in real-time order, and return notes on any doubt.
+
+    Raise `BadInput` if ordering the events by their timestamps gives a different verdict.
+    """
+    if not is_in_time_order(recording):
+        by_time = _check(recording.build(time_order(recording)), model, level)
+        _require_agreement(by_lines, by_time)
+    elif _lacks_times(recording) and has_clients_in_blocks(recording):
+        return [MAYBE_CONCATENATED]
+    return []
+
+
+def _line_numbers(recording: HistoryBuilder, event_order: list[int] | None) -> list[tuple[int, int | None]]:
+    """Return the line numbers of each operation's invocation and response."""
+    numbers = []
+    for call in recording.calls_in(event_order):
+        response_line = None if call.end is None else recording.lines[call.end]
+        numbers.append((recording.lines[call.start], response_line))
+    return numbers
 
 
 def _lacks_times(recording: HistoryBuilder) -> bool:
@@ -71,10 +106,13 @@ def _check(history: History, model: Model | None, level: Level) -> Judgement:
 
 
 def _unless_ties_matter(
-    judgement: Judgement, recording: HistoryBuilder, events: list[int], model: Model | None, level: Level
+    judgement: Judgement, recording: HistoryBuilder, event_order: list[int], model: Model | None, level: Level
 ) -> Judgement:
     """Downgrade a violation to "unknown" unless it holds for every order of the events with equal times."""
-    if judgement.verdict == "ok" or (overlapping := time_order(recording, ties_overlap=True)) == events:
+    if judgement.verdict == "ok":
+        return judgement
+    overlapping = time_order(recording, ties_overlap=True)
+    if overlapping == event_order:
         return judgement
     is_certain = _check(recording.build(overlapping), model, level).verdict == "violation"
     return judgement if is_certain else Judgement("unknown", COARSE_TIMES)
@@ -82,8 +120,9 @@ def _unless_ties_matter(
 
 def _require_agreement(by_lines: Judgement, by_time: Judgement) -> None:
     if by_lines.verdict != by_time.verdict:
-        one, other = (ANSWERS[judgement.verdict][1] for judgement in (by_lines, by_time))
+        line_answer = ANSWERS[by_lines.verdict].word
+        time_answer = ANSWERS[by_time.verdict].word
         raise BadInput(
-            f'the lines are not in order of "time", and the verdict depends on it: {one} by line order, '
-            f"{other} by time. Choose with --order lines or --order time"
+            f'the lines are not in order of "time", and the verdict depends on it: {line_answer} by line '
+            f"order, {time_answer} by time. Choose with --order lines or --order time"
         )

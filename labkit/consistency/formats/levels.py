@@ -35,7 +35,10 @@ class Level:
             raise BadInput(f"transactions need an isolation level: {', '.join(isolation.LEVELS)}")
         if self.name in READ_WRITE_LEVELS and model not in ("register", "kv"):
             raise BadInput(f"the level {self.name!r} needs --model register or --model kv")
-        if (self.name == "bounded staleness") == (self.max_versions is None and self.max_ms is None):
+
+        needs_bound = self.name == "bounded staleness"
+        has_bound = self.max_versions is not None or self.max_ms is not None
+        if needs_bound != has_bound:
             raise BadInput(
                 "--level bounded-staleness needs --max-versions or --max-ms; no other level accepts them"
             )
@@ -48,6 +51,7 @@ class Level:
             return check_linearizable(history, model, self.budget)
         if self.name == "sequential":
             return check_sequential(history, model, self.budget)
+
         initial = model.initial
         if isinstance(initial, dict) and "get" in model.reads:
             raise BadInput(f"the level {self.name!r} needs the same --initial value for every key")

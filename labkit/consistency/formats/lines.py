@@ -1,5 +1,8 @@
 """Single-line parsers for JSON Lines and for the key-value and Jepsen etcd logs that come with Porcupine.
 
+Porcupine is a linearizability checker, and Jepsen is a fault-injection test framework. Each parser returns an
+event such as ``{"process": 1, "type": "invoke", "f": "write", "value": 3}``.
+
 `numbered_lines`, `reader_for` and `read_porcupine` are kept for programs written against earlier releases.
 """
 
@@ -27,6 +30,7 @@ JEPSEN = re.compile(
 OTHER_LOG_LINE = re.compile(r"(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL)\s+\S+\s+-\s+(?!\d)\S")
 CLIENT_EVENT = re.compile(r"(?<!\S)\w\S*\s+:(?:invoke|ok|fail|info)\s+:\w")
 SEVERAL_EVENTS = "the line continues after its first event; write one event per line"
+MAX_DIGITS = 4000  # by default, int() refuses more than 4300
 
 Reader = Callable[[str], Entry | None]
 
@@ -65,7 +69,7 @@ def parse_json(text: str) -> Any:
 
 
 def _int(text: str) -> int:
-    if len(text) > 4000:
+    if len(text) > MAX_DIGITS:
         raise BadInput(f"a number of {len(text)} digits is too large")
     return int(text)
 
@@ -85,11 +89,9 @@ def read_jepsen(line: str) -> Entry | None:
     """Parse an event from Jepsen's etcd logs. Return None for a line that is not a client event."""
     match = JEPSEN.fullmatch(line)
     if match is None:
-        if "\r" in line:
-            raise BadInput("the line contains a carriage return; end each line in LF or CRLF")
-        if OTHER_LOG_LINE.match(line) and not CLIENT_EVENT.search(line):
-            return None
-        raise BadInput("expected a Jepsen log line such as 'INFO  jepsen.util - 1 :ok :read 3'")
+        _require_unrelated_line(line)
+        return None
+
     process, kind, f, number, old, new, keyword = match.groups()
     if keyword and kind in ("invoke", "ok"):
         raise BadInput(f"the value is {keyword[:40]}, but it must be nil, an integer or a pair of integers")
@@ -97,5 +99,15 @@ def read_jepsen(line: str) -> Entry | None:
     if old is not None:
         value = [_int(old), _int(new)]
     if f == "cas" and kind == "fail" and value is not None:
-        kind, value = "ok", [*value, False]
+        # In these logs, a failed cas did run, and found a value other than the expected one.
+        kind = "ok"
+        value = [*value, False]
     return {"process": _int(process), "type": kind, "f": f, "value": value}
+
+
+def _require_unrelated_line(line: str) -> None:
+    """Raise `BadInput` unless `line` is a well-formed log line that holds no client event."""
+    if "\r" in line:
+        raise BadInput("the line contains a carriage return; end each line in LF or CRLF")
+    if not OTHER_LOG_LINE.match(line) or CLIENT_EVENT.search(line):
+        raise BadInput("expected a Jepsen log line such as 'INFO  jepsen.util - 1 :ok :read 3'")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from itertools import pairwise
+from itertools import groupby
 from math import inf
 from typing import Any
 
@@ -24,18 +24,19 @@ def is_concatenated(recording: HistoryBuilder) -> bool:
     """
     if None in recording.times or is_in_time_order(recording):
         return False
-    earlier: set[Any] = set()
-    current: set[Any] = set()
-    previous = -inf
+
+    in_earlier_logs: set[Any] = set()
+    in_current_log: set[Any] = set()
+    previous_time = -inf
     for process, time in zip(processes(recording), recording.times, strict=True):
         assert time is not None
-        if time < previous:
-            earlier |= current
-            current.clear()
-        if process in earlier:
+        if time < previous_time:
+            in_earlier_logs |= in_current_log
+            in_current_log.clear()
+        if process in in_earlier_logs:
             return False
-        current.add(process)
-        previous = time
+        in_current_log.add(process)
+        previous_time = time
     return True
 
 
@@ -48,21 +49,31 @@ def time_order(recording: HistoryBuilder, *, ties_overlap: bool = False) -> list
     With `ties_overlap`, an invocation precedes all responses with the same time, even the previous response
     of its own process. Nothing at all is then assumed about the order of events with equal times.
     """
-    starts = {call.start for call in recording.calls}
-    latest: dict[Any, tuple[float, int]] = {}
-    keys: list[tuple[float, int]] = []
-    for index, (process, stated) in enumerate(zip(processes(recording), recording.times, strict=True)):
-        is_response = index not in starts
-        time = stated if stated is not None else keys[-1][0] if keys else -inf
-        before, rank = latest.get(process, (-inf, -1))
-        latest[process] = (time, int(is_response)) if time > before else (before, rank + 1)
-        keys.append((latest[process][0], is_response) if ties_overlap else latest[process])
-    return sorted(range(len(keys)), key=keys.__getitem__)
+    invocations = {call.start for call in recording.calls}
+    # Events are sorted by (time, rank). The rank orders events with equal times.
+    sort_keys: list[tuple[float, int]] = []
+    latest_by_process: dict[Any, tuple[float, int]] = {}
+    time = -inf
+    for index, (process, timestamp) in enumerate(zip(processes(recording), recording.times, strict=True)):
+        if timestamp is not None:
+            time = timestamp
+        rank_by_type = 0 if index in invocations else 1
+
+        latest_time, latest_rank = latest_by_process.get(process, (-inf, -1))
+        if time > latest_time:
+            rank = rank_by_type
+        else:  # keep the event just after its process's previous one
+            time = latest_time
+            rank = latest_rank + 1
+        latest_by_process[process] = (time, rank)
+        sort_keys.append((time, rank_by_type if ties_overlap else rank))
+    return sorted(range(len(sort_keys)), key=sort_keys.__getitem__)
 
 
 def has_ties(recording: HistoryBuilder) -> bool:
     """Whether any two events from different processes have the same timestamp."""
-    return len(set(zip(processes(recording), recording.times, strict=True))) > len(set(recording.times))
+    process_times = set(zip(processes(recording), recording.times, strict=True))
+    return len(process_times) > len(set(recording.times))
 
 
 def has_clients_in_blocks(recording: HistoryBuilder) -> bool:
@@ -71,8 +82,9 @@ def has_clients_in_blocks(recording: HistoryBuilder) -> bool:
     There must be at least two processes, and at least two operations per process on average.
     """
     owners = processes(recording)
-    changes = sum(one != other for one, other in pairwise(owners))
-    return 0 < changes == len(set(owners)) - 1 and len(recording.calls) >= 2 * (changes + 1)
+    process_count = len(set(owners))
+    block_count = sum(1 for _ in groupby(owners))
+    return process_count >= 2 and block_count == process_count and len(recording.calls) >= 2 * process_count
 
 
 def processes(recording: HistoryBuilder) -> list[Any]:

@@ -23,8 +23,12 @@ from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.history import History
 
 ABSENT: Any = object()
+"""Stands for an initial state that was not specified, since None is a valid state."""
 FORMATS = "JSON, CSV with a header, EDN, and Jepsen's history.txt and logs"
+DETECTION_CHARACTERS = 100_000  # how far into the file to look for the first event of a history.txt
+# A map whose first key is a keyword, after any white space, opening brackets, comments and tags.
 EDN_START = re.compile(r"(?>(?:[\s\[(]+|;.*|#[a-zA-Z][\w./-]*)*)\{\s*:")
+# An object, an empty array or an empty file. A number matches too, so that the JSON parser can reject it.
 JSON_START = re.compile(r"[\s\[]*+(?:[{\]]|\Z)|\s*\[?-?\d+[,\]\n]")
 
 
@@ -41,7 +45,8 @@ def read_history(path: Path, model: str, initial: Any = ABSENT) -> tuple[History
     key that was never written reads as "".
     """
     recording, specification = read_events(path, model, initial)
-    return recording.build(time_order(recording) if is_concatenated(recording) else None), specification
+    event_order = time_order(recording) if is_concatenated(recording) else None
+    return recording.build(event_order), specification
 
 
 @without_collection()
@@ -57,11 +62,13 @@ def read_events(
         independent_keys=independent_keys or has_independent_keys((event for _, event in sample), model),
         ticks_per_us=1000 if EDN_START.match(text) else 1,  # Jepsen's timestamps are in nanoseconds
     )
+
     for line, event in chain(sample, events):
         try:
             recording.add(event, line)
         except BadInput as error:
             raise BadInput(f"line {line}: {error}") from None
+
     if initial is ABSENT and model == "kv" and PORCUPINE.match(text.lstrip()):
         initial = ""
     return recording, _model(model, initial)
@@ -75,22 +82,24 @@ def _events(text: str) -> Iterator[tuple[int, Entry]]:
         return json_events(text)
     if header := find_header(text):
         return csv_events(text, *header)
-    if LOG.search(text) or CLIENT_EVENT.search(text[:100_000]):
+    if LOG.search(text) or CLIENT_EVENT.search(text[:DETECTION_CHARACTERS]):
         return jepsen_events(text)
+
     line = text.count("\n", 0, len(text) - len(text.lstrip())) + 1
-    start = text.lstrip().partition("\n")[0]
-    raise BadInput(f"line {line}: {shown(start)} is in no known format; the formats are {FORMATS}")
+    first_line = text.lstrip().partition("\n")[0]
+    raise BadInput(f"line {line}: {shown(first_line)} is in no known format; the formats are {FORMATS}")
 
 
 def _model(name: str, initial: Any) -> Model | None:
-    kind = CALLS[name][0]
-    if kind is None:
+    model_class, _ = CALLS[name]
+    if model_class is None:
         if initial is not ABSENT:
             raise BadInput("transactions always start from empty lists; omit the initial state")
         return None
     if initial is ABSENT:
-        return kind()
-    fits, words = INITIAL.get(name, (None, ""))
-    if fits is not None and not fits(initial):
-        raise BadInput(f"the initial state is {shown(initial)}, but for a {name} it must be {words}")
-    return kind(initial)
+        return model_class()
+    if name in INITIAL:
+        is_valid, expected = INITIAL[name]
+        if not is_valid(initial):
+            raise BadInput(f"the initial state is {shown(initial)}, but for a {name} it must be {expected}")
+    return model_class(initial)

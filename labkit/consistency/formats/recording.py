@@ -1,4 +1,10 @@
-"""Pair a file's invocations and responses into a history, and reject malformed event sequences."""
+"""Pair a file's invocations and responses into a history, and reject malformed event sequences.
+
+Events follow Jepsen's conventions, as in ``{"process": 1, "type": "invoke", "f": "write", "value": 3}``.
+``f`` names the operation. A response has the type "ok", "fail" (no effect) or "info" (outcome unknown). The
+*nemesis* is Jepsen's fault injector, whose events are skipped. With *independent keys*, each value is a
+``[key, value]`` pair.
+"""
 
 from __future__ import annotations
 
@@ -15,6 +21,9 @@ from labkit.consistency.transaction_steps import mismatch
 from labkit.nodes.history import History, Operation, Outcome
 
 Entry = dict[str, Any]
+"""One event, as parsed from the file and not yet validated."""
+
+NEMESIS = ("nemesis", ":nemesis")
 MAX_EVENTS = 2_000_000
 MAX_TIME = 10**300
 TYPES = ("invoke", "ok", "fail", "info")
@@ -42,7 +51,11 @@ class Call:
 
 
 class HistoryBuilder:
-    """Builds and validates a history for one model, event by event."""
+    """Builds and validates a history for one model, event by event.
+
+    `model` is a name that ``--model`` accepts. `ticks_per_us` is the number of the file's time units in a
+    microsecond.
+    """
 
     def __init__(self, model: str, *, independent_keys: bool = False, ticks_per_us: int = 1) -> None:
         self.calls: list[Call] = []
@@ -52,8 +65,8 @@ class HistoryBuilder:
         self.independent_keys = independent_keys
         self._ticks_per_us = ticks_per_us
         self._model = model
-        self._signatures = CALLS[model][1]
-        self._open: dict[Any, Call] = {}
+        _, self._signatures = CALLS[model]
+        self._pending: dict[Any, Call] = {}  # by process: the operation that awaits its response
 
     @property
     def history(self) -> History:
@@ -62,32 +75,44 @@ class HistoryBuilder:
 
     def add(self, event: Entry, line: int = 0) -> None:
         """Record one event. Raises `BadInput` if it is malformed or inconsistent with earlier events."""
+        process, kind, f, signature = self._identify(event)
+        process_id = process if type(process) is int or type(process) is str else _process_id(process)
+        pending = self._pending.get(process_id)
+        if process_id in NEMESIS and _is_fault(kind, signature, pending):
+            return
+        if signature is None or kind not in TYPES:
+            raise self._unknown_event(kind, f)
+
+        if self.independent_keys and kind in ("invoke", "ok"):
+            event = _with_key(event, signature, pending)
+        if kind == "invoke":
+            self._pending[process_id] = self._invoke(process, f, signature, event, pending)
+        else:
+            call = _matching_call(pending, process, kind, f, event)
+            _complete(call, kind, signature, event, len(self.lines))
+            del self._pending[process_id]
+
+        time = event.get("time")
+        is_plain = time is None or (type(time) is int and abs(time) < MAX_TIME)
+        self.times.append(time if is_plain else self._parse_time(time))
+        self.lines.append(line)
+
+    def _identify(self, event: Entry) -> tuple[Any, Any, Any, Signature | None]:
+        """Return the event's process, its normalised type and f, and f's signature if the model has one."""
         if self._model == "transactions" and "f" not in event:  # the Elle checker's examples omit "f"
             event = {**event, "f": "txn"}
         try:
-            process, kind, f = event["process"], event["type"], event["f"]
+            process = event["process"]
+            kind = event["type"]
+            f = event["f"]
         except KeyError as error:
             raise BadInput(f"the event has no {error}") from None
-        name = process if type(process) is int or type(process) is str else _process_name(process)
-        if kind not in TYPES or type(f) is not str or f not in self._signatures:
-            kind, f = _keyword(kind), _keyword(f)
+
+        if kind in TYPES and type(f) is str and f in self._signatures:  # the usual case: already normalised
+            return process, kind, f, self._signatures[f]
+        f = _keyword(f)
         signature = self._signatures.get(f) if type(f) is str else None
-        call = self._open.get(name)
-        if name in ("nemesis", ":nemesis") and (signature is None or (kind == "info" and call is None)):
-            return
-        if signature is None or kind not in TYPES:
-            raise self._unknown(kind, f)
-        if self.independent_keys and kind in ("invoke", "ok"):
-            event = _with_key(event, signature, call)
-        if kind == "invoke":
-            self._open[name] = self._invoke(process, f, signature, event, call)
-        else:
-            _complete(_invoked(call, process, kind, f, event), kind, signature, event, len(self.lines))
-            del self._open[name]
-        time = event.get("time")
-        is_plain = time is None or (type(time) is int and abs(time) < MAX_TIME)
-        self.times.append(time if is_plain else self._time(time))
-        self.lines.append(line)
+        return process, _keyword(kind), f, signature
 
     def build(self, order: Sequence[int] | None = None) -> History:
         """Return the history with its events in `order`, a list of their indexes (default: file order)."""
@@ -96,9 +121,15 @@ class HistoryBuilder:
             positions[index] = position
         ticks = self._ticks_per_us
         times = [None if time is None else int(time // ticks) for time in self.times]
-        operations = [
-            Operation(
-                id,
+
+        operations = []
+        for op_id, call in enumerate(self.calls_in(order)):
+            invoked = positions[call.start]
+            returned = None if call.end is None or call.outcome == "info" else positions[call.end]
+            invoked_us = times[call.start]
+            returned_us = None if call.end is None else times[call.end]
+            operation = Operation(
+                op_id,
                 str(call.process),
                 call.process,
                 call.f,
@@ -106,13 +137,12 @@ class HistoryBuilder:
                 call.value,
                 call.result,
                 call.outcome,
-                positions[call.start],
-                None if call.end is None or call.outcome == "info" else positions[call.end],
-                times[call.start],
-                None if call.end is None else times[call.end],
+                invoked,
+                returned,
+                invoked_us,
+                returned_us,
             )
-            for id, call in enumerate(self.calls_in(order))
-        ]
+            operations.append(operation)
         return History(operations, _position=len(positions))
 
     def calls_in(self, order: Sequence[int] | None) -> list[Call]:
@@ -122,15 +152,15 @@ class HistoryBuilder:
         by_start = {call.start: call for call in self.calls}
         return [by_start[index] for index in order if index in by_start]
 
-    def _unknown(self, kind: Any, f: Any) -> BadInput:
+    def _unknown_event(self, kind: Any, f: Any) -> BadInput:
         if kind not in TYPES:
             return BadInput(f"type is {shown(kind)}, but it must be invoke, ok, fail or info")
-        others = [name for name, (_, calls) in CALLS.items() if isinstance(f, str) and f in calls]
-        advice = f"; try --model {' or '.join(others)}" if others else ""
-        has = ", ".join(self._signatures)
-        return BadInput(f"f is {shown(f)}, but the {self._model} model has only {has}{advice}")
+        other_models = [name for name, (_, calls) in CALLS.items() if isinstance(f, str) and f in calls]
+        advice = f"; try --model {' or '.join(other_models)}" if other_models else ""
+        supported = ", ".join(self._signatures)
+        return BadInput(f"f is {shown(f)}, but the {self._model} model has only {supported}{advice}")
 
-    def _time(self, time: Any) -> float:
+    def _parse_time(self, time: Any) -> float:
         if is_number(time):
             if abs(time) >= MAX_TIME:
                 raise BadInput(f"the time {shown(time)} is too large")
@@ -142,29 +172,39 @@ class HistoryBuilder:
         since_epoch = moment.replace(tzinfo=moment.tzinfo or UTC) - EPOCH
         return since_epoch // timedelta(microseconds=1) * self._ticks_per_us
 
-    def _invoke(self, process: Any, f: str, signature: Signature, event: Entry, running: Call | None) -> Call:
-        if running is not None:
+    def _invoke(self, process: Any, f: str, signature: Signature, event: Entry, pending: Call | None) -> Call:
+        if pending is not None:
             raise BadInput(
-                f"process {shown(process)} invokes {f}, but its {running.f} has not completed "
-                f"(line {self.lines[running.start]}); a process runs one operation at a time"
+                f"process {shown(process)} invokes {f}, but its {pending.f} has not completed "
+                f"(line {self.lines[pending.start]}); a process runs one operation at a time"
             )
         if len(self.lines) >= MAX_EVENTS:
             raise BadInput(f"more than {MAX_EVENTS:,} events; check a shorter history")
-        key, value = event.get("key"), None
+
+        key = event.get("key")
+        value = None
         if signature.takes is not None:
             value = _field(event, "value")
             if not signature.takes(value):
-                raise BadInput(f"the value is {shown(value)}, but {f} takes {signature.words}")
-        elif key is None and is_pair(pair := event.get("value")) and pair[1] is None:  # type: ignore[index]
+                raise BadInput(f"the value is {shown(value)}, but {f} takes {signature.expected}")
+        elif key is None and is_pair(event.get("value")) and event["value"][1] is None:
+            pair = event["value"]
             raise BadInput(
                 f"{f} is invoked with {shown(pair)}, which looks like Jepsen's independent keys, but other "
                 "values do not; if every value is a [key, value] pair, pass --independent-keys"
             )
+
         self.calls.append(Call(process, f, key, value, len(self.lines)))
         return self.calls[-1]
 
 
-def _process_name(process: Any) -> Any:
+def _is_fault(kind: Any, signature: Signature | None, pending: Call | None) -> bool:
+    """Whether an event of the process "nemesis" is a fault, rather than the work of a client of that name."""
+    return signature is None or (kind == "info" and pending is None)
+
+
+def _process_id(process: Any) -> Any:
+    """Return a dictionary key for the process, such that true and 1 are different processes."""
     if isinstance(process, list | dict):
         raise BadInput(f"process is {shown(process)}, but it must be a string, number, true, false or null")
     return canonical(process)
@@ -183,17 +223,21 @@ def _with_key(event: Entry, signature: Signature, call: Call | None) -> Entry:
     """
     value = event.get("value")
     if not is_pair(value):
-        is_needed = signature.takes if call is None else signature.gives or signature is CAS
-        if is_needed:
+        if call is None:
+            needs_value = signature.takes is not None
+        else:
+            needs_value = signature.returns is not None or signature is CAS
+        if needs_value:
             raise BadInput(f"the value is {shown(value)}, but independent keys need a [key, value] pair")
         return event
+
     key, value = event["value"]
     if call is not None and call.key is None:
         call.key = key
     return {**event, "key": key, "value": value}
 
 
-def _invoked(call: Call | None, process: Any, kind: str, f: str, event: Entry) -> Call:
+def _matching_call(call: Call | None, process: Any, kind: str, f: str, event: Entry) -> Call:
     """Return `call` after checking that the response matches it."""
     if call is None:
         raise BadInput(f"process {shown(process)} completes {f} with {kind}, but never invoked it")
@@ -206,15 +250,22 @@ def _invoked(call: Call | None, process: Any, kind: str, f: str, event: Entry) -
 
 
 def _complete(call: Call, outcome: Outcome, signature: Signature, event: Entry, index: int) -> None:
-    call.end, call.outcome = index, outcome
+    """Record the response `event`, which is the file's event number `index`, in `call`."""
+    call.end = index
+    call.outcome = outcome
     if outcome != "ok":
         return
     if signature is not WRITE:
         call.result = _result(call, signature, event)
         return
+
     call.echo = event.get("value")
-    if call.value is None and not (isinstance(call.echo, bool) or _keyword(call.echo) == "ok"):
+    if call.value is None and not _is_acknowledgement(call.echo):
         call.value = call.echo  # the client learned the value only with the response
+
+
+def _is_acknowledgement(value: Any) -> bool:
+    return isinstance(value, bool) or _keyword(value) == "ok"
 
 
 def _field(event: Entry, name: str) -> Any:
@@ -223,22 +274,22 @@ def _field(event: Entry, name: str) -> Any:
     return event[name]
 
 
-def _result(operation: Call, call: Signature, event: Entry) -> Any:
+def _result(call: Call, signature: Signature, event: Entry) -> Any:
     """Return the operation's result: the value read, or whether a cas succeeded."""
-    if call is CAS:
-        return _cas_result(operation, _field(event, "value"))
-    if call.gives is None:
+    if signature is CAS:
+        return _cas_result(call, _field(event, "value"))
+    if signature.returns is None:
         return None
     value = _field(event, "value")
-    if not call.gives(value):
-        raise BadInput(f"{operation.f} returned {shown(value)}, but it must return {call.words}")
-    if operation.f == "txn" and (problem := mismatch(operation.value, value)):
+    if not signature.returns(value):
+        raise BadInput(f"{call.f} returned {shown(value)}, but it must return {signature.expected}")
+    if call.f == "txn" and (problem := mismatch(call.value, value)):
         raise BadInput(problem)
     return value
 
 
-def _cas_result(operation: Call, value: Any) -> bool:
-    expected = list(operation.value)
+def _cas_result(call: Call, value: Any) -> bool:
+    expected = list(call.value)
     for answer, result in (
         (expected, True),
         ([*expected, True], True),

@@ -3,14 +3,25 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from labkit.consistency.linearizability.judgement import Judgement
 from labkit.consistency.order import by
 from labkit.nodes.history import History, Operation
 
-ANSWERS = {"ok": (0, "yes"), "violation": (1, "no"), "unknown": (2, "unknown")}
-"""The exit status and the first word of the output, by verdict."""
+
+class CommandAnswer(NamedTuple):
+    """How the command reports a verdict: its exit status, and the first word of its output."""
+
+    exit_status: int
+    word: str
+
+
+ANSWERS = {
+    "ok": CommandAnswer(0, "yes"),
+    "violation": CommandAnswer(1, "no"),
+    "unknown": CommandAnswer(2, "unknown"),
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,14 +41,15 @@ class Result:
         """The operations that show the violation, in order of invocation."""
         violation = self.judgement.violation
         ids = {op.id for op in (*violation.core, *violation.possible)} if violation else set()
-        return [self.history.operations[id] for id in sorted(ids)]
+        return [self.history.operations[op_id] for op_id in sorted(ids)]
 
     def text(self) -> str:
         """Format the verdict, its explanation, the line numbers of the operations shown, and the notes."""
         violation = self.judgement.violation
-        shown = {op.id for op in violation.shown} if violation else set()
-        located = [self._located(op) for op in self.counterexample if op.id in shown]
-        return "\n".join([f"{ANSWERS[self.judgement.verdict][1]}: {self.judgement}", *located, *self.notes])
+        shown_ids = {op.id for op in violation.shown} if violation else set()
+        located = [self._with_line_numbers(op) for op in self.counterexample if op.id in shown_ids]
+        answer = ANSWERS[self.judgement.verdict]
+        return "\n".join([f"{answer.word}: {self.judgement}", *located, *self.notes])
 
     def data(self) -> dict[str, Any]:
         """Return the result as JSON values. docs/histories.md describes the fields."""
@@ -51,15 +63,22 @@ class Result:
             "notes": list(self.notes),
         }
 
-    def _located(self, operation: Operation) -> str:
+    def _with_line_numbers(self, operation: Operation) -> str:
         start, end = self.lines[operation.id]
-        where = f"line {start}" if end in (None, start) else f"lines {start} and {end}"
-        what = f"T{operation.id + 1} by {operation.process}" if operation.f == "txn" else by(operation)
-        return f"{where}: {what}"
+        location = f"line {start}" if end in (None, start) else f"lines {start} and {end}"
+        description = f"T{operation.id + 1} by {operation.process}" if operation.f == "txn" else by(operation)
+        return f"{location}: {description}"
 
     def _fields(self, operation: Operation) -> dict[str, Any]:
         recorded = self.history.operations[operation.id]
-        fields = {
-            name: getattr(recorded, name) for name in ("process", "f", "key", "value", "result", "outcome")
+        line, response_line = self.lines[operation.id]
+        return {
+            "process": recorded.process,
+            "f": recorded.f,
+            "key": recorded.key,
+            "value": recorded.value,
+            "result": recorded.result,
+            "outcome": recorded.outcome,
+            "line": line,
+            "response_line": response_line,
         }
-        return fields | dict(zip(("line", "response_line"), self.lines[operation.id], strict=True))

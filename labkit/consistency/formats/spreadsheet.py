@@ -18,10 +18,20 @@ REQUIRED = ("process", "type", "f", "value")
 COLUMNS = (*REQUIRED, "key", "time")
 HEADER_LINES = 20
 """How many lines to search for the header, which may follow a title or Excel's ``sep=;`` line."""
+HEADER_CHARACTERS = 100_000
 CONSTANTS = {"": None, "nil": None, "null": None, "none": None, "true": True, "false": False}
+
+# A long number that a spreadsheet has rounded, such as 1.23457E+15.
 ROUNDED = re.compile(r"-?\d(?:[.,]\d+)?E\+\d\d")
-DECIMAL = re.compile(r"-?\d+([.,])\d+(?:E\+\d+)?")
-GROUPED = re.compile(r"-?[1-9]\d{0,2}([.,' \xa0\u202f\u2019])\d{3}(?>(?:\1\d{3})*)(?:(?!\1)[.,]\d+)?")
+# A number with a decimal point or comma, such as 2,5.
+DECIMAL = re.compile(r"-?\d+(?P<mark>[.,])\d+(?:E\+\d+)?")
+# A number with thousands separators, such as 1,500 or 1 234 567,89.
+GROUPED = re.compile(
+    r"-?[1-9]\d{0,2}(?P<mark>[.,' \xa0\u202f\u2019])\d{3}"
+    r"(?>(?:(?P=mark)\d{3})*)"  # further groups, with the same separator
+    r"(?:(?!(?P=mark))[.,]\d+)?"  # a fraction, after a different mark
+)
+# An address such as 192.168.100.200, which GROUPED also matches.
 IPV4_ADDRESS = re.compile(r"(?:(?:25[0-5]|2[0-4]\d|1\d\d)(?:\.|$)){4}")
 
 
@@ -34,18 +44,26 @@ class _Separators:
 
     def __init__(self, delimiter: str) -> None:
         self._point_may_group = delimiter == ";"  # locales that use ";" may write 1500 as 1.500
+        # The (column, mark) of each unambiguous decimal.
         self._decimal_marks: set[tuple[str, str]] = set()
+        # For each (column, mark), the line number and text of its first ambiguous cell.
         self._ambiguous: dict[tuple[str, str], tuple[int, str]] = {}
 
     def add(self, column: str, cell: str, line: int) -> None:
-        decimal, grouped = DECIMAL.fullmatch(cell), GROUPED.fullmatch(cell)
+        """Examine one cell. Raise `BadInput` if it certainly has thousands separators."""
+        decimal = DECIMAL.fullmatch(cell)
+        grouped = GROUPED.fullmatch(cell)
         if grouped is None:
             if decimal:
-                self._decimal_marks.add((column, decimal[1]))
-        elif grouped[1] != "." or (self._point_may_group and not IPV4_ADDRESS.fullmatch(cell)):
-            if not decimal:
-                raise BadInput(f"the {column} {cell} has thousands separators; save the numbers without them")
-            self._ambiguous.setdefault((column, grouped[1]), (line, cell))
+                self._decimal_marks.add((column, decimal["mark"]))
+            return
+
+        mark = grouped["mark"]
+        if mark == "." and (not self._point_may_group or IPV4_ADDRESS.fullmatch(cell)):
+            return
+        if not decimal:
+            raise BadInput(f"the {column} {cell} has thousands separators; save the numbers without them")
+        self._ambiguous.setdefault((column, mark), (line, cell))
 
     def require_unambiguous(self) -> None:
         for (column, mark), (line, cell) in self._ambiguous.items():
@@ -61,9 +79,11 @@ def find_header(text: str) -> tuple[int, str] | None:
 
     The header is the first row that names at least two required columns.
     """
-    for number, line in enumerate(text[:100_000].split("\n")[:HEADER_LINES], 1):
+    first_lines = text[:HEADER_CHARACTERS].split("\n")[:HEADER_LINES]
+    for number, line in enumerate(first_lines, 1):
         for delimiter in ",;\t":
-            if len(set(_names(line.split(delimiter))) & set(REQUIRED)) >= 2:
+            names = set(_column_names(line.split(delimiter)))
+            if len(names.intersection(REQUIRED)) >= 2:
                 return number, delimiter
     return None
 
@@ -73,18 +93,18 @@ def csv_events(text: str, header_line: int, delimiter: str) -> Iterator[tuple[in
     body = io.StringIO(text.split("\n", header_line - 1)[-1])
     rows = csv.reader(body, delimiter=delimiter, skipinitialspace=True, strict=True)
     csv.field_size_limit(max(csv.field_size_limit(), MAX_LINE_BYTES))
-    line, separators = header_line, _Separators(delimiter)
+    separators = _Separators(delimiter)
+
+    line = header_line  # where the current row starts; a row may span several lines
     try:
-        header = _header(next(rows))
+        header = _parse_header(next(rows))
         line = header_line + rows.line_num
         for row in rows:
-            if any(map(str.strip, row)) and not (
-                row[0].strip().lower() == header[0] and _names(row) == header
-            ):
+            if _is_data_row(row, header):
                 for column, cell in zip(header, row, strict=False):
                     if column in ("value", "time") and not cell.isdigit():
                         separators.add(column, cell.strip(), line)
-                yield line, _event(header, row, delimiter)
+                yield line, _parse_row(header, row, delimiter)
             line = header_line + rows.line_num
     except csv.Error as error:
         raise BadInput(f"line {line}: not CSV: {error}") from None
@@ -93,12 +113,20 @@ def csv_events(text: str, header_line: int, delimiter: str) -> Iterator[tuple[in
     separators.require_unambiguous()
 
 
-def _names(row: list[str]) -> list[str]:
+def _is_data_row(row: list[str], header: list[str]) -> bool:
+    """Whether the row is neither blank nor a repetition of the header."""
+    if not any(map(str.strip, row)):
+        return False
+    is_header = row[0].strip().lower() == header[0] and _column_names(row) == header
+    return not is_header
+
+
+def _column_names(row: list[str]) -> list[str]:
     return [cell.strip(' ":').lower() for cell in row]
 
 
-def _header(row: list[str]) -> list[str]:
-    header = _names(row)
+def _parse_header(row: list[str]) -> list[str]:
+    header = _column_names(row)
     if missing := [name for name in REQUIRED if name not in header]:
         raise BadInput(f"the header has no column {missing[0]!r}; it needs {', '.join(REQUIRED)}")
     if repeated := [name for name in COLUMNS if header.count(name) > 1]:
@@ -106,19 +134,20 @@ def _header(row: list[str]) -> list[str]:
     return header
 
 
-def _event(header: list[str], row: list[str], delimiter: str) -> Entry:
+def _parse_row(header: list[str], row: list[str], delimiter: str) -> Entry:
     if any(map(str.strip, row[len(header) :])):
         raise BadInput(
             f"the row has {len(row)} cells, but the header has {len(header)}; "
             f"put quotes around a cell that contains {delimiter!r}"
         )
+
     cells = {name: cell.strip() for name, cell in zip(header, row, strict=False) if name in COLUMNS}
     if cells.get("type", "").lower().endswith("invoke") and cells.get("f") in ("read", "get", "dequeue"):
-        cells.setdefault("value", "")
-    return {name: cell if name in ("type", "f") else _value(name, cell) for name, cell in cells.items()}
+        cells.setdefault("value", "")  # these take no argument, so the row may end early
+    return {name: cell if name in ("type", "f") else _parse_cell(name, cell) for name, cell in cells.items()}
 
 
-def _value(column: str, cell: str) -> Any:
+def _parse_cell(column: str, cell: str) -> Any:
     """Parse a cell as JSON or as an EDN collection, or else return it as a string."""
     if cell.lower() in CONSTANTS:
         return CONSTANTS[cell.lower()]
@@ -128,7 +157,9 @@ def _value(column: str, cell: str) -> Any:
         if column in ("process", "key"):  # identifiers stay strings, so that 1.1 differs from 1.10
             return cell
         cell = cell.replace(",", ".")
-    if cell[0] in '-0123456789"[{':
+
+    may_be_json = cell[0] in '-0123456789"[{'
+    if may_be_json:
         with suppress(BadInput):
             value, end = decode(cell)
             if end == len(cell):

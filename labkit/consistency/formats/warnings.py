@@ -17,23 +17,39 @@ def hints(recording: HistoryBuilder, history: History, model: Model | None) -> I
     """Yield a hint for each recording mistake or missing option that could explain a violation."""
     if hint := type_hint(history):
         yield hint
-    written = [op.value for op in history if op.f in ("write", "put", "add", "append", "enqueue")]
-    if written and all(map(is_pair, written)) and not recording.independent_keys:
+    if _writes_only_pairs(history) and not recording.independent_keys:
         yield "Hint: every written value is a pair. If the pairs are [key, value], pass --independent-keys."
     if not isinstance(model, Register):
         return
-    read = {canonical(op.result) for op in history if op.outcome == "ok" and op.f in model.reads}
-    unwritten = read - {canonical(op.value) for op in history} - {canonical(model.initial)}
-    for call in recording.calls:
-        if call.echo is not None and canonical(call.echo) in unwritten and not same(call.echo, call.value):
-            yield (
-                f"Hint: the {call.f} on line {recording.lines[call.start]} was invoked with "
-                f"{shown(call.value)} but completed with {shown(call.echo)}. Only the invoked value counts."
-            )
-            break
+
+    unwritten = _read_but_never_written(history, model)
+    if hint := _changed_write_hint(recording, unwritten):
+        yield hint
     for empty in ("", 0):
         if empty in unwritten and model.initial is None:
             yield f"Hint: {shown(empty)} was read. If keys start with it, pass --initial '{shown(empty)}'."
+
+
+def _writes_only_pairs(history: History) -> bool:
+    written = [op.value for op in history if op.f in ("write", "put", "add", "append", "enqueue")]
+    return bool(written) and all(map(is_pair, written))
+
+
+def _read_but_never_written(history: History, model: Model) -> set[Any]:
+    read = {canonical(op.result) for op in history if op.outcome == "ok" and op.f in model.reads}
+    written = {canonical(op.value) for op in history}
+    return read - written - {canonical(model.initial)}
+
+
+def _changed_write_hint(recording: HistoryBuilder, unwritten: set[Any]) -> str:
+    """Return a hint if one of the `unwritten` values appears in the response to a write, or else ""."""
+    for call in recording.calls:
+        if call.echo is not None and canonical(call.echo) in unwritten and not same(call.echo, call.value):
+            return (
+                f"Hint: the {call.f} on line {recording.lines[call.start]} was invoked with "
+                f"{shown(call.value)} but completed with {shown(call.echo)}. Only the invoked value counts."
+            )
+    return ""
 
 
 def type_hint(history: History) -> str:
@@ -54,6 +70,7 @@ def type_hint(history: History) -> str:
 
 
 def _scalars(value: Any) -> list[Any]:
+    """Return the strings and numbers in `value`, including those in nested lists."""
     if isinstance(value, list):
         return [scalar for part in value for scalar in _scalars(part)]
     return [value] if isinstance(value, str) or is_number(value) else []
