@@ -17,7 +17,7 @@ The check raises `NotApplicable` if there is such a prefix, a duplicate value, a
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import pairwise
+from itertools import accumulate, pairwise
 from typing import Any
 
 from labkit.consistency.linearizability.chains import (
@@ -37,39 +37,41 @@ Token = Any
 
 def conflict_of_log(operations: Sequence[Operation], initial: tuple[Any, ...]) -> list[Operation]:
     """Return conflicting operations, or [] if the log is linearizable."""
-    values = _writers(operations)
-    start = [canonical(entry) for entry in initial]
+    values = _written_values(operations)
+    initial_tokens = [canonical(entry) for entry in initial]
     try:
-        reads = [([canonical(entry) for entry in _entries(op)], op) for op in operations if op.f in READS]
+        reads = [(_entries(op), op) for op in operations if op.f in READS]
         for tokens, op in reads:
-            if tokens[: len(start)] != start:
+            if tokens[: len(initial_tokens)] != initial_tokens:
                 raise Contradiction(op)
+
         root = Value(BEFORE_ALL)
-        _add_chain(root, [(tokens[len(start) :], op) for tokens, op in reads], values)
+        _add_chain(root, [(tokens[len(initial_tokens) :], op) for tokens, op in reads], values)
         check_chains([root, *values.values()])
     except Contradiction as contradiction:
         return contradiction.operations
     return []
 
 
-def _entries(read: Operation) -> Sequence[Any]:
+def _entries(read: Operation) -> list[Token]:
     if not isinstance(read.result, list | tuple):
         raise Contradiction(read)
-    return read.result
+    return list(map(canonical, read.result))
 
 
 def conflict_of_strings(operations: Sequence[Operation], initial: Any) -> list[Operation]:
     """Return conflicting operations, or [] if the gets, puts and appends are linearizable."""
-    values = _writers(operations)
+    values = _written_values(operations)
     tokenizer = _Tokenizer(values, initial)
     try:
-        chains: dict[Token, list[Operation]] = {}
+        reads_by_root: dict[Token, list[Operation]] = {}
         for op in operations:
             if op.f in READS:
-                chains.setdefault(tokenizer.root(op), []).append(op)
+                reads_by_root.setdefault(tokenizer.root(op), []).append(op)
+
         roots = {token: value for token, value in values.items() if value.writer.f in WRITES}
         roots[None] = Value(BEFORE_ALL)
-        for token, reads in chains.items():
+        for token, reads in reads_by_root.items():
             _add_chain(roots[token], tokenizer.split_all(token, reads), values)
         check_chains([*values.values(), roots[None]])
     except Contradiction as contradiction:
@@ -77,7 +79,8 @@ def conflict_of_strings(operations: Sequence[Operation], initial: Any) -> list[O
     return []
 
 
-def _writers(operations: Sequence[Operation]) -> dict[Token, Value]:
+def _written_values(operations: Sequence[Operation]) -> dict[Token, Value]:
+    """Map each written token to its `Value`, a link that is not yet part of a chain."""
     values: dict[Token, Value] = {}
     for op in operations:
         if op.f in READS:
@@ -104,6 +107,7 @@ def _add_chain(root: Value, reads: list[tuple[list[Token], Operation]], values: 
         value.proof = proof
         value.follow(chain[-1])
         chain.append(value)
+
     for tokens, read in reads:
         if longest[: len(tokens)] != tokens:
             raise Contradiction(proof, read)
@@ -117,12 +121,15 @@ class _Tokenizer:
         self.values = values
         self.initial = initial
         written = sorted(self._strings(initial))
-        if any(two.startswith(one) for one, two in pairwise(written)):
+        if any(following.startswith(text) for text, following in pairwise(written)):
             raise NotApplicable
-        self.sizes = sorted({len(text) for text in values})
+        self.token_lengths = sorted({len(text) for text in values})
 
     def _strings(self, initial: Any) -> list[str]:
-        texts = [*self.values, *([initial] if initial else [])]
+        """Return all written strings, and the initial one. Raise `NotApplicable` for any other value."""
+        texts = list(self.values)
+        if initial:
+            texts.append(initial)
         if not all(isinstance(text, str) and text for text in texts) or initial is False:
             raise NotApplicable
         return texts
@@ -136,7 +143,8 @@ class _Tokenizer:
             raise Contradiction(read)
         if self.initial and text.startswith(self.initial):
             return None
-        token = self._token(text, 0)
+
+        token = self._token_at(text, 0)
         if not token or (self.initial and self.values[token].writer.f == "append"):
             raise Contradiction(read)
         return token if self.values[token].writer.f in WRITES else None
@@ -144,24 +152,38 @@ class _Tokenizer:
     def split_all(self, root: Token, reads: list[Operation]) -> list[tuple[list[Token], Operation]]:
         """Return (appended tokens, read) for each read. Every read must be a prefix of the longest read."""
         longest = max(reads, key=lambda read: len(read.result or ""))
-        text, start = longest.result or "", len((self.initial if root is None else root) or "")
-        ends, tokens = {start: 0}, []
-        position = start
-        while position < len(text):
-            tokens.append(self._token(text, position))
-            if not tokens[-1]:
-                raise Contradiction(longest)
-            position += len(tokens[-1])
-            ends[position] = len(tokens)
-        cut = []
-        for read in reads:
-            shown = read.result or ""
-            if not text.startswith(shown) or len(shown) not in ends:
-                raise Contradiction(longest, read)
-            cut.append((tokens[: ends[len(shown)]], read))
-        return cut
+        longest_text = longest.result or ""
+        root_text = self.initial if root is None else root
+        start = len(root_text or "")
+        tokens = self._split(longest, start)
 
-    def _token(self, text: str, position: int) -> str:
+        boundaries = accumulate(map(len, tokens), initial=start)
+        token_count_at = {position: count for count, position in enumerate(boundaries)}
+        split_reads = []
+        for read in reads:
+            text = read.result or ""
+            if not longest_text.startswith(text) or len(text) not in token_count_at:
+                raise Contradiction(longest, read)
+            count = token_count_at[len(text)]
+            split_reads.append((tokens[:count], read))
+        return split_reads
+
+    def _split(self, read: Operation, position: int) -> list[str]:
+        """Split the string that was read into tokens, starting at `position`."""
+        text = read.result or ""
+        tokens = []
+        while position < len(text):
+            token = self._token_at(text, position)
+            if not token:
+                raise Contradiction(read)
+            tokens.append(token)
+            position += len(token)
+        return tokens
+
+    def _token_at(self, text: str, position: int) -> str:
         """Return the written string that matches at this position, or "" if none does."""
-        sizes = (size for size in self.sizes if text[position : position + size] in self.values)
-        return text[position : position + next(sizes, 0)]
+        for length in self.token_lengths:
+            candidate = text[position : position + length]
+            if candidate in self.values:
+                return candidate
+        return ""

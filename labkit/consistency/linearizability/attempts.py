@@ -12,7 +12,8 @@ from labkit.consistency.linearizability.window import Window
 from labkit.consistency.models import Model
 from labkit.nodes.history import Operation
 
-EASY = 200  # the second approximation is skipped if the first visited at most this many search nodes
+CHEAP_SEARCH_NODES = 200
+"""The second approximation is skipped if the first visited at most this many search nodes."""
 
 
 def find_order(operations: Sequence[Operation], model: Model, initial: Any, budget: int) -> Outcome:
@@ -29,15 +30,20 @@ def find_order(operations: Sequence[Operation], model: Model, initial: Any, budg
     """
     steps = Steps(model, initial)
     window = Window(operations, steps)
-    hasty = OrderSearch(steps, window, hasty=True).run(budget // 2 if window.maybe else budget)
-    if hasty.legal or not window.maybe:
+    if not window.indeterminate:  # the hasty search is then exact
+        return OrderSearch(steps, window, hasty=True).run(budget)
+
+    hasty = OrderSearch(steps, window, hasty=True).run(budget // 2)
+    if hasty.legal:
         return hasty
+
     nodes = hasty.nodes
-    if nodes > EASY:
+    if nodes > CHEAP_SEARCH_NODES:
         limit = min(budget - nodes, 2 * nodes)  # repeated writes can make the state space infinite
         generous = OrderSearch(steps, window, generous=True).run(limit)
         nodes += generous.nodes
         if generous.legal is False:
             return replace(generous, nodes=nodes)
+
     exact = OrderSearch(steps, window).run(budget - nodes)
     return replace(exact, nodes=nodes + exact.nodes)

@@ -33,6 +33,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterable, Sequence
 from itertools import pairwise
+from operator import attrgetter
 from typing import Any
 
 from labkit.consistency.models import canonical
@@ -77,7 +78,8 @@ class Value:
         """Record that this value directly replaced `parent`. A value can be replaced only once."""
         if parent.child is not None:
             raise Contradiction(self.writer, parent.child.writer, parent.writer)
-        self.parent, parent.child = parent, self
+        self.parent = parent
+        parent.child = self
 
     def read_by(self, read: Operation) -> None:
         """Record a read of this value, updating `first_read` and `last_read` as needed."""
@@ -92,94 +94,121 @@ class Value:
         return self.writer.outcome == "ok" or bool(self.first_read or self.child)
 
 
+class _Zone:
+    """The zone of the chain that starts at the value `head`.
+
+    `first` is the chain's first operation to return, at the time `first_return`. `last` is its last operation
+    to be invoked, at the time `last_invocation`.
+
+    The constructor raises `Contradiction` if the chain's order contradicts real time: an operation returned
+    before the invocation of one that must precede it.
+    """
+
+    __slots__ = ("first", "first_return", "head", "last", "last_invocation")
+
+    def __init__(self, head: Value) -> None:
+        first = last = head.writer
+        value: Value | None = head
+        while value is not None:
+            write = value.writer
+            if _return_position(write) < last.invoked:
+                raise Contradiction(*_evidence(value, write), *_evidence(head, last))
+            if _return_position(write) < _return_position(first):
+                first = write
+            if write.invoked > last.invoked:
+                last = write
+
+            if value.first_read is not None and value.last_read is not None:
+                if _return_position(value.first_read) < last.invoked:
+                    raise Contradiction(value.first_read, *_evidence(value, last))
+                if _return_position(value.first_read) < _return_position(first):
+                    first = value.first_read
+                if value.last_read.invoked > last.invoked:
+                    last = value.last_read
+            value = value.child
+
+        self.head = head
+        self.first = first
+        self.last = last
+        self.first_return = _return_position(first)
+        self.last_invocation = last.invoked
+
+    def evidence(self) -> list[Operation]:
+        """Return the operations that define the zone, for use in a counterexample."""
+        return [self.first, *_evidence(self.head, self.last)]
+
+
 def check_chains(values: Iterable[Value]) -> None:
     """Raise `Contradiction` unless these values' writes and reads can be linearized."""
-    # The forward zones and the backward (`other`) zones. Each is (time of the first return, time of the last
-    # invocation, the operation that returned first, the one invoked last, the chain's first value).
-    forward: list[tuple[float, float, Operation, Operation, Value]] = []
-    other: list[tuple[float, float, Operation, Operation, Value]] = []
+    forward: list[_Zone] = []
+    backward: list[_Zone] = []
     for value in values:
         if value.parent is None and value.happened:
-            first, last = _ends(value)
-            start, end = _return(first), last.invoked
-            (forward if start < end else other).append((start, end, first, last, value))
-    forward.sort(key=lambda block: block[0])
-    for one, two in pairwise(forward):
-        if two[0] < one[1]:
-            raise Contradiction(*_proof(one), *_proof(two))
-    starts = [block[0] for block in forward]
-    for two in other:
-        one = forward[bisect_left(starts, two[1]) - 1] if forward else two
-        if one[0] < two[1] and two[0] < one[1]:
-            raise Contradiction(*_proof(one), *_proof(two))
+            zone = _Zone(value)
+            if zone.first_return < zone.last_invocation:
+                forward.append(zone)
+            else:
+                backward.append(zone)
+
+    forward.sort(key=attrgetter("first_return"))
+    _check_no_overlap(forward)
+    _check_none_inside(backward, forward)
 
 
-def _ends(value: Value) -> tuple[Operation, Operation]:
-    """Return the first operation to return and the last to be invoked, in the chain that starts at `value`.
-
-    Raises `Contradiction` if the chain's order contradicts real time: an operation returned before the
-    invocation of one that must precede it.
-    """
-    first = last = value.writer
-    link: Value | None = value
-    while link is not None:
-        writer, read = link.writer, link.first_read
-        if _return(writer) < last.invoked:
-            raise Contradiction(*_evidence(link, writer), *_evidence(value, last))
-        first, last = _earlier(first, writer), _later(last, writer)
-        if read is not None:
-            if _return(read) < last.invoked:
-                raise Contradiction(read, *_evidence(link, last))
-            first, last = _earlier(first, read), _later(last, link.last_read or read)
-        link = link.child
-    return first, last
+def _check_no_overlap(forward: list[_Zone]) -> None:
+    """Check that no two of the sorted forward zones overlap."""
+    for earlier, later in pairwise(forward):
+        if later.first_return < earlier.last_invocation:
+            raise Contradiction(*earlier.evidence(), *later.evidence())
 
 
-def _return(operation: Operation) -> float:
+def _check_none_inside(backward: list[_Zone], forward: list[_Zone]) -> None:
+    """Check that no backward zone lies inside one of the sorted, disjoint forward zones."""
+    starts = [zone.first_return for zone in forward]
+    for inner in backward:
+        started_earlier = bisect_left(starts, inner.last_invocation)
+        if started_earlier == 0:
+            continue
+        outer = forward[started_earlier - 1]
+        if inner.first_return < outer.last_invocation:
+            raise Contradiction(*outer.evidence(), *inner.evidence())
+
+
+def _return_position(operation: Operation) -> float:
     return NEVER if operation.returned is None else operation.returned
-
-
-def _earlier(one: Operation, other: Operation) -> Operation:
-    return other if _return(other) < _return(one) else one
-
-
-def _later(one: Operation, other: Operation) -> Operation:
-    return other if other.invoked > one.invoked else one
 
 
 def _evidence(value: Value, operation: Operation) -> list[Operation]:
     """Return `operation`, the write of `value`, and any read that revealed the value's chain position."""
-    return [operation, value.writer] + ([value.proof] if value.proof else [])
-
-
-def _proof(block: tuple[float, float, Operation, Operation, Value]) -> list[Operation]:
-    """Return the operations that define a zone, for use in a counterexample."""
-    return [block[2], *_evidence(block[4], block[3])]
+    operations = [operation, value.writer]
+    if value.proof is not None:
+        operations.append(value.proof)
+    return operations
 
 
 def conflict(operations: Sequence[Operation], initial: Any) -> list[Operation]:
     """Return conflicting operations, or [] if the reads, writes and cas operations are linearizable."""
     try:
         values = {canonical(initial): Value(BEFORE_ALL)}
-        refused = _add_writers(values, operations)
+        has_unsuccessful_cas = _add_writers(values, operations)
         _add_reads(values, operations)
         _link(values)
         check_chains(values.values())
     except Contradiction as contradiction:
         return contradiction.operations
-    if refused:
+    if has_unsuccessful_cas:
         raise NotApplicable
     return []
 
 
 def _add_writers(values: dict[Any, Value], operations: Sequence[Operation]) -> bool:
     """Add a `Value` for each write or cas. Skip any unsuccessful cas, and return whether there was one."""
-    refused = False
+    has_unsuccessful_cas = False
     for op in operations:
         if op.f in READS:
             continue
         if op.f == "cas" and op.outcome == "ok" and op.result is False:
-            refused = True
+            has_unsuccessful_cas = True
             continue
         if op.f not in WRITES and op.f != "cas":
             raise NotApplicable
@@ -187,7 +216,7 @@ def _add_writers(values: dict[Any, Value], operations: Sequence[Operation]) -> b
         if written in values:
             raise NotApplicable
         values[written] = Value(op)
-    return refused
+    return has_unsuccessful_cas
 
 
 def _add_reads(values: dict[Any, Value], operations: Sequence[Operation]) -> None:
@@ -201,19 +230,28 @@ def _add_reads(values: dict[Any, Value], operations: Sequence[Operation]) -> Non
 
 def _link(values: dict[Any, Value]) -> None:
     """For each cas that took effect, link its new value to its expected value. Reject cycles."""
-    todo = [v for v in values.values() if v.writer.f == "cas" and v.happened]
-    for value in todo:
-        parent = values.get(canonical(value.writer.value[0]))
+    cas_values = [value for value in values.values() if value.writer.f == "cas" and value.happened]
+    for value in cas_values:  # the list grows during the loop
+        expected = value.writer.value[0]
+        parent = values.get(canonical(expected))
         if parent is None:
             raise Contradiction(value.writer)
         if parent.writer.f == "cas" and not parent.happened:
-            todo.append(parent)
+            cas_values.append(parent)  # its value was replaced, so that cas took effect too
         value.follow(parent)
-    unchecked = set(todo)
+
+    if _has_cycle(cas_values):
+        raise Contradiction(*(value.writer for value in cas_values))
+
+
+def _has_cycle(values: list[Value]) -> bool:
+    """Whether following `parent` leads from one of the values back to itself."""
+    unchecked = set(values)
     while unchecked:
         start = value = unchecked.pop()
         while value.parent in unchecked:
             value = value.parent
             unchecked.remove(value)
         if value.parent is start:
-            raise Contradiction(*(v.writer for v in todo))
+            return True
+    return False

@@ -18,13 +18,13 @@ from labkit.nodes.plain import counted
 
 BUDGET = 1_000_000
 """The default limit on the search, after which the verdict is "unknown"."""
-TO_SHOW = 20_000  # search nodes allowed for finding a linearization of one key to show to the user
+WITNESS_BUDGET = 20_000  # search nodes allowed for finding a linearization of one key to show to the user
 # Keys are searched in rounds, so that one expensive key cannot exhaust the budget and hide a violation on
-# another key. Each key gets about FIRST_TRY search nodes in the first round, and GROWTH times as many in each
-# subsequent round.
-FIRST_TRY = 1_000
+# another key. Each key gets about FIRST_LIMIT search nodes in the first round, and GROWTH times as many in
+# each subsequent round.
+FIRST_LIMIT = 1_000
 GROWTH = 8
-RECHECK = 2_000  # search nodes allowed for each check while shrinking a counterexample
+SHRINKING_BUDGET = 2_000  # search nodes allowed for each check while shrinking a counterexample
 
 
 @needs_complete_run
@@ -35,40 +35,48 @@ def check_linearizable(history: Iterable[Operation], model: Model, budget: int =
     "violation" or "unknown", and the result is truthy only for "ok". The verdict is "unknown" if the
     search would need more than `budget` states for the whole history.
     """
-    objects = [_Object(operations, model) for operations in _by_key(history, model)]
-    count = sum(len(each.operations) for each in objects)
-    hard: list[_Object] = []
-    for each in objects:
-        found = each.special(each.operations)
-        if found:
-            return each.violation(found, 0)
-        if found is None:
-            hard.append(each)
-    judgement = _search_all(hard, count, budget)
-    return replace(judgement, witness=Witness(each.order for each in objects)) if judgement else judgement
+    subhistories = [_Object(operations, model) for operations in _by_key(history, model)]
+    operation_count = sum(len(subhistory.operations) for subhistory in subhistories)
+
+    undecided: list[_Object] = []
+    for subhistory in subhistories:
+        conflicting = subhistory.fast_conflict(subhistory.operations)
+        if conflicting:
+            return subhistory.violation(conflicting, nodes=0)
+        if conflicting is None:
+            undecided.append(subhistory)
+
+    judgement = _search_all(undecided, operation_count, budget)
+    if not judgement:
+        return judgement
+    witness = Witness(subhistory.linearization for subhistory in subhistories)
+    return replace(judgement, witness=witness)
 
 
-def _search_all(objects: list[_Object], count: int, budget: int) -> Judgement:
+def _search_all(subhistories: list[_Object], operation_count: int, budget: int) -> Judgement:
     """Search the keys round-robin with a growing node limit, so that cheap keys are decided first."""
-    nodes, limit = 0, FIRST_TRY
-    while objects:
-        hard = []
-        for each in objects:
-            allowed = min(limit + len(each.operations), budget - nodes)
-            finding = find_order(each.operations, each.model, each.initial, allowed)
-            nodes += finding.nodes
-            if finding.legal is False and finding.stuck is not None:
-                return each.violation([finding.stuck], nodes)
-            if finding.legal is None:
-                hard.append(each)
-        if hard and nodes >= budget:
+    nodes = 0
+    limit = FIRST_LIMIT
+    while subhistories:
+        undecided = []
+        for subhistory in subhistories:
+            allowed = min(limit + len(subhistory.operations), budget - nodes)
+            outcome = find_order(subhistory.operations, subhistory.model, subhistory.initial, allowed)
+            nodes += outcome.nodes
+            if outcome.legal is False and outcome.stuck is not None:
+                return subhistory.violation([outcome.stuck], nodes)
+            if outcome.legal is None:
+                undecided.append(subhistory)
+
+        if undecided and nodes >= budget:
             reason = (
-                f"the search ran out of budget after {nodes} states, with {counted(len(hard), 'key')} "
+                f"the search ran out of budget after {nodes} states, with {counted(len(undecided), 'key')} "
                 "undecided. Raise the budget, use fewer clients per key, or write unique values."
             )
             return Judgement("unknown", reason, nodes=nodes)
-        objects, limit = hard, limit * GROWTH
-    return Judgement("ok", f"linearizable: {counted(count, 'operation')}", nodes=nodes)
+        subhistories = undecided
+        limit *= GROWTH
+    return Judgement("ok", f"linearizable: {counted(operation_count, 'operation')}", nodes=nodes)
 
 
 def _by_key(history: Iterable[Operation], model: Model) -> Iterable[list[Operation]]:
@@ -76,12 +84,13 @@ def _by_key(history: Iterable[Operation], model: Model) -> Iterable[list[Operati
     groups: dict[Any, list[Operation]] = {}
     for op in history:
         if op.outcome == "ok" or (op.outcome == "info" and not model.is_read(op)):
-            groups.setdefault(canonical(op.key) if model.per_key else None, []).append(op)
+            key = canonical(op.key) if model.per_key else None
+            groups.setdefault(key, []).append(op)
     return groups.values()
 
 
 class _Object:
-    """The operations on one key, with the methods that check them."""
+    """The subhistory of one object: the operations on one key, with the methods that check them."""
 
     def __init__(self, operations: list[Operation], model: Model) -> None:
         self.operations = operations
@@ -89,43 +98,45 @@ class _Object:
         self.key = operations[0].key if model.per_key else None
         self.initial = model.initial_for(self.key)
 
-    def special(self, operations: Sequence[Operation]) -> list[Operation] | None:
+    def fast_conflict(self, operations: Sequence[Operation]) -> list[Operation] | None:
         """Return conflicting operations, [] if linearizable, or None if no specialized algorithm applies."""
-        conflict = _special_algorithm(self.model, operations)
-        if conflict is None:
+        algorithm = _fast_algorithm(self.model, operations)
+        if algorithm is None:
             return None
         try:
-            return conflict(operations, self.initial)
+            return algorithm(operations, self.initial)
         except NotApplicable:
             return None
 
-    def wrong(self, operations: Sequence[Operation]) -> tuple[bool, int]:
+    def is_violation(self, operations: Sequence[Operation]) -> tuple[bool, int]:
         """Return (whether `operations` are certainly not linearizable, number of search nodes used)."""
-        found = self.special(operations)
-        if found is not None:
-            return bool(found), 0
-        finding = find_order(operations, self.model, self.initial, RECHECK)
-        return finding.legal is False, finding.nodes
+        conflicting = self.fast_conflict(operations)
+        if conflicting is not None:
+            return bool(conflicting), 0
+        outcome = find_order(operations, self.model, self.initial, SHRINKING_BUDGET)
+        return outcome.legal is False, outcome.nodes
 
-    def order(self) -> Sequence[Operation] | None:
+    def linearization(self) -> Sequence[Operation] | None:
         """Return a linearization, or None if the search exceeds its budget."""
-        finding = find_order(self.operations, self.model, self.initial, TO_SHOW)
-        return finding.order if finding.legal else None
+        outcome = find_order(self.operations, self.model, self.initial, WITNESS_BUDGET)
+        return outcome.order if outcome.legal else None
 
     def violation(self, suspects: Sequence[Operation], nodes: int) -> Judgement:
-        violation = prove(self.operations, suspects, self.model, self.key, self.wrong)
+        """Report a violation, with a counterexample that is shrunk starting from `suspects`."""
+        violation = prove(self.operations, suspects, self.model, self.key, self.is_violation)
         return Judgement("violation", violation.sentence, violation, nodes=nodes)
 
 
-Conflict = Callable[[Sequence[Operation], Any], list[Operation]]
+FastAlgorithm = Callable[[Sequence[Operation], Any], list[Operation]]
+"""Takes the operations and the initial state. Returns conflicting operations, or [] if there are none."""
 
 
-def _special_algorithm(model: Model, operations: Sequence[Operation]) -> Conflict | None:
+def _fast_algorithm(model: Model, operations: Sequence[Operation]) -> FastAlgorithm | None:
     """Return the fast algorithm for `model`, or None if there is none.
 
     The model's type must match exactly, because a subclass may change the semantics of the operations.
     """
-    special: dict[type[Model], Conflict] = {
+    algorithms: dict[type[Model], FastAlgorithm] = {
         Register: chains.conflict,
         KeyValue: chains.conflict,
         Log: appends.conflict_of_log,
@@ -135,4 +146,4 @@ def _special_algorithm(model: Model, operations: Sequence[Operation]) -> Conflic
     }
     if type(model) is KeyValue and any(op.f == "append" for op in operations):
         return appends.conflict_of_strings
-    return special.get(type(model))
+    return algorithms.get(type(model))

@@ -31,6 +31,7 @@ The cost is O(n log n).
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
+from collections import deque
 from collections.abc import Sequence
 from heapq import heappop, heappush
 from itertools import accumulate
@@ -38,6 +39,9 @@ from typing import Any
 
 from labkit.consistency.linearizability.chains import NEVER, Contradiction, NotApplicable
 from labkit.nodes.history import Operation
+
+Span = tuple[int, int, int, Operation]
+"""The slots that an add fits: (first slot, last slot, the add's id as a tie-breaker, the add)."""
 
 
 def conflict(operations: Sequence[Operation], initial: Any) -> list[Operation]:
@@ -47,94 +51,112 @@ def conflict(operations: Sequence[Operation], initial: Any) -> list[Operation]:
     """
     adds = [op for op in operations if op.f == "add"]
     reads = [op for op in operations if op.f == "read"]
-    amount = adds[0].value if adds else 1
-    if any(type(op.value) is not int or op.value != amount for op in adds):
+    amount = _common_amount(adds)
+    if type(initial) is not int:
         raise NotApplicable
-    if amount == 0 or type(initial) is not int:
-        raise NotApplicable
+
     try:
-        counted = [(_count(op, amount, initial, len(adds)), op) for op in reads]
-        _match_adds(adds, _Slots(counted, len(adds)))
+        counted_reads = [(_observed_adds(op, amount, initial, len(adds)), op) for op in reads]
+        _match_adds(adds, _Slots(counted_reads, len(adds)))
     except Contradiction as contradiction:
         return contradiction.operations
     return []
 
 
-def _count(read: Operation, amount: int, initial: int, most: int) -> int:
+def _common_amount(adds: list[Operation]) -> int:
+    """Return the amount of every add. Raise `NotApplicable` unless it is one nonzero integer."""
+    amount: int = adds[0].value if adds else 1
+    if any(type(op.value) is not int or op.value != amount for op in adds) or amount == 0:
+        raise NotApplicable
+    return amount
+
+
+def _observed_adds(read: Operation, amount: int, initial: int, add_count: int) -> int:
     """Return the number of adds that this read observed."""
     if type(read.result) not in (int, float) or (read.result - initial) % amount:
         raise Contradiction(read)
     count = int((read.result - initial) // amount)
-    if not 0 <= count <= most:
+    if not 0 <= count <= add_count:
         raise Contradiction(read)
     return count
 
 
 class _Slots:
-    """The time window of each slot: slot k, from 1 to `all`, lies between `floors[k]` and `ceilings[k]`.
+    """The time window of each slot: slot k, from 1 to `total`, lies between `opens[k]` and `closes[k]`.
 
-    `counted` pairs each read with the number of adds that it observed, and `needed` is the highest such
-    number. The constructor raises `Contradiction` if a window closes before it opens.
+    `counted_reads` pairs each read with the number of adds that it observed, and `observed` is the highest
+    such number. The constructor raises `Contradiction` if a window closes before it opens.
     """
 
-    def __init__(self, counted: list[tuple[int, Operation]], adds: int) -> None:
-        self.counted = counted
-        self.needed = max((count for count, _ in counted), default=0)
-        self.all = self.needed + adds
-        floors, ceilings = [-1.0] * (self.all + 2), [NEVER] * (self.all + 2)
-        for count, op in counted:
-            floors[count + 1] = max(floors[count + 1], op.invoked)
-            ceilings[count] = min(ceilings[count], _return(op))
-        self.floors = list(accumulate(floors, max))
-        self.ceilings = list(accumulate(ceilings[::-1], min))[::-1]
-        for k in range(1, self.needed + 1):
-            if self.ceilings[k] < self.floors[k]:
-                raise Contradiction(*self.reads_at(k))
+    def __init__(self, counted_reads: list[tuple[int, Operation]], add_count: int) -> None:
+        self.counted = counted_reads
+        self.observed = max((count for count, _ in counted_reads), default=0)
+        self.total = self.observed + add_count
 
-    def span(self, add: Operation) -> tuple[int, int]:
-        """Return the first and the last slot that this add fits."""
-        first = bisect_right(self.ceilings, add.invoked, 1)
-        return first, bisect_left(self.floors, _return(add), 1, self.all + 1) - 1
+        # A read bounds the slots on either side of its count, so the lists need a spare entry at each end.
+        opens = [-1.0] * (self.total + 2)
+        closes = [NEVER] * (self.total + 2)
+        for count, op in counted_reads:
+            opens[count + 1] = max(opens[count + 1], op.invoked)
+            closes[count] = min(closes[count], _return_position(op))
 
-    def reads_at(self, k: int) -> list[Operation]:
-        """Return the reads that bound the window of slot `k`."""
-        before = [op for count, op in self.counted if count < k]
-        after = [op for count, op in self.counted if count >= k]
-        return sorted(before, key=lambda op: op.invoked)[-1:] + sorted(after, key=_return)[:1]
+        # No window opens before that of a lower slot, or closes after that of a higher slot.
+        self.opens = list(accumulate(opens, max))
+        self.closes = list(accumulate(closes[::-1], min))[::-1]
+        for slot in range(1, self.observed + 1):
+            if self.closes[slot] < self.opens[slot]:
+                raise Contradiction(*self.reads_at(slot))
+
+    def span(self, add: Operation) -> Span:
+        first = bisect_right(self.closes, add.invoked, 1)
+        last = bisect_left(self.opens, _return_position(add), 1, self.total + 1) - 1
+        return first, last, add.id, add
+
+    def reads_at(self, slot: int) -> list[Operation]:
+        """Return the reads that bound the window of slot `slot`."""
+        before = [op for count, op in self.counted if count < slot]
+        after = [op for count, op in self.counted if count >= slot]
+        opening_read = sorted(before, key=lambda op: op.invoked)[-1:]
+        closing_read = sorted(after, key=_return_position)[:1]
+        return opening_read + closing_read
 
 
 def _match_adds(adds: list[Operation], slots: _Slots) -> None:
     """Raise `Contradiction` unless all observed slots and all completed adds can be matched."""
-    spans = sorted((*slots.span(op), op.id, op) for op in adds)
-    _fill_slots(spans, slots, slots.needed, every_slot=True)
+    spans = sorted(map(slots.span, adds))
+    _fill_slots(spans, slots, slots.observed, every_slot=True)
     completed = [span for span in spans if span[-1].outcome == "ok"]
-    _fill_slots(completed, slots, slots.all, every_slot=False)
+    _fill_slots(completed, slots, slots.total, every_slot=False)
 
 
-def _fill_slots(spans: list[Any], slots: _Slots, last: int, *, every_slot: bool) -> None:
-    """Fill slots 1 to `last` in order, each with the unused add whose range of slots ends first.
+def _fill_slots(spans: list[Span], slots: _Slots, last_slot: int, *, every_slot: bool) -> None:
+    """Fill slots 1 to `last_slot` in order, each with the unused add whose range of slots ends first.
 
-    `spans` is a sorted list of (first slot, last slot, id, add). If `every_slot` is true, raise
-    `Contradiction` if a slot gets no add. Otherwise, raise it if an add gets no slot.
+    `spans` must be sorted. If `every_slot` is true, raise `Contradiction` if a slot gets no add. Otherwise,
+    raise it if an add gets no slot.
     """
-    waiting: list[Any] = []
-    arriving = iter(spans)
-    arrival = next(arriving, None)
-    for k in range(1, last + 1):
-        while arrival is not None and arrival[0] <= k:
-            heappush(waiting, arrival[1:])
-            arrival = next(arriving, None)
-        while waiting and waiting[0][0] < k:
-            late = heappop(waiting)[-1]
+    upcoming = deque(spans)
+    waiting: list[tuple[int, int, Operation]] = []  # a heap of the adds whose range has begun, by its end
+    for slot in range(1, last_slot + 1):
+        while upcoming:
+            first, last, add_id, add = upcoming[0]
+            if first > slot:
+                break
+            upcoming.popleft()
+            heappush(waiting, (last, add_id, add))
+
+        while waiting:
+            last, _, add = heappop(waiting)
+            if last >= slot:
+                break  # this add fills the slot
             if not every_slot:
-                raise Contradiction(late, *slots.reads_at(k))
-        if waiting:
-            heappop(waiting)
-        elif every_slot:
-            raise Contradiction(*slots.reads_at(k))
-        elif arrival is None:
-            return
+                raise Contradiction(add, *slots.reads_at(slot))
+        else:  # no add fits the slot
+            if every_slot:
+                raise Contradiction(*slots.reads_at(slot))
+            if not upcoming:
+                return
 
 
-def _return(operation: Operation) -> float:
+def _return_position(operation: Operation) -> float:
     return NEVER if operation.returned is None else operation.returned

@@ -29,12 +29,16 @@ from labkit.consistency.models import Model, Queue, canonical
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
 
-WORK = 2_000_000  # the budget for shrinking: the total number of operations in all the candidates checked
-NODE = 20  # each search node is charged to WORK as this many operations
-LAST_LOOK = 20_000  # search nodes allowed for ordering the core
-MOST_DOUBTS = 60  # the maximum number of weakened operations to test individually for relevance
-MOST_FAILURES = 150  # stop shrinking after this many failed removals in a row
-Wrong = Callable[[Sequence[Operation]], tuple[bool, int]]  # returns (is a violation, search nodes used)
+BUDGET = 2_000_000  # the budget for shrinking: the total number of operations in all the candidates checked
+NODE_COST = 20  # each search node is charged to BUDGET as this many operations
+CULPRIT_BUDGET = 20_000  # search nodes allowed for ordering the core
+MAX_WEAKENED = 60  # the maximum number of weakened operations to test individually for relevance
+MAX_FAILURES = 150  # stop shrinking after this many failed removals in a row
+RELEVANCE_BUDGET = 1_000  # search nodes allowed for testing the relevance of one weakened operation
+MAX_STATES_LISTED = 4
+
+ViolationTest = Callable[[Sequence[Operation]], tuple[bool, int]]
+"""Returns (whether the operations are certainly not linearizable, number of search nodes used)."""
 
 
 def prove(
@@ -42,81 +46,88 @@ def prove(
     suspects: Sequence[Operation],
     model: Model,
     key: Any,
-    wrong: Wrong,
+    is_violation: ViolationTest,
 ) -> Contradiction:
     """Build a counterexample from one object's operations, which are known not to be linearizable.
 
-    Shrinking starts from `suspects`. `wrong` tests whether a candidate is still a violation.
+    Shrinking starts from `suspects`. `is_violation` tests whether a candidate is still a violation.
     """
-    shrinking = _Shrinking(operations, model, wrong)
+    shrinking = _Shrinking(operations, model, is_violation)
     core = shrinking.core(suspects)
-    possible, finding = shrinking.culprit(core)
-    why = reason(finding.stuck, core, operations, model) if finding.stuck else ""
+    relevant, outcome = shrinking.culprit(core)
+    explanation = reason(outcome.stuck, core, operations, model) if outcome.stuck else ""
     return Contradiction(
-        sentence=_sentence(key, finding.stuck, finding.states, core, why),
+        sentence=_sentence(key, outcome.stuck, outcome.states, core, explanation),
         core=core,
-        possible=possible,
-        order=finding.order,
-        stuck=finding.stuck,
-        states=finding.states,
+        possible=relevant,
+        order=outcome.order,
+        stuck=outcome.stuck,
+        states=outcome.states,
         key=key,
         judged=len(operations),
-        remark=_minimal_value(finding.states),
+        remark=_possible_values(outcome.states),
     )
 
 
 def _sentence(
-    key: Any, stuck: Operation | None, states: Sequence[Any], core: Sequence[Operation], why: str
+    key: Any, stuck: Operation | None, states: Sequence[Any], core: Sequence[Operation], explanation: str
 ) -> str:
     where = "" if key is None else f"key {shortened(key)}: "
     if stuck is None:
         return f"not linearizable: {where}there is no valid order for {counted(len(core), 'operation')}"
+
     headline = f"not linearizable: {where}{described(stuck)} by {stuck.process} cannot be ordered"
-    if why:
-        return f"{headline}; {why}"
+    if explanation:
+        return f"{headline}; {explanation}"
     if len(core) == 1 or not states:  # states computed without the weakened writes would mislead
         return f"{headline}; no order of the other operations explains it"
-    return headline + _minimal_value(states)
+    return headline + _possible_values(states)
 
 
-def _minimal_value(states: Sequence[Any]) -> str:
-    values = " or ".join(shortened(state) for state in states[:4])
-    more = f" or one of {len(states) - 4} others" if len(states) > 4 else ""
-    return f"; in the minimal counterexample, the value would be {values}{more}"
+def _possible_values(states: Sequence[Any]) -> str:
+    values = " or ".join(shortened(state) for state in states[:MAX_STATES_LISTED])
+    unlisted = len(states) - MAX_STATES_LISTED
+    if unlisted > 0:
+        values += f" or one of {unlisted} others"
+    return f"; in the minimal counterexample, the value would be {values}"
 
 
 class _Shrinking:
     """Shrinks one violation.
 
-    `answered` lists the completed operations in order of return. `weak` maps the id of each write to its
-    weakened form. For a queue, `units` maps an operation's id to all the operations on the same value.
+    `completed` lists the completed operations in order of return. `weakened` maps the id of each write to its
+    weakened form. For a queue, `by_value` maps an operation's id to all the operations on the same value.
     """
 
-    def __init__(self, operations: Sequence[Operation], model: Model, wrong: Wrong) -> None:
+    def __init__(self, operations: Sequence[Operation], model: Model, is_violation: ViolationTest) -> None:
         self.model = model
-        self.wrong = wrong
-        self.work = WORK
-        self.answered = sorted((op for op in operations if op.outcome == "ok"), key=_return)
-        self.units = _values(operations) if type(model) is Queue and not model.initial else {}
-        self.weak = {
+        self.is_violation = is_violation
+        self.budget_left = BUDGET
+        self.completed = sorted((op for op in operations if op.outcome == "ok"), key=_return_position)
+        self.partners = _queue_partners(operations) if type(model) is Queue and not model.initial else {}
+        self.weakened = {
             op.id: op if op.outcome == "info" else unanswered(op)
             for op in operations
-            if not model.is_read(op) and op.id not in self.units
+            if not model.is_read(op) and op.id not in self.partners
         }
 
     def core(self, suspects: Sequence[Operation]) -> list[Operation]:
         """Return a small set of completed operations that is a violation even if all others are weakened."""
-        known = {op.id for op in self.answered}
-        core = [op for op in {op.id: op for op in suspects}.values() if op.id in known]
-        if not self._wrong_with(core):
-            core = self._recent()
-        core = minimal(core, self._wrong_with, lambda: self.work > 0)
-        return sorted(self._whole(core), key=lambda op: op.invoked)
+        completed_ids = {op.id for op in self.completed}
+        suspects_by_id = {op.id: op for op in suspects}
+        core = [op for op in suspects_by_id.values() if op.id in completed_ids]
+        if not self._still_violates(core):
+            core = self._violating_window()
+        core = minimal(core, self._still_violates, lambda: self.budget_left > 0)
+        return sorted(self._with_partners(core), key=lambda op: op.invoked)
 
-    def _whole(self, core: Sequence[Operation]) -> list[Operation]:
+    def _with_partners(self, core: Sequence[Operation]) -> list[Operation]:
         """Return `core`, extended for a queue with the matching enqueue or dequeue of each operation."""
-        whole = {other.id: other for op in core for other in self.units.get(op.id, [op])}
-        return list(whole.values())
+        by_id = {}
+        for op in core:
+            for partner in self.partners.get(op.id, [op]):
+                by_id[partner.id] = partner
+        return list(by_id.values())
 
     def culprit(self, core: Sequence[Operation]) -> tuple[list[Operation], Outcome]:
         """Return the weakened operations worth showing, and the result of the search that finds the culprit.
@@ -124,101 +135,120 @@ class _Shrinking:
         If there are too many weakened operations to show, only the culprit is returned, without an order or
         states.
         """
-        last, kept = max(core, key=_return), {op.id for op in core}
-        weak = [op for op in self.weak.values() if op.id not in kept and op.invoked < _return(last)]
-        mentioned = {part for op in core for part in _parts(op)}
-        possible = [op for op in weak if op.value is not None and not mentioned.isdisjoint(_parts(op))]
-        if len(possible) > MOST_DOUBTS:
-            return [], Outcome(False, 0, stuck=last)
-        # If the search fails before `last`, add the weakened writes that let the search get further.
-        if self._search([*core, *possible]).stuck is not last:
-            furthest = self._search([*core, *weak])
-            if furthest.legal is None:
-                return [], Outcome(False, 0, stuck=last)
-            needed = {op.id for op in (*possible, *furthest.order)}
-            possible = [op for op in weak if op.id in needed]
-        possible = self._observed(core, possible)
-        finding = self._search([*core, *possible])
-        return (possible, finding) if finding.stuck else ([], Outcome(False, 0, stuck=last))
+        last = max(core, key=_return_position)
+        culprit_only = Outcome(legal=False, nodes=0, stuck=last)
+        weakened = self._weakened_outside(core)
+        relevant = _sharing_values_with(core, weakened)
+        if len(relevant) > MAX_WEAKENED:
+            return [], culprit_only
 
-    def _observed(self, core: Sequence[Operation], possible: list[Operation]) -> list[Operation]:
+        # If the search fails before `last`, add the weakened writes that let the search get further.
+        if self._search([*core, *relevant]).stuck is not last:
+            furthest = self._search([*core, *weakened])
+            if furthest.legal is None:
+                return [], culprit_only
+            needed_ids = {op.id for op in (*relevant, *furthest.order)}
+            relevant = [op for op in weakened if op.id in needed_ids]
+
+        relevant = self._without_irrelevant(core, relevant)
+        outcome = self._search([*core, *relevant])
+        if outcome.stuck is None:
+            return [], culprit_only
+        return relevant, outcome
+
+    def _weakened_outside(self, core: Sequence[Operation]) -> list[Operation]:
+        """Return the weakened form of each write outside `core` that was invoked before the core ended."""
+        core_ids = {op.id for op in core}
+        end = max(map(_return_position, core), default=-1)
+        return [op for op in self.weakened.values() if op.id not in core_ids and op.invoked < end]
+
+    def _without_irrelevant(self, core: Sequence[Operation], relevant: list[Operation]) -> list[Operation]:
         """Keep a weakened operation only if it affects the culprit or the possible preceding states.
 
         This only improves the explanation: the core is a violation with or without those operations.
         """
-        before = self._stuck(core, possible)
-        for op in list(possible)[:MOST_DOUBTS] if before[0] else ():
-            fewer = [other for other in possible if other is not op]
-            if self._stuck(core, fewer) == before:
-                possible = fewer
-        return possible
+        culprit, states = self._dead_end(core, relevant)
+        if culprit is None:
+            return relevant
+        for op in relevant[:MAX_WEAKENED]:
+            fewer = [other for other in relevant if other is not op]
+            if self._dead_end(core, fewer) == (culprit, states):
+                relevant = fewer
+        return relevant
 
-    def _stuck(self, core: Sequence[Operation], possible: Sequence[Operation]) -> tuple[Any, ...]:
+    def _dead_end(
+        self, core: Sequence[Operation], relevant: Sequence[Operation]
+    ) -> tuple[Operation | None, set[Any]]:
         """Return the operation that cannot be linearized, and the states possible at that point."""
-        finding = self._search([*core, *possible], 1000)
-        return finding.stuck, {canonical(state) for state in finding.states}
+        outcome = self._search([*core, *relevant], RELEVANCE_BUDGET)
+        return outcome.stuck, {canonical(state) for state in outcome.states}
 
-    def _search(self, operations: Sequence[Operation], budget: int = LAST_LOOK) -> Outcome:
-        return find_order(operations, self.model, self.model.initial_for(self.answered[0].key), budget)
+    def _search(self, operations: Sequence[Operation], budget: int = CULPRIT_BUDGET) -> Outcome:
+        return find_order(operations, self.model, self.model.initial_for(self.completed[0].key), budget)
 
-    def _wrong_with(self, core: Sequence[Operation]) -> bool:
+    def _still_violates(self, core: Sequence[Operation]) -> bool:
         """Whether the violation remains when all operations outside `core` are weakened.
 
         Return False if the shrinking budget is exhausted.
         """
-        kept = self._whole(core)
-        ids = {op.id for op in kept}
-        end = max((_return(op) for op in kept), default=-1)
-        others = [op for op in self.weak.values() if op.id not in ids and op.invoked < end]
-        self.work -= len(kept) + len(others)
-        if not kept or self.work <= 0:
+        core = self._with_partners(core)
+        weakened = self._weakened_outside(core)
+        self.budget_left -= len(core) + len(weakened)
+        if not core or self.budget_left <= 0:
             return False
-        wrong, nodes = self.wrong([*kept, *others])
-        self.work -= NODE * nodes
-        return wrong
+        is_violation, nodes = self.is_violation([*core, *weakened])
+        self.budget_left -= NODE_COST * nodes
+        return is_violation
 
-    def _recent(self) -> list[Operation]:
+    def _violating_window(self) -> list[Operation]:
         """Find the shortest violating prefix by bisection, and return a short violating suffix of it."""
-        low, high = 0, len(self.answered)
-        while low + 1 < high and self.work > 0:
+        low = 0
+        high = len(self.completed)
+        while low + 1 < high and self.budget_left > 0:
             middle = (low + high) // 2
-            if self._wrong_with(self.answered[:middle]):
+            if self._still_violates(self.completed[:middle]):
                 high = middle
             else:
                 low = middle
+
         size = 2
-        while size < high and not self._wrong_with(self.answered[high - size : high]):
+        while size < high and not self._still_violates(self.completed[high - size : high]):
             size *= 2
-        return self.answered[max(0, high - size) : high]
+        return self.completed[max(0, high - size) : high]
 
 
 def minimal(
-    core: list[Operation], wrong: Callable[[list[Operation]], bool], go_on: Callable[[], bool] = lambda: True
+    core: list[Operation],
+    is_violation: Callable[[list[Operation]], bool],
+    has_budget: Callable[[], bool] = lambda: True,
 ) -> list[Operation]:
-    """Shrink `core` by delta debugging, keeping each removal after which `wrong` still returns True.
+    """Shrink `core` by delta debugging, keeping each removal after which `is_violation` still returns True.
 
-    The chunks to remove are halved down to single operations. Stop early if `go_on` returns False.
+    The chunks to remove are halved down to single operations. Stop early if `has_budget` returns False.
     """
-    chunk, failures = len(core) // 2 or 1, 0
+    chunk = max(1, len(core) // 2)
+    failures = 0
     while True:
         start = 0
-        while start < len(core) and go_on() and failures < MOST_FAILURES:
+        while start < len(core) and has_budget() and failures < MAX_FAILURES:
             rest = core[:start] + core[start + chunk :]
-            if rest and wrong(rest):
-                core, failures = rest, 0
+            if rest and is_violation(rest):
+                core = rest
+                failures = 0
             else:
-                start, failures = start + chunk, failures + 1
-        if chunk == 1 or not go_on():
+                start += chunk
+                failures += 1
+        if chunk == 1 or not has_budget():
             return core
         chunk //= 2
 
 
-def _values(operations: Sequence[Operation]) -> dict[int, list[Operation]]:
+def _queue_partners(operations: Sequence[Operation]) -> dict[int, list[Operation]]:
     """Map the id of each queue operation that has a value to all operations on that value.
 
     Return {} if a value was enqueued twice, because its dequeues are then ambiguous.
     """
-    units: dict[Any, list[Operation]] = {}
+    by_value: dict[Any, list[Operation]] = {}
     enqueued: set[Any] = set()
     for op in operations:
         value = canonical(op.value if op.f == "enqueue" else op.result)
@@ -228,11 +258,11 @@ def _values(operations: Sequence[Operation]) -> dict[int, list[Operation]]:
             if value in enqueued:
                 return {}
             enqueued.add(value)
-        units.setdefault(value, []).append(op)
-    return {op.id: unit for unit in units.values() for op in unit}
+        by_value.setdefault(value, []).append(op)
+    return {op.id: partners for partners in by_value.values() for op in partners}
 
 
-def _return(operation: Operation) -> float:
+def _return_position(operation: Operation) -> float:
     return float("inf") if operation.returned is None else operation.returned
 
 
@@ -241,7 +271,13 @@ def unanswered(operation: Operation) -> Operation:
     return replace(operation, outcome="info", returned=None, result=None)
 
 
-def _parts(operation: Operation) -> Iterator[Any]:
+def _sharing_values_with(core: Sequence[Operation], writes: list[Operation]) -> list[Operation]:
+    """Return the `writes` whose values occur in the arguments or results of `core`."""
+    mentioned = {value for op in core for value in _mentioned_values(op)}
+    return [op for op in writes if op.value is not None and not mentioned.isdisjoint(_mentioned_values(op))]
+
+
+def _mentioned_values(operation: Operation) -> Iterator[Any]:
     """Yield the operation's argument and result, and their elements if they are collections."""
     for value in (operation.value, operation.result):
         if value is not None:

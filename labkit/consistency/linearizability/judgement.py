@@ -14,8 +14,9 @@ from typing import Any, Literal, TypeVar, cast
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
 
-SHOWN = 40  # the maximum length, in characters, of a value in a message or timeline
-LISTED = 12  # the maximum number of operations to list in a message
+MAX_VALUE_LENGTH = 40  # the maximum length, in characters, of a value in a message or timeline
+MAX_LISTED = 12  # the maximum number of operations to list in a message
+EVENT_SPACING = 2  # the minimum number of columns between two events in a timeline
 
 Checker = TypeVar("Checker", bound=Callable[..., "Judgement"])
 
@@ -23,31 +24,34 @@ Checker = TypeVar("Checker", bound=Callable[..., "Judgement"])
 def shortened(value: Any) -> str:
     """Return ``repr(value)``, with the middle elided if it is long."""
     text = repr(value)
-    half = (SHOWN - 3) // 2
-    return text if len(text) <= SHOWN else f"{text[:half]}...{text[-half:]}"
+    half = (MAX_VALUE_LENGTH - 3) // 2
+    return text if len(text) <= MAX_VALUE_LENGTH else f"{text[:half]}...{text[-half:]}"
 
 
 def described(operation: Operation) -> str:
     """Format an operation as a call and its result: ``read() = 3``, ``cas(1, 2) = False``."""
-    given = () if operation.value is None else (operation.value,)
+    arguments = () if operation.value is None else (operation.value,)
     if operation.f == "cas":
-        given = operation.value
-    call = f"{operation.f}({', '.join(map(shortened, given))})"
-    silent = operation.outcome != "ok" or (operation.result is None and given)
-    return call if silent else f"{call} = {shortened(operation.result)}"
+        arguments = operation.value
+    call = f"{operation.f}({', '.join(map(shortened, arguments))})"
+
+    has_nothing_to_return = operation.result is None and arguments  # as for write(3), unlike read() = None
+    if operation.outcome != "ok" or has_nothing_to_return:
+        return call
+    return f"{call} = {shortened(operation.result)}"
 
 
 class Later(Sequence[Operation]):
     """A lazy sequence of operations, computed on first access."""
 
     def __init__(self, find: Callable[[], Sequence[Operation]]) -> None:
-        self._found = cache(find)
+        self._operations = cache(find)
 
     def __getitem__(self, index: Any) -> Any:
-        return self._found()[index]
+        return self._operations()[index]
 
     def __len__(self) -> int:
-        return len(self._found())
+        return len(self._operations())
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,21 +88,24 @@ class Contradiction:
     def shown(self) -> list[Operation]:
         """The operations to print. For a long counterexample, these are the ones that return last."""
         core = sorted(self.core, key=lambda op: (op is self.stuck, op.returned or 0))
-        is_long = len(core) > LISTED or len(self.possible) > LISTED
-        return core[-LISTED:] if is_long else [*core, *self.possible]
+        is_long = len(core) > MAX_LISTED or len(self.possible) > MAX_LISTED
+        return core[-MAX_LISTED:] if is_long else [*core, *self.possible]
 
     def __str__(self) -> str:
-        lines, shown = [self.sentence], self.shown
+        lines = [self.sentence]
+        shown = self.shown
         if shown:
             lines += ["", timeline(shown, self.stuck), ""]
         if any(op in self.possible for op in shown):
             lines.append("A write may be drawn without its response: the violation does not depend on it.")
-        if omitted := len(self.core) + len(self.possible) - len(shown):
+
+        omitted = len(self.core) + len(self.possible) - len(shown)
+        if omitted:
             lines.append(f"Not shown: {counted(omitted, 'other operation')} of the counterexample.")
-        if self.stuck is not None and self.states and len(self.order) <= LISTED:
-            before = ", then ".join(map(_by, self.order)) or "(empty)"
+        if self.stuck is not None and self.states and len(self.order) <= MAX_LISTED:
+            before = ", then ".join(map(_with_process, self.order)) or "(empty)"
             lines.append(f"longest valid order: {before}")
-            lines.append(f"cannot come next: {_by(self.stuck)}")
+            lines.append(f"cannot come next: {_with_process(self.stuck)}")
         if self.others:
             lines.append(f"Not shown: {counted(self.others, 'operation')} with no effect on the violation.")
         return "\n".join(lines)
@@ -141,35 +148,46 @@ def timeline(operations: Sequence[Operation], stuck: Operation | None = None) ->
     """Draw one bar per operation, from invocation to response. A bar ending in ``>`` has no response."""
     shown = sorted(operations, key=lambda operation: operation.invoked)
     columns = _columns(shown)
-    width = max((len(str(operation.process)) for operation in shown), default=0)
-    end = max(columns.values(), default=0) + 2
-    return "\n".join(_bar(operation, columns, end, width, stuck) for operation in shown)
+    name_width = max((len(str(operation.process)) for operation in shown), default=0)
+    end = max(columns.values(), default=0) + EVENT_SPACING
+    return "\n".join(_bar(operation, columns, end, name_width, stuck) for operation in shown)
 
 
 def _columns(operations: Sequence[Operation]) -> dict[int, int]:
     """Assign a text column to each event, so that every label fits inside its operation's bar."""
-    begins = {operation.invoked: operation for operation in operations}
-    ends = {op.returned: op for op in operations if op.returned is not None}
+    invocations = {operation.invoked: operation for operation in operations}
+    responses = {op.returned: op for op in operations if op.returned is not None}
     columns: dict[int, int] = {}
     column = 0
-    for event in sorted([*begins, *ends]):
-        if event in ends:
-            operation = ends[event]
-            column = max(column, columns[operation.invoked] + len(described(operation)) + 4)
+    for event in sorted([*invocations, *responses]):
+        if event in responses:
+            operation = responses[event]
+            column = max(column, columns[operation.invoked] + len(_bar_label(operation)))
         columns[event] = column
-        column += 2
+        column += EVENT_SPACING
     return columns
 
 
-def _bar(operation: Operation, columns: dict[int, int], end: int, width: int, stuck: Operation | None) -> str:
-    start, label = columns[operation.invoked], described(operation)
+def _bar_label(operation: Operation) -> str:
+    return f"|- {described(operation)} "
+
+
+def _bar(
+    operation: Operation, columns: dict[int, int], end: int, name_width: int, stuck: Operation | None
+) -> str:
+    """Draw one line of the timeline. The bar of an operation without a response extends to column `end`."""
+    start = columns[operation.invoked]
+    label = _bar_label(operation)
     if operation.returned is None:
-        bar = f"|- {label} ".ljust(max(end - start, len(label) + 5), "-") + ">"
+        bar = f"{label}-".ljust(end - start, "-") + ">"
     else:
-        bar = f"|- {label} ".ljust(columns[operation.returned] - start, "-") + "|"
+        bar = label.ljust(columns[operation.returned] - start, "-") + "|"
+
+    name = str(operation.process).ljust(name_width)
+    indent = " " * start
     mark = "   <-- cannot be ordered" if operation is stuck else ""
-    return f"{str(operation.process).ljust(width)}  {' ' * start}{bar}{mark}"
+    return f"{name}  {indent}{bar}{mark}"
 
 
-def _by(operation: Operation) -> str:
+def _with_process(operation: Operation) -> str:
     return f"{described(operation)} by {operation.process}"

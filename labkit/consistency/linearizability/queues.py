@@ -40,43 +40,48 @@ from labkit.nodes.history import Operation
 class Item:
     """A value in the queue, with its operations and their times.
 
-    The enqueue returned at `entered`. The dequeue was invoked at `out` and returned at `gone`. The time of an
-    event that did not happen is `NEVER` (infinity).
+    An operation starts at its invocation and ends at its return. The time of an event that did not happen is
+    `NEVER` (infinity).
     """
 
     enqueue: Operation
-    entered: float
+    enqueue_end: float
     dequeue: Operation | None = None
-    out: float = NEVER
-    gone: float = NEVER
+    dequeue_start: float = NEVER
+    dequeue_end: float = NEVER
 
     @property
     def operations(self) -> list[Operation]:
-        return [self.enqueue] + ([self.dequeue] if self.dequeue else [])
+        if self.dequeue is None:
+            return [self.enqueue]
+        return [self.enqueue, self.dequeue]
 
 
 def conflict(operations: Sequence[Operation], initial: tuple[Any, ...]) -> list[Operation]:
     """Return conflicting operations, or [] if the queue is linearizable."""
-    items = _items(operations, initial)
+    items = _items_by_value(operations, initial)
     try:
-        empties = _take(items, operations)
-        present = [item for item in items.values() if item.dequeue or item.enqueue.outcome == "ok"]
-        _assign_leftovers(present, operations)
-        _check_order(present)
-        _check_empty(present, empties)
+        empty_dequeues = _match_dequeues(items, operations)
+        enqueued = [item for item in items.values() if item.dequeue or item.enqueue.outcome == "ok"]
+        _assign_leftovers(enqueued, operations)
+        _check_order(enqueued)
+        _check_empty(enqueued, empty_dequeues)
     except Contradiction as contradiction:
         return contradiction.operations
     return []
 
 
-def _items(operations: Sequence[Operation], initial: tuple[Any, ...]) -> dict[Any, Item]:
-    items: dict[Any, Item] = {}
-    first = -len(initial)
-    before = [
-        Operation(-1, "", "", "enqueue", value=value, outcome="ok", invoked=first + i, returned=first + i)
-        for i, value in enumerate(initial)
+def _items_by_value(operations: Sequence[Operation], initial: tuple[Any, ...]) -> dict[Any, Item]:
+    """Create an item for each enqueued value. Raise `NotApplicable` if a value is enqueued twice."""
+    # The initial values count as enqueued one by one, before the history began.
+    enqueues = [
+        Operation(-1, "", "", "enqueue", value=value, outcome="ok", invoked=position, returned=position)
+        for position, value in enumerate(initial, start=-len(initial))
     ]
-    for op in [*before, *(op for op in operations if op.f == "enqueue")]:
+    enqueues += [op for op in operations if op.f == "enqueue"]
+
+    items: dict[Any, Item] = {}
+    for op in enqueues:
         value = canonical(op.value)
         if value in items:
             raise NotApplicable
@@ -84,62 +89,84 @@ def _items(operations: Sequence[Operation], initial: tuple[Any, ...]) -> dict[An
     return items
 
 
-def _take(items: dict[Any, Item], operations: Sequence[Operation]) -> list[Operation]:
+def _match_dequeues(items: dict[Any, Item], operations: Sequence[Operation]) -> list[Operation]:
     """Match each completed dequeue to its value, and return the dequeues that found the queue empty."""
-    empties = []
+    empty_dequeues = []
     for op in operations:
         if op.f != "dequeue" or op.outcome != "ok":
             continue
         if op.result is None or op.result == "":
-            empties.append(op)
+            empty_dequeues.append(op)
             continue
+
         item = items.get(canonical(op.result))
         if item is None:
             raise Contradiction(op)
-        if item.dequeue or op.returned < item.enqueue.invoked:  # type: ignore[operator]
+        assert op.returned is not None
+        if item.dequeue or op.returned < item.enqueue.invoked:
             raise Contradiction(op, *item.operations)
-        item.dequeue, item.out, item.gone = op, op.invoked, op.returned  # type: ignore[assignment]
-    return empties
+        item.dequeue = op
+        item.dequeue_start = op.invoked
+        item.dequeue_end = op.returned
+    return empty_dequeues
 
 
-def _assign_leftovers(present: list[Item], operations: Sequence[Operation]) -> None:
+def _assign_leftovers(enqueued: list[Item], operations: Sequence[Operation]) -> None:
     """Assign the leftover values, oldest first, to the dequeues that have no response."""
-    left = sorted((item for item in present if not item.dequeue), key=lambda item: item.entered)
-    takers = sorted(op.invoked for op in operations if op.f == "dequeue" and op.outcome == "info")
-    for item, invoked in zip(left, takers, strict=False):
-        item.out = invoked
+    leftovers = sorted((item for item in enqueued if not item.dequeue), key=lambda item: item.enqueue_end)
+    invocations = sorted(op.invoked for op in operations if op.f == "dequeue" and op.outcome == "info")
+    for item, invoked in zip(leftovers, invocations, strict=False):
+        item.dequeue_start = invoked
 
 
-def _check_order(present: list[Item]) -> None:
+def _check_order(enqueued: list[Item]) -> None:
     """Check that no value is dequeued before one that was enqueued strictly earlier.
 
     Each value is compared with just one of the earlier values: the one whose dequeue starts last.
     """
-    entered = sorted(present, key=lambda item: item.entered)
-    times = [item.entered for item in entered]
-    slowest = list(accumulate(entered, _slower))
-    for item in present:
-        earlier = bisect_right(times, item.enqueue.invoked)
-        if earlier and slowest[earlier - 1].out > item.gone:
-            raise Contradiction(*slowest[earlier - 1].operations, *item.operations)
+    by_enqueue = sorted(enqueued, key=lambda item: item.enqueue_end)
+    enqueue_ends = [item.enqueue_end for item in by_enqueue]
+    last_to_leave = list(accumulate(by_enqueue, _later_to_leave))  # for each prefix of `by_enqueue`
+
+    for item in enqueued:
+        earlier_count = bisect_right(enqueue_ends, item.enqueue.invoked)
+        if earlier_count == 0:
+            continue
+        earlier = last_to_leave[earlier_count - 1]
+        if earlier.dequeue_start > item.dequeue_end:
+            raise Contradiction(*earlier.operations, *item.operations)
 
 
-def _slower(one: Item, other: Item) -> Item:
-    return other if other.out > one.out else one
+def _later_to_leave(item: Item, other: Item) -> Item:
+    return other if other.dequeue_start > item.dequeue_start else item
 
 
-def _check_empty(present: list[Item], empties: list[Operation]) -> None:
+def _check_empty(enqueued: list[Item], empty_dequeues: list[Operation]) -> None:
     """Check that the queue could have been empty at some point during each dequeue that returned empty."""
-    inside = sorted((item for item in present if item.entered < item.out), key=lambda i: i.entered)
-    covers: list[tuple[float, float]] = []
-    for item in inside:
-        if covers and item.entered < covers[-1][1]:
-            covers[-1] = covers[-1][0], max(covers[-1][1], item.out)
+    # These values were certainly in the queue for a while: from `enqueue_end` to `dequeue_start`.
+    stored = [item for item in enqueued if item.enqueue_end < item.dequeue_start]
+    stored.sort(key=lambda item: item.enqueue_end)
+    starts, ends = _non_empty_periods(stored)
+
+    for dequeue in empty_dequeues:
+        assert dequeue.returned is not None
+        period = bisect_right(starts, dequeue.invoked) - 1
+        if period >= 0 and ends[period] > dequeue.returned:
+            evidence = []
+            for item in stored:
+                if item.dequeue_start > dequeue.invoked and item.enqueue_end < dequeue.returned:
+                    evidence += item.operations
+            raise Contradiction(dequeue, *evidence)
+
+
+def _non_empty_periods(stored: list[Item]) -> tuple[list[float], list[float]]:
+    """Merge the sorted items' overlapping stays in the queue. Return the periods' starts and their ends."""
+    starts: list[float] = []
+    ends: list[float] = []
+    for item in stored:
+        if ends and item.enqueue_end < ends[-1]:
+            ends[-1] = max(ends[-1], item.dequeue_start)
         else:
-            covers.append((item.entered, item.out))
-    starts = [start for start, _ in covers]
-    for op in empties:
-        at = bisect_right(starts, op.invoked) - 1
-        if at >= 0 and covers[at][1] > op.returned:  # type: ignore[operator]
-            spans = [i for i in inside if i.out > op.invoked and i.entered < op.returned]  # type: ignore[operator]
-            raise Contradiction(op, *(o for item in spans for o in item.operations))
+            starts.append(item.enqueue_end)
+            ends.append(item.dequeue_start)
+    return starts, ends

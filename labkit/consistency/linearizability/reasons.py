@@ -12,7 +12,10 @@ from labkit.nodes.history import Operation
 
 
 def reason(culprit: Operation, core: Sequence[Operation], history: Sequence[Operation], model: Model) -> str:
-    """Explain why `culprit` cannot be linearized in a lock, set or log. Return "" if no explanation fits."""
+    """Explain why `culprit` cannot be linearized in a lock, set or log. Return "" if no explanation fits.
+
+    `core` is the minimal counterexample, and `history` holds all operations on the object.
+    """
     if type(model) is Lock and len(core) > 1:
         return "the lock is already held" if culprit.f == "acquire" else "the lock is not held"
     if type(model) in (GrowSet, Log) and culprit.f == "read" and isinstance(culprit.result, list | tuple):
@@ -35,19 +38,23 @@ def _lost(read: Operation, core: Sequence[Operation]) -> str:
 def _unexpected(read: Operation, history: Sequence[Operation], model: Model) -> str:
     """Describe an element that the read contains more often than it had been added."""
     writes = (op for op in history if op.f != "read" and op.invoked < (read.returned or 0))
-    added = Counter(map(canonical, [*model.initial, *(op.value for op in writes)]))
+    added = Counter(map(canonical, model.initial))
+    added.update(canonical(op.value) for op in writes)
+
     seen: Counter[Any] = Counter()
     for element in read.result:
         name = canonical(element)
         seen[name] += 1
         if not added[name]:
             return f"it contains {shortened(element)}, which had not been added"
-        if seen[name] > (1 if type(model) is GrowSet else added[name]):
+        allowed = 1 if type(model) is GrowSet else added[name]
+        if seen[name] > allowed:
             return f"it contains {shortened(element)} too many times"
     return ""
 
 
 def _elements(operation: Operation) -> Sequence[Any]:
+    """Return the elements that the operation added or read."""
     if operation.f != "read":
         return [operation.value]
     return operation.result if isinstance(operation.result, list | tuple) else []

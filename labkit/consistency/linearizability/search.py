@@ -31,17 +31,27 @@ from dataclasses import dataclass
 from heapq import heappop, heappush
 from typing import Any
 
-from labkit.consistency.linearizability.steps import NOT_LEGAL, Steps
+from labkit.consistency.linearizability.steps import INITIAL_STATE, NOT_LEGAL, Steps
 from labkit.consistency.linearizability.window import Window
 from labkit.nodes.history import Operation
 
-PATIENCE = 50  # the number of search nodes without progress before an indeterminate write is tried
-COMPARISONS = 16  # the number of comparisons with cached configurations that count as one search node
+STALL_NODES = 50  # the number of search nodes without progress before an indeterminate write is tried
+COMPARISONS_PER_NODE = (
+    16  # the number of comparisons with cached configurations that count as one search node
+)
 
-Trail = Any  # placed operations as a linked list: (earlier trail, operation index) or None
-# A search node: (index of the next return, bit mask of the open operations that are placed, id of the
-# object's state, indexes of the spent writes, trail).
-Point = tuple[int, int, int, frozenset[int], Trail]
+# The search creates the following in its inner loop, so they are plain tuples. In them, an operation is an
+# index into `Window.completed`. The negative number ~k stands for ``Window.indeterminate[k]``.
+Trail = tuple["Trail", int] | None
+"""The placed operations as a linked list: (earlier trail, last operation)."""
+SearchNode = tuple[int, int, int, frozenset[int], Trail]
+"""(next_return, placed, state, spent, trail)
+
+- next_return: the operation whose return the search must pass next.
+- placed: a bit mask of the open operations that are placed.
+- state: the id of the object's state in the transition table `Steps`.
+- spent: the indexes in `Window.indeterminate` of the writes that are placed.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,124 +83,154 @@ class OrderSearch:
         self.window = window
         self.hasty = hasty
         self.generous = generous
-        self.seen: dict[tuple[int, int, int], list[frozenset[int]]] = {}
-        # The moves to try, as (node, j). A move places the completed operation window.done[j] or, if j is
-        # negative, the indeterminate write window.maybe[~j].
-        self.stack: list[tuple[Point, int]] = []
-        # A heap of the nodes at which a write could still be spent, with the furthest node first.
-        self.saved: list[tuple[int, int, int, Point]] = []
+
+        # For each configuration, the sets of spent writes with which it was reached.
+        self.visits: dict[tuple[int, int, int], list[frozenset[int]]] = {}
+        # A stack of the moves to try, as (node, operation to place).
+        self.moves: list[tuple[SearchNode, int]] = []
+        # A heap of the nodes at which a write could still be spent. The first three fields are the priority:
+        # the furthest node comes first, then the one with the fewest spent writes, then the oldest.
+        self.to_revisit: list[tuple[int, int, int, SearchNode]] = []
         # For each state, the indeterminate operations with an observable effect.
-        self.useful: dict[int, list[int]] = {}
+        self.observable_writes: dict[int, list[int]] = {}
+
         self.nodes = 0
-        self.patience = PATIENCE
-        self.furthest: tuple[int, Trail] = (-1, None)
+        self.stall_limit = STALL_NODES  # once `nodes` exceeds this, a write is spent
+        self.furthest_return = -1
+        self.furthest_trail: Trail = None
 
     def run(self, budget: int) -> Outcome:
         """Search for a linearization, visiting at most `budget` nodes."""
-        if not self.window.done or self._enter(0, 0, 0, frozenset(), None, self.window.reads[0]):
-            return self._found()
-        while self.stack or self.saved:
+        if not self.window.completed:
+            return self._success()
+        if self._advance(next_return=0, placed=0, state=INITIAL_STATE, spent=frozenset(), trail=None):
+            return self._success()
+
+        while self.moves or self.to_revisit:
             if self.nodes >= budget:
                 return Outcome(None, self.nodes)
-            if not self.stack or (self.saved and self.nodes > self.patience):
-                self.patience = self.nodes + PATIENCE
-                node = heappop(self.saved)[-1]
-                self.stack += [(node, ~k) for k in self._spendable(node)]
-            elif self._follow(*self.stack.pop()):
-                return self._found()
-        return self._stuck()
+            is_stalled = not self.moves or self.nodes > self.stall_limit
+            if is_stalled and self.to_revisit:
+                self.stall_limit = self.nodes + STALL_NODES
+                _, _, _, node = heappop(self.to_revisit)
+                self.moves += [(node, ~index) for index in self._spendable(node)]
+            else:
+                node, index = self.moves.pop()
+                if self._place(node, index):
+                    return self._success()
+        return self._failure()
 
-    def _follow(self, node: Point, j: int) -> bool:
-        """Place operation `j` at `node`. Return True if that completes the linearization."""
-        i, mask, state, spent, trail = node
-        if j < 0:
-            after = self.steps.rows[state][self.window.maybe_calls[~j]]
-            spent = spent if self.generous else spent | {~j}
-            return self._enter(i, mask, after, spent, (trail, j), self.window.reads[i])
-        after = self.steps.rows[state][self.window.calls[j]]
-        return self._enter(i, mask | self.window.bits[j], after, spent, (trail, j), self.window.reads[i])
+    def _place(self, node: SearchNode, index: int) -> bool:
+        """Place operation `index` at `node`. Return True if that completes the linearization."""
+        next_return, placed, state, spent, trail = node
+        if index >= 0:
+            call = self.window.calls[index]
+            placed |= self.window.bits[index]
+        else:
+            call = self.window.indeterminate_calls[~index]
+            if not self.generous:
+                spent = spent | {~index}
+        next_state = self.steps.rows[state][call]
+        return self._advance(next_return, placed, next_state, spent, (trail, index))
 
-    def _enter(
-        self, i: int, mask: int, state: int, spent: frozenset[int], trail: Trail, reads: list[int]
+    def _advance(
+        self, next_return: int, placed: int, state: int, spent: frozenset[int], trail: Trail
     ) -> bool:
         """Place the legal reads and advance past the returns of placed operations.
 
         Return True if the linearization is complete.
         """
-        bits, calls, row = self.window.bits, self.window.calls, self.steps.rows[state]
+        bits = self.window.bits
+        calls = self.window.calls
+        transitions = self.steps.rows[state]
+        reads = self.window.open_reads[next_return]
         while True:
-            for j in reads:
-                if not mask & bits[j] and row[calls[j]] == state:
-                    mask |= bits[j]
-                    trail = (trail, j)
-            if not mask & bits[i]:
+            for read in reads:
+                if not placed & bits[read] and transitions[calls[read]] == state:
+                    placed |= bits[read]
+                    trail = (trail, read)
+            if not placed & bits[next_return]:
                 break
-            mask ^= bits[i]
-            i += 1
-            if i == len(bits):
-                self.furthest = i, trail
+
+            placed ^= bits[next_return]  # the operation is no longer open, which frees its bit
+            next_return += 1
+            if next_return == len(bits):
+                self.furthest_trail = trail
                 return True
-            reads = self.window.new_reads[i]
-        self._remember((i, mask, state, spent, trail))
+            reads = self.window.new_reads[next_return]  # the other reads were already tried in this state
+
+        self._expand((next_return, placed, state, spent, trail))
         return False
 
-    def _remember(self, node: Point) -> None:
+    def _expand(self, node: SearchNode) -> None:
         """Cache the node and push its moves, unless an earlier visit already covers it."""
-        i, mask, state, spent, trail = node
-        before = self.seen.setdefault((i, mask, state), [])
-        if before and (self.hasty or any(fewer <= spent for fewer in before)):
+        next_return, placed, state, spent, trail = node
+        visits = self.visits.setdefault((next_return, placed, state), [])
+        if visits and (self.hasty or any(spent_earlier <= spent for spent_earlier in visits)):
             return
-        before.append(spent)
-        self.nodes += 1 + len(before) // COMPARISONS
-        if i > self.furthest[0]:
-            self.furthest = i, trail
-            self.patience = self.nodes + PATIENCE
-        self.stack += [(node, j) for j in self._placeable(i, mask, state)]
-        if self.window.ready[i] > len(spent):
-            heappush(self.saved, (-i, len(spent), self.nodes, node))
+        visits.append(spent)
+        self.nodes += 1 + len(visits) // COMPARISONS_PER_NODE
 
-    def _placeable(self, i: int, mask: int, state: int) -> list[int]:
+        if next_return > self.furthest_return:
+            self.furthest_return = next_return
+            self.furthest_trail = trail
+            self.stall_limit = self.nodes + STALL_NODES
+
+        self.moves += [(node, index) for index in self._placeable(next_return, placed, state)]
+        if self.window.indeterminate_invoked[next_return] > len(spent):
+            heappush(self.to_revisit, (-next_return, len(spent), self.nodes, node))
+
+    def _placeable(self, next_return: int, placed: int, state: int) -> list[int]:
         """Return the open writes that can be placed next, one per distinct call, most promising last.
 
         A write is promising if the operation that returns next is legal after that write. Ties go to the
         earliest return.
         """
-        bits, calls, rows = self.window.bits, self.window.calls, self.steps.rows
-        first: dict[int, int] = {}
-        for j in self.window.writers[i]:
-            if not mask & bits[j]:
-                first.setdefault(calls[j], j)
-        after = {j: rows[state][call] for call, j in first.items()}
-        legal = [j for j in first.values() if after[j] != NOT_LEGAL][::-1]
-        return sorted(legal, key=lambda j: rows[after[j]][calls[i]] != NOT_LEGAL)
+        bits = self.window.bits
+        calls = self.window.calls
+        rows = self.steps.rows
 
-    def _spendable(self, node: Point) -> Iterator[int]:
+        first_by_call: dict[int, int] = {}
+        for write in self.window.open_writes[next_return]:
+            if not placed & bits[write]:
+                first_by_call.setdefault(calls[write], write)
+
+        state_after = {write: rows[state][call] for call, write in first_by_call.items()}
+        legal = [write for write in reversed(state_after) if state_after[write] != NOT_LEGAL]
+        returning_call = calls[next_return]
+        return sorted(legal, key=lambda write: rows[state_after[write]][returning_call] != NOT_LEGAL)
+
+    def _spendable(self, node: SearchNode) -> Iterator[int]:
         """Per distinct call, yield the index of the oldest unspent indeterminate write invoked so far."""
-        i, _, state, spent, _ = node
-        if state not in self.useful:
-            calls = enumerate(self.window.maybe_calls)
-            self.useful[state] = [k for k, call in calls if self.steps.matters(state, call)]
-        tried = set()
-        for k in self.useful[state]:
-            if k >= self.window.ready[i]:
-                return
-            call = self.window.maybe_calls[k]
-            if k not in spent and call not in tried:
-                tried.add(call)
-                yield k
+        next_return, _, state, spent, _ = node
+        if state not in self.observable_writes:
+            calls = enumerate(self.window.indeterminate_calls)
+            self.observable_writes[state] = [
+                index for index, call in calls if self.steps.matters(state, call)
+            ]
 
-    def _found(self) -> Outcome:
+        tried_calls = set()
+        for index in self.observable_writes[state]:
+            if index >= self.window.indeterminate_invoked[next_return]:
+                return
+            call = self.window.indeterminate_calls[index]
+            if index not in spent and call not in tried_calls:
+                tried_calls.add(call)
+                yield index
+
+    def _success(self) -> Outcome:
         return Outcome(True, self.nodes, self._order())
 
-    def _stuck(self) -> Outcome:
-        last = self.furthest[0]
-        states = dict.fromkeys(state for i, _, state in self.seen if i == last)
+    def _failure(self) -> Outcome:
+        last = self.furthest_return
+        states = dict.fromkeys(state for next_return, _, state in self.visits if next_return == last)
         values = [self.steps.states[state] for state in states]
-        return Outcome(False, self.nodes, self._order(), self.window.done[last], values)
+        return Outcome(False, self.nodes, self._order(), self.window.completed[last], values)
 
     def _order(self) -> list[Operation]:
-        order, trail = [], self.furthest[1]
+        order = []
+        trail = self.furthest_trail
         while trail is not None:
-            trail, j = trail
-            order.append(self.window.done[j] if j >= 0 else self.window.maybe[~j])
+            trail, index = trail
+            order.append(self.window.completed[index] if index >= 0 else self.window.indeterminate[~index])
         return order[::-1]

@@ -38,13 +38,16 @@ Layer = tuple[list[Operation], list[Operation]]
 
 def conflict(operations: Sequence[Operation], initial: frozenset[Any]) -> list[Operation]:
     """Return conflicting operations, or [] if the set is linearizable."""
-    latest = None
+    last_invoked: Operation | None = None  # among the required operations of the layers so far
     try:
-        for early, all_ in _layers(operations, initial):
-            first = min(all_, key=_return, default=None)
-            if latest is not None and first is not None and _return(first) < latest.invoked:
-                raise Contradiction(first, latest)
-            latest = max([*early, *([latest] if latest else [])], key=_invoked, default=None)
+        for required, layer in _layers(operations, initial):
+            if last_invoked is not None and layer:
+                first_returned = min(layer, key=_return_position)
+                if _return_position(first_returned) < last_invoked.invoked:
+                    raise Contradiction(first_returned, last_invoked)
+
+            candidates = required if last_invoked is None else [*required, last_invoked]
+            last_invoked = max(candidates, key=_invoked, default=None)
     except Contradiction as contradiction:
         return contradiction.operations
     return []
@@ -56,32 +59,47 @@ def _layers(operations: Sequence[Operation], initial: frozenset[Any]) -> Iterato
     Raise `Contradiction` if a read lacks an element of an earlier layer or contains an element that was never
     added.
     """
+    adds = _adds_by_element(operations)
+    previous_members = initial
+    previous_reads: list[Operation] = []
+    for members, group in groupby(_reads_by_size(operations), key=lambda read: read[0]):
+        reads = [op for _, op in group]
+        if not previous_members <= members:
+            raise Contradiction(*previous_reads[:1], reads[0])
+
+        first_adds = []
+        all_adds = []
+        for element in members - previous_members:
+            if element not in adds:
+                raise Contradiction(reads[0])
+            first_adds.append(adds[element][0])
+            all_adds += adds[element]
+
+        yield first_adds, all_adds
+        yield reads, reads
+        previous_members = members
+        previous_reads = reads
+
+    never_read = adds.keys() - previous_members
+    yield [], [op for element in never_read for op in adds[element]]
+
+
+def _adds_by_element(operations: Sequence[Operation]) -> dict[Any, list[Operation]]:
+    """Map each element to its adds, in order of invocation."""
     adds: dict[Any, list[Operation]] = {}
     for op in sorted(operations, key=_invoked):
         if op.f == "add":
             adds.setdefault(canonical(op.value), []).append(op)
-    shown = initial
-    proof: list[Operation] = []
-    for members, group in groupby(_reads(operations), key=lambda read: read[0]):
-        reads = [op for _, op in group]
-        if not shown <= members:
-            raise Contradiction(*proof, reads[0])
-        new = members - shown
-        if not adds.keys() >= new:
-            raise Contradiction(reads[0])
-        yield [adds[m][0] for m in new], [op for m in new for op in adds[m]]
-        yield reads, reads
-        shown, proof = members, reads[:1]
-    yield [], [op for member in adds.keys() - shown for op in adds[member]]
+    return adds
 
 
-def _reads(operations: Sequence[Operation]) -> list[tuple[frozenset[Any], Operation]]:
+def _reads_by_size(operations: Sequence[Operation]) -> list[tuple[frozenset[Any], Operation]]:
     """Return (members, read) for each read, sorted by size."""
     reads = []
     for op in operations:
         if op.f == "read":
             members = GrowSet().seen("read", op.result)
-            if not isinstance(members, frozenset):
+            if not isinstance(members, frozenset):  # the result is not a collection, or has duplicates
                 raise Contradiction(op)
             reads.append((members, op))
     return sorted(reads, key=lambda read: len(read[0]))
@@ -91,5 +109,5 @@ def _invoked(operation: Operation) -> int:
     return operation.invoked
 
 
-def _return(operation: Operation) -> float:
+def _return_position(operation: Operation) -> float:
     return NEVER if operation.returned is None else operation.returned

@@ -11,64 +11,73 @@ histories. Indeterminate writes (those without a response) get no bit and are tr
 
 from __future__ import annotations
 
+from bisect import bisect_left
+from collections import deque
 from collections.abc import Sequence
 from heapq import heappop, heappush
 
 from labkit.consistency.linearizability.steps import Steps
+from labkit.consistency.models import Model
 from labkit.nodes.history import Operation
 
 
 class Window:
     """One object's operations, indexed for the search.
 
-    `done` lists the completed operations in order of return, and `bits` holds their mask bits. `maybe` lists
-    the indeterminate writes in order of invocation. For each operation in these two lists, `calls` or
-    `maybe_calls` gives its id in the transition table `steps`.
+    - `completed` lists the completed operations in order of return. For each of them, `bits` holds its mask
+      bit, and `calls` its id in the transition table `steps`.
+    - `indeterminate` lists the indeterminate writes in order of invocation, and `indeterminate_calls` their
+      ids in the table.
+
+    These lists have one entry per return:
+
+    - `open_reads` and `open_writes`: the indexes in `completed` of the open operations.
+    - `new_reads`: the indexes of the reads invoked since the previous return.
+    - `indeterminate_invoked`: the number of indeterminate writes invoked so far.
     """
 
     def __init__(self, operations: Sequence[Operation], steps: Steps) -> None:
         model = steps.model
-        self.done = sorted((op for op in operations if op.outcome == "ok"), key=_returned)
-        self.maybe = [op for op in operations if op.outcome == "info" and not model.is_read(op)]
-        self.maybe.sort(key=lambda op: op.invoked)
-        self.calls = [steps.call_id(op) for op in self.done]
-        self.maybe_calls = [steps.call_id(op) for op in self.maybe]
-        self.bits = _bits(self.done)
-        self._walk(steps)
+        self.completed = sorted((op for op in operations if op.outcome == "ok"), key=_returned)
+        self.calls = [steps.call_id(op) for op in self.completed]
+        self.bits = _assign_bits(self.completed)
 
-    def _walk(self, steps: Steps) -> None:
-        """Fill in `reads`, `writers`, `new_reads` and `ready`, which have one entry per return.
+        self.indeterminate = [op for op in operations if op.outcome == "info" and not model.is_read(op)]
+        self.indeterminate.sort(key=lambda op: op.invoked)
+        self.indeterminate_calls = [steps.call_id(op) for op in self.indeterminate]
 
-        They hold the open reads, the open writes, the reads invoked since the previous return, and the number
-        of indeterminate writes invoked so far.
-        """
-        is_read = [steps.model.is_read(op) for op in self.done]
-        arrivals = sorted(range(len(self.done)), key=lambda j: self.done[j].invoked)
-        self.reads: list[list[int]] = []
-        self.writers: list[list[int]] = []
+        self.open_reads: list[list[int]] = []
+        self.open_writes: list[list[int]] = []
         self.new_reads: list[list[int]] = []
-        self.ready: list[int] = []
+        self.indeterminate_invoked: list[int] = []
+        self._index_returns(model)
+
+    def _index_returns(self, model: Model) -> None:
+        """Fill in the lists that have one entry per return."""
+        completed = self.completed
+        not_yet_invoked = deque(sorted(range(len(completed)), key=lambda index: completed[index].invoked))
+        indeterminate_invocations = [op.invoked for op in self.indeterminate]
         reads: list[int] = []
-        writers: list[int] = []
-        next_arrival = next_maybe = 0
-        for i, operation in enumerate(self.done):
-            reads = [j for j in reads if j >= i]
-            writers = [j for j in writers if j >= i]
-            fresh: list[int] = []
-            while next_arrival < len(arrivals):
-                j = arrivals[next_arrival]
-                if self.done[j].invoked > _returned(operation):
-                    break
-                (fresh if is_read[j] else writers).append(j)
-                next_arrival += 1
-            while next_maybe < len(self.maybe) and self.maybe[next_maybe].invoked < _returned(operation):
-                next_maybe += 1
-            reads += fresh
-            writers.sort()
-            self.reads.append(reads)
-            self.writers.append(writers)
-            self.new_reads.append(fresh)
-            self.ready.append(next_maybe)
+        writes: list[int] = []
+
+        for returning, position in enumerate(map(_returned, completed)):
+            reads = [index for index in reads if index >= returning]
+            writes = [index for index in writes if index >= returning]
+
+            new_reads = []
+            while not_yet_invoked and completed[not_yet_invoked[0]].invoked <= position:
+                index = not_yet_invoked.popleft()
+                if model.is_read(completed[index]):
+                    new_reads.append(index)
+                else:
+                    writes.append(index)
+            reads += new_reads
+            writes.sort()
+
+            self.open_reads.append(reads)
+            self.open_writes.append(writes)
+            self.new_reads.append(new_reads)
+            self.indeterminate_invoked.append(bisect_left(indeterminate_invocations, position))
 
 
 def _returned(operation: Operation) -> int:
@@ -76,21 +85,22 @@ def _returned(operation: Operation) -> int:
     return operation.returned
 
 
-def _bits(done: Sequence[Operation]) -> list[int]:
+def _assign_bits(completed: Sequence[Operation]) -> list[int]:
     """Give each operation the lowest bit that no overlapping operation uses (greedy interval coloring)."""
     events = sorted(
-        [(op.invoked, True, j) for j, op in enumerate(done)]
-        + [(_returned(op), False, j) for j, op in enumerate(done)]
+        [(op.invoked, True, index) for index, op in enumerate(completed)]
+        + [(_returned(op), False, index) for index, op in enumerate(completed)]
     )
-    free: list[int] = []
-    bits = [0] * len(done)
-    used = 0
-    for _, begins, j in events:
-        if not begins:
-            heappush(free, bits[j])
-        elif free:
-            bits[j] = heappop(free)
+
+    free_bits: list[int] = []
+    bits = [0] * len(completed)
+    bits_used = 0
+    for _, is_invocation, index in events:
+        if not is_invocation:
+            heappush(free_bits, bits[index])
+        elif free_bits:
+            bits[index] = heappop(free_bits)
         else:
-            bits[j] = 1 << used
-            used += 1
+            bits[index] = 1 << bits_used
+            bits_used += 1
     return bits

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from functools import cached_property
-from typing import Any, overload
+from typing import overload
 
 from labkit.nodes.history import Operation
 
-Find = Callable[[], Sequence[Operation] | None]
+Linearize = Callable[[], Sequence[Operation] | None]
 """A function that returns a linearization of one object's operations, or None if its budget runs out."""
+LinearizationPoint = tuple[int, int]
+"""(event, rank): just after that event of the history. The rank orders the points that share an event."""
 
 
 class Witness(Sequence[Operation]):
@@ -19,37 +21,40 @@ class Witness(Sequence[Operation]):
     each operation gets its earliest possible linearization point, and the results are merged by those points.
     """
 
-    def __init__(self, objects: Iterable[Find]) -> None:
-        self._objects = list(objects)
+    def __init__(self, linearizers: Iterable[Linearize]) -> None:
+        self._linearizers = list(linearizers)
 
     @cached_property
     def _order(self) -> list[Operation]:
-        moments: list[tuple[tuple[int, int], Operation]] = []
-        for find in self._objects:
-            order = find()
+        points: list[tuple[LinearizationPoint, Operation]] = []
+        for linearize in self._linearizers:
+            order = linearize()
             if order is None:
                 return []
-            moments += earliest(order)
-        return [operation for _, operation in sorted(moments, key=lambda pair: pair[0])]
+            points += earliest(order)
+        return [operation for _, operation in sorted(points, key=lambda pair: pair[0])]
 
     @overload
-    def __getitem__(self, place: int) -> Operation: ...
+    def __getitem__(self, index: int) -> Operation: ...
     @overload
-    def __getitem__(self, place: slice) -> Sequence[Operation]: ...
-    def __getitem__(self, place: Any) -> Any:
-        return self._order[place]
+    def __getitem__(self, index: slice) -> Sequence[Operation]: ...
+    def __getitem__(self, index: int | slice) -> Operation | Sequence[Operation]:
+        return self._order[index]
 
     def __len__(self) -> int:
         return len(self._order)
 
 
-def earliest(order: Iterable[Operation]) -> list[tuple[tuple[int, int], Operation]]:
-    """Return (point, operation) pairs, with the earliest linearization points that respect `order`.
-
-    The point (e, n) lies just after event number e of the history, and n orders the points that share an e.
-    """
-    moments, after = [], (-1, 0)
+def earliest(order: Iterable[Operation]) -> list[tuple[LinearizationPoint, Operation]]:
+    """Return (point, operation) pairs, with the earliest linearization points that respect `order`."""
+    points = []
+    event = -1
+    rank = 0
     for operation in order:
-        after = (operation.invoked, 0) if operation.invoked > after[0] else (after[0], after[1] + 1)
-        moments.append((after, operation))
-    return moments
+        if operation.invoked > event:
+            event = operation.invoked
+            rank = 0
+        else:
+            rank += 1
+        points.append(((event, rank), operation))
+    return points
