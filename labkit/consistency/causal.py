@@ -14,7 +14,7 @@ convergence, the rule is applied once to the causal order, for the reads of all 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -31,77 +31,99 @@ def check_causal(history: Iterable[Operation], *, initial: Any = None, convergin
 
     With `converging`, all processes must also agree on one order of concurrent writes.
     """
-    level = "causally convergent" if converging else "causally consistent"
-    return _judged(list(history), initial, level, _check_converging if converging else _check_causal)
+    if converging:
+        return _run_checker(list(history), initial, "causally convergent", _check_converging)
+    return _run_checker(list(history), initial, "causally consistent", _check_causal)
 
 
 @needs_complete_run
 def check_pram(history: Iterable[Operation], *, initial: Any = None) -> Judgement:
     """Check PRAM consistency: every process sees each process's writes in program order."""
-    return _judged(list(history), initial, "PRAM consistent", _check_pram)
+    return _run_checker(list(history), initial, "PRAM consistent", _check_pram)
 
 
-def _judged(history: Sequence[Operation], initial: Any, level: str, check: Any) -> Judgement:
+def _run_checker(
+    history: Sequence[Operation], initial: Any, level: str, check: Callable[[ReadsFrom], None]
+) -> Judgement:
+    """Run `check`, which raises `Anomaly` for a violation, and turn the outcome into a verdict on `level`."""
     try:
-        found = reads_from(history, initial)
-        check(found)
+        relation = reads_from(history, initial)
+        check(relation)
     except CannotJudge as error:
         return Judgement("unknown", f"cannot check this history: {error}")
-    except Anomaly as broken:
-        return broken.judgement(level, history)
-    return Judgement("ok", f"{level}: {counted(len(found.operations), 'operation')}")
+    except Anomaly as anomaly:
+        return anomaly.judgement(level, history)
+    return Judgement("ok", f"{level}: {counted(len(relation.operations), 'operation')}")
 
 
-def _causal_order(found: ReadsFrom) -> Order:
-    order = Order(found)
-    for op in found.operations:
-        write = found.writer.get(op.id)
+def _causal_order(relation: ReadsFrom) -> Order:
+    order = Order(relation)
+    for op in relation.operations:
+        write = relation.writer.get(op.id)
         if write is not None:
             order.add(write, op, "reads-from")
-    order.settle()
+    order.compute_clocks()
     return order
 
 
-def _check_causal(found: ReadsFrom) -> None:
-    order = _causal_order(found)
-    for session in found.sessions:
+def _check_causal(relation: ReadsFrom) -> None:
+    order = _causal_order(relation)
+    for session in relation.sessions:
         reads = [op for op in session if op.f in READS]
         if reads:
-            _saturate(order.copy(), reads, found)
+            _saturate(order.copy(), reads, relation)
 
 
-def _check_pram(found: ReadsFrom) -> None:
-    for session in found.sessions:
+def _check_pram(relation: ReadsFrom) -> None:
+    for session in relation.sessions:
         reads = [op for op in session if op.f in READS]
         if reads:
-            others = [[op for op in s if op.f not in READS or s is session] for s in found.sessions]
-            _saturate(_causal_order(replace(found, sessions=others)), reads, found)
+            order = _causal_order(_without_other_reads(relation, session))
+            _saturate(order, reads, relation)
 
 
-def _saturate(order: Order, reads: Sequence[Operation], found: ReadsFrom) -> None:
+def _without_other_reads(relation: ReadsFrom, observer: list[Operation]) -> ReadsFrom:
+    """Remove the reads of all sessions but `observer`, since under PRAM they do not constrain its view."""
+    sessions = []
+    for session in relation.sessions:
+        if session is observer:
+            sessions.append(session)
+        else:
+            sessions.append([op for op in session if op.f not in READS])
+    return replace(relation, sessions=sessions)
+
+
+def _saturate(order: Order, reads: Sequence[Operation], relation: ReadsFrom) -> None:
     """Add the edges that one process's reads imply, until a fixed point is reached."""
-    while sum([_force(order, read, found) for read in reads]):
-        order.settle()
+    while True:
+        new_edges = sum(_add_implied_edges(order, read, relation) for read in reads)
+        if new_edges == 0:
+            return
+        order.compute_clocks()
 
 
-def _check_converging(found: ReadsFrom) -> None:
-    order = _causal_order(found)
-    for op in found.operations:
+def _check_converging(relation: ReadsFrom) -> None:
+    order = _causal_order(relation)
+    for op in relation.operations:
         if op.f in READS:
-            _force(order, op, found)
-    order.sorted()
+            _add_implied_edges(order, op, relation)
+    order.sorted()  # raises Anomaly if there is a cycle
 
 
-def _force(order: Order, read: Operation, found: ReadsFrom) -> int:
+def _add_implied_edges(order: Order, read: Operation, relation: ReadsFrom) -> int:
     """Order the write that `read` observed after all other same-key writes that precede `read`.
 
     Return the number of new edges.
     """
-    write = found.writer[read.id]
-    new = 0
-    for known in order.last_writes(read):
+    write = relation.writer[read.id]
+    new_edges = 0
+    for preceding in order.last_writes(read):
         if write is None:
-            raise Anomaly(f"{by(read)} returned the initial value, but {by(known)} precedes it", known, read)
-        if known is not write and not order.is_before(known, write):
-            new += order.add(known, write, f"{by(read)} follows both and returned the second")
-    return new
+            raise Anomaly(
+                f"{by(read)} returned the initial value, but {by(preceding)} precedes it", preceding, read
+            )
+        if preceding is not write and not order.is_before(preceding, write):
+            is_new = order.add(preceding, write, f"{by(read)} follows both and returned the second")
+            if is_new:
+                new_edges += 1
+    return new_edges

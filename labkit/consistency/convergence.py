@@ -8,12 +8,21 @@ replicas have had time to converge. Strong eventual consistency (Shapiro, Pregui
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 from labkit.consistency.linearizability.judgement import Contradiction, Judgement, shortened
 from labkit.consistency.models import canonical
 
 Observation = tuple[str, Iterable[Hashable], Any]  # replica, updates it has received, its state
+MAX_STATES_LISTED = 4
+
+
+class _ReplicaState(NamedTuple):
+    replica: str
+    state: Any
+
+    def __str__(self) -> str:
+        return f"{self.replica} holds {shortened(self.state)}"
 
 
 def check_convergence(replicas: Mapping[str, Any], expected: Iterable[Any] | None = None) -> Judgement:
@@ -22,35 +31,39 @@ def check_convergence(replicas: Mapping[str, Any], expected: Iterable[Any] | Non
     `expected` lists several states when the outcome of an update is unknown: the update may or may
     not have been applied, but all replicas must agree.
     """
-    first: tuple[str, Any] | None = None
+    first: _ReplicaState | None = None
     for replica, state in replicas.items():
-        if first is not None and canonical(state) != canonical(first[1]):
-            return _differ("converged", first, (replica, state))
-        first = first or (replica, state)
+        if first is None:
+            first = _ReplicaState(replica, state)
+        elif canonical(state) != canonical(first.state):
+            return _divergence("converged", first, _ReplicaState(replica, state))
     if first is None or expected is None:
         return Judgement("ok", f"converged: {len(replicas)} replicas have the same state")
+
     allowed = list(expected)
-    if canonical(first[1]) in [canonical(state) for state in allowed]:
+    if canonical(first.state) in [canonical(state) for state in allowed]:
         return Judgement("ok", f"converged: {len(replicas)} replicas have the expected state")
+
+    alternatives = " or ".join(map(shortened, allowed[:MAX_STATES_LISTED]))
     sentence = (
-        f"converged to the wrong state: all replicas hold {shortened(first[1])}, "
-        f"expected {' or '.join(map(shortened, allowed[:4]))}"
+        f"converged to the wrong state: all replicas hold {shortened(first.state)}, expected {alternatives}"
     )
     return Judgement("violation", sentence, Contradiction(sentence))
 
 
 def check_strong_convergence(observations: Iterable[Observation]) -> Judgement:
     """Check that replicas that received the same updates always had the same state."""
-    states: dict[Any, tuple[str, Any]] = {}
+    first_by_updates: dict[frozenset[Hashable], _ReplicaState] = {}
     count = 0
     for replica, received, state in observations:
         count += 1
-        other = states.setdefault(frozenset(received), (replica, state))
-        if canonical(other[1]) != canonical(state):
-            return _differ("strongly convergent after the same updates", other, (replica, state))
+        current = _ReplicaState(replica, state)
+        first = first_by_updates.setdefault(frozenset(received), current)
+        if canonical(first.state) != canonical(state):
+            return _divergence("strongly convergent after the same updates", first, current)
     return Judgement("ok", f"strongly convergent: {count} observations")
 
 
-def _differ(level: str, one: tuple[str, Any], two: tuple[str, Any]) -> Judgement:
-    sentence = f"not {level}: {one[0]} holds {shortened(one[1])}, but {two[0]} holds {shortened(two[1])}"
+def _divergence(level: str, first: _ReplicaState, second: _ReplicaState) -> Judgement:
+    sentence = f"not {level}: {first}, but {second}"
     return Judgement("violation", sentence, Contradiction(sentence))

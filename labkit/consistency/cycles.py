@@ -12,9 +12,10 @@ from collections.abc import Iterable, Mapping
 from graphlib import CycleError, TopologicalSorter
 from heapq import heappop, heappush
 from itertools import count, pairwise
+from math import inf
 from typing import Any, NamedTuple
 
-WORDS = {
+DESCRIPTIONS = {
     "ww": "T{after} appended {value!r} to {key} after T{before}",
     "wr": "T{after} read T{before}'s {value!r} in {key}",
     "rw": "T{before} did not see T{after}'s {value!r} in {key}",
@@ -32,7 +33,7 @@ class Dependency(NamedTuple):
     value: Any = None
 
     def __str__(self) -> str:
-        return WORDS[self.kind].format(**self._asdict())
+        return DESCRIPTIONS[self.kind].format(**self._asdict())
 
 
 class UnreadAppend(Dependency):
@@ -43,61 +44,85 @@ class UnreadAppend(Dependency):
         return f"{missing} that has T{self.before}'s append, so it came later or was lost"
 
 
-Way = tuple[Dependency, ...]  # a path or cycle, as its edges in order
+EdgePath = tuple[Dependency, ...]  # a path or cycle, as its edges in order
 
 
-def shortest_circle(edges: Iterable[Dependency], *, apart: bool = False) -> Way:
+def shortest_circle(edges: Iterable[Dependency], *, apart: bool = False) -> EdgePath:
     """Return a shortest cycle, or () if there is none.
 
     With `apart`, only cycles without two adjacent ``rw`` edges count. These are exactly the cycles that
     snapshot isolation forbids (Cerone and Gotsman 2016, theorem 10).
     """
-    ways, missed = defaultdict[int, list[Way]](list), defaultdict[int, list[Dependency]](list)
+    hops = _hops_by_start(edges, apart=apart)
+    if not _has_cycle(hops):
+        return ()
+
+    shortest: EdgePath = ()
+    for start in hops:
+        limit = len(shortest) if shortest else inf
+        if cycle := _cycle_through(start, hops, shorter_than=limit):
+            shortest = cycle
+    return shortest
+
+
+def _hops_by_start(edges: Iterable[Dependency], *, apart: bool) -> dict[int, list[EdgePath]]:
+    """Map each transaction to its *hops*: the paths that the search may follow from it in one step.
+
+    A hop is normally a single edge. With `apart`, an ``rw`` edge is usable only as the second half of a hop
+    that starts with another kind of edge. Two ``rw`` edges can then never be adjacent.
+    """
+    hops: dict[int, list[EdgePath]] = defaultdict(list)
+    rw_edges: dict[int, list[Dependency]] = defaultdict(list)
     for edge in edges:
         if apart and edge.kind == "rw":
-            missed[edge.before].append(edge)
+            rw_edges[edge.before].append(edge)
         else:
-            ways[edge.before].append((edge,))
-    # With `apart`, an rw edge is usable only as the second half of a two-edge step that starts with another
-    # kind of edge. Two rw edges can then never be adjacent.
-    for known in ways.values():
-        known += [(*way, edge) for way in known for edge in missed[way[-1].after]]
+            hops[edge.before].append((edge,))
+
+    for outgoing in hops.values():
+        for (edge,) in outgoing.copy():
+            for rw_edge in rw_edges[edge.after]:
+                outgoing.append((edge, rw_edge))
+    return hops
+
+
+def _has_cycle(hops: Mapping[int, list[EdgePath]]) -> bool:
+    successors = {}
+    for transaction, outgoing in hops.items():
+        successors[transaction] = {hop[-1].after for hop in outgoing}
     try:
-        TopologicalSorter({at: {way[-1].after for way in known} for at, known in ways.items()}).prepare()
+        TopologicalSorter(successors).prepare()
     except CycleError:
-        return _shortest(ways)
+        return True
+    return False
+
+
+def _cycle_through(start: int, hops: Mapping[int, list[EdgePath]], shorter_than: float) -> EdgePath:
+    """Return the shortest cycle through `start` (Dijkstra's algorithm), or () if none is short enough."""
+    tie_breaker = count()
+    visited: set[int] = set()
+    heap: list[tuple[int, int, int, EdgePath]] = [(0, next(tie_breaker), start, ())]
+    while heap:
+        length, _, transaction, path = heappop(heap)
+        if length >= shorter_than:
+            break
+        if path and transaction == start:
+            return path
+        if transaction in visited:
+            continue
+
+        visited.add(transaction)
+        for hop in hops.get(transaction, ()):
+            heappush(heap, (length + len(hop), next(tie_breaker), hop[-1].after, path + hop))
     return ()
 
 
-def _shortest(ways: Mapping[int, list[Way]]) -> Way:
-    """Find a shortest cycle by running Dijkstra's algorithm from each transaction back to itself.
-
-    Each search stops when its paths are as long as the shortest cycle found so far.
-    """
-    best: Way = ()
-    for start in list(ways):
-        turn, seen = count(), set[int]()
-        queue: list[tuple[int, int, int, Way]] = [(0, next(turn), start, ())]
-        while queue:
-            length, _, at, way = heappop(queue)
-            if best and length >= len(best):
-                break
-            if way and at == start:
-                best = way
-                break
-            if at not in seen:
-                seen |= {at} if way else set()
-                for step in ways.get(at, ()):
-                    heappush(queue, (length + len(step), next(turn), step[-1].after, way + step))
-    return best
-
-
-def anomaly_of(circle: Way) -> str:
+def anomaly_of(circle: EdgePath) -> str:
     """Return the cycle's anomaly name, as used by Adya and Elle. Real-time edges do not affect the name."""
     kinds = [edge.kind for edge in circle]
     if "rw" not in kinds:
         return "G1c" if "wr" in kinds else "G0"
     if kinds.count("rw") == 1:
         return "G-single"
-    next_to = any(one == two == "rw" for one, two in pairwise([*kinds, kinds[0]]))
-    return "G2" if next_to else "G-nonadjacent"
+    has_adjacent_rw = ("rw", "rw") in pairwise([*kinds, kinds[0]])
+    return "G2" if has_adjacent_rw else "G-nonadjacent"

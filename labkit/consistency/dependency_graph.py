@@ -21,10 +21,12 @@ from collections.abc import Iterable, Iterator
 from graphlib import CycleError, TopologicalSorter
 from itertools import chain
 
-from labkit.consistency.cycles import Dependency, Way
+from labkit.consistency.cycles import Dependency, EdgePath
 
 Graph = dict[int, list[tuple[int, Dependency | None]]]
-"""The successors of each node, with the reason for each edge. Every node is a key."""
+"""Maps every node to its edges, as (successor, dependency). A start-to-commit edge has no dependency."""
+
+MIN_CYCLE_LENGTH = 2
 
 SHORTENING_STEPS = 200_000
 """Once a cycle is known, the search for a shorter one stops after following about this many edges."""
@@ -47,73 +49,111 @@ def event_graph(edges: Iterable[Dependency]) -> Graph:
     """
     graph: Graph = {}
     for edge in edges:
-        for number in (edge.before, edge.after):
-            if 2 * number not in graph:
-                graph[2 * number], graph[2 * number + 1] = [(2 * number + 1, None)], []
-        source = 2 * edge.before + (edge.kind != "rw")
-        graph[source].append((2 * edge.after + (edge.kind in ("rw", "via")), edge))
+        for transaction in (edge.before, edge.after):
+            start = 2 * transaction
+            if start not in graph:
+                commit = start + 1
+                graph[start] = [(commit, None)]
+                graph[commit] = []
+
+        source = 2 * edge.before
+        if edge.kind != "rw":
+            source += 1  # the edge leaves from the commit
+        target = 2 * edge.after
+        if edge.kind in ("rw", "via"):
+            target += 1  # the edge arrives at the commit
+        graph[source].append((target, edge))
     return graph
 
 
-def find_cycle(graph: Graph) -> Way:
+def find_cycle(graph: Graph) -> EdgePath:
     """Return a cycle, or () if there is none.
 
     The cycle has minimal length unless the search reaches the `SHORTENING_STEPS` limit.
     """
-    try:
-        TopologicalSorter({node: [to for to, _ in edges] for node, edges in graph.items()}).prepare()
-    except CycleError as error:
-        on_cycle = error.args[1][0]
-    else:
+    on_cycle = _find_node_on_cycle(graph)
+    if on_cycle is None:
         return ()
-    best: Way = ()
+
+    shortest: EdgePath = ()
+    length_to_beat = len(graph) + 1
     steps = 0
     for start in chain([on_cycle], graph):
-        cycle, followed = _cycle_through(graph, start, len(best) or len(graph) + 1)
-        best, steps = cycle or best, steps + followed
-        if len(best) == 2 or steps > SHORTENING_STEPS:
+        cycle, edges_followed = _cycle_through(graph, start, length_to_beat)
+        steps += edges_followed
+        if cycle:
+            shortest = cycle
+            length_to_beat = len(cycle)
+        if len(shortest) == MIN_CYCLE_LENGTH or steps > SHORTENING_STEPS:
             break
-    first = min(range(len(best)), key=lambda place: best[place].before)
-    return best[first:] + best[:first]
+
+    # Rotate the cycle so that it starts at its lowest-numbered transaction.
+    transactions = [edge.before for edge in shortest]
+    first = transactions.index(min(transactions))
+    return shortest[first:] + shortest[:first]
 
 
-def _cycle_through(graph: Graph, start: int, shorter_than: int) -> tuple[Way, int]:
+def _find_node_on_cycle(graph: Graph) -> int | None:
+    sorter = TopologicalSorter[int]()
+    for node, edges in graph.items():
+        successors = [successor for successor, _ in edges]
+        sorter.add(node, *successors)
+    try:
+        sorter.prepare()
+    except CycleError as error:
+        cycle: list[int] = error.args[1]
+        return cycle[0]
+    return None
+
+
+def _cycle_through(graph: Graph, start: int, shorter_than: int) -> tuple[EdgePath, int]:
     """Return the shortest cycle through `start`, and the number of edges examined.
 
     The cycle is () if none has fewer than `shorter_than` dependencies. This is a 0-1 breadth-first search:
     an edge has length 0 if it leaves a hub or leads from a transaction's start to its commit.
     """
     parents: dict[int, tuple[int, Dependency | None]] = {}
+    # Each entry is (length of the path, parent, node, edge from the parent to the node).
     queue: deque[tuple[int, int, int, Dependency | None]] = deque()
-    node, length, followed = start, 0, 0
+    node = start
+    length = 0
+    edges_followed = 0
     while True:
-        followed += len(graph[node])
-        for to, edge in graph[node]:
+        edges_followed += len(graph[node])
+        for successor, edge in graph[node]:
             if edge is None or edge.kind == "via":
-                queue.appendleft((length, node, to, edge))
+                queue.appendleft((length, node, successor, edge))
             else:
-                queue.append((length + 1, node, to, edge))
-        while queue and queue[0][2] in parents:
-            queue.popleft()
-        if not queue or queue[0][0] >= shorter_than:
-            return (), followed
-        length, parent, node, edge = queue.popleft()
+                queue.append((length + 1, node, successor, edge))
+
+        # Move on to the nearest node that has not been reached yet.
+        while True:
+            if not queue:
+                return (), edges_followed
+            length, parent, node, edge = queue.popleft()
+            if node not in parents:
+                break
+        if length >= shorter_than:
+            return (), edges_followed
+
         parents[node] = parent, edge
         if node == start:
-            return _without_hubs(parents, start), followed
+            return _without_hubs(parents, start), edges_followed
 
 
-def _without_hubs(parents: dict[int, tuple[int, Dependency | None]], start: int) -> Way:
+def _without_hubs(parents: dict[int, tuple[int, Dependency | None]], start: int) -> EdgePath:
     """Rebuild the cycle from the search's parent pointers, merging each path through hubs into one edge."""
     path: list[Dependency] = []
     node = start
     while True:
         node, edge = parents[node]
-        path += [edge] if edge else []
+        if edge is not None:
+            path.append(edge)
         if node == start:
             break
     path.reverse()
-    first = next(place for place, edge in enumerate(path) if edge.kind != "via")
+
+    first = next(index for index, edge in enumerate(path) if edge.kind != "via")
     cycle: list[Dependency] = []
     for edge in path[first:] + path[:first]:
         if edge.kind == "via":
@@ -127,13 +167,15 @@ def components(graph: Graph) -> dict[int, int]:
     """Map each node to a representative of its strongly connected component (Kosaraju's algorithm)."""
     predecessors = defaultdict[int, list[int]](list)
     for node, edges in graph.items():
-        for to, _ in edges:
-            predecessors[to].append(node)
+        for successor, _ in edges:
+            predecessors[successor].append(node)
+
     component: dict[int, int] = {}
     for root in reversed(list(_postorder(graph))):
         stack = [root]
         while stack:
-            if (node := stack.pop()) not in component:
+            node = stack.pop()
+            if node not in component:
                 component[node] = root
                 stack += predecessors[node]
     return component
@@ -148,4 +190,5 @@ def _postorder(graph: Graph) -> Iterator[int]:
             yield node
         elif node not in seen:
             seen.add(node)
-            stack += [(node, True), *((to, False) for to, _ in graph[node])]
+            stack.append((node, True))
+            stack += [(successor, False) for successor, _ in graph[node]]

@@ -1,7 +1,9 @@
 """The checker for transaction isolation levels, on list-append histories.
 
 Each level forbids certain cycles of dependencies between transactions (Adya 1999, chapter 4; Kingsbury and
-Alvaro 2020, "Elle"). ``transactions`` infers the dependencies from a history.
+Alvaro 2020, "Elle"). ``transactions`` infers the dependencies from a history: one transaction
+overwrote (``ww``), read (``wr``) or did not see (``rw``) another's append. Transactions are named T1, T2 and
+so on, so a transaction's number is its operation id plus one.
 
 A call looks like ``("txn", None, (("r", "x", None), ("append", "y", 7)))``. Its result repeats the steps with
 the values read: ``(("r", "x", (1, 2)), ("append", "y", 7))``. A transaction with no response counts as
@@ -13,8 +15,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from typing import NamedTuple
 
-from labkit.consistency.cycles import Way, anomaly_of
+from labkit.consistency.cycles import Dependency, EdgePath, anomaly_of
 from labkit.consistency.dependency_graph import event_graph, find_cycle, transaction_graph
 from labkit.consistency.linearizability.check import BUDGET
 from labkit.consistency.linearizability.judgement import (
@@ -37,7 +40,7 @@ LEVELS = ("read uncommitted", "read committed", "snapshot isolation", "serializa
 class Circle(Contradiction):
     """A violation that is a dependency cycle. `edges` lists its dependencies in order."""
 
-    edges: Way = ()
+    edges: EdgePath = ()
 
     @property
     def shown(self) -> list[Operation]:
@@ -47,6 +50,12 @@ class Circle(Contradiction):
     def __str__(self) -> str:
         lines = (f"  T{op.id + 1} by {op.process}: {in_words(op)}" for op in self.core)
         return "\n".join([self.sentence, *lines])
+
+
+class _ForbiddenCycle(NamedTuple):
+    edges: EdgePath
+    anomaly: str = ""
+    """The anomaly's name, or "" if `anomaly_of` can derive it from the edges."""
 
 
 @needs_complete_run
@@ -63,13 +72,16 @@ def check_isolation(
     """
     if level not in LEVELS:
         raise ValueError(f"unknown isolation level {level!r}; choose one of: {', '.join(LEVELS)}")
-    operations, steps = list(history), Budget(budget)
+    operations = list(history)
+    steps = Budget(budget)
+
     try:
-        if strange := next((op for op in operations if op.f != "txn"), None):
-            raise CannotJudge(f"{strange} is not a transaction")
+        for op in operations:
+            if op.f != "txn":
+                raise CannotJudge(f"{op} is not a transaction")
         transactions = _with_valid_reads(Transactions(operations), level)
         steps.spend(len(transactions.committed))
-        circle, name = _forbidden(transactions, LEVELS.index(level), steps)
+        cycle = _find_forbidden_cycle(transactions, level, steps)
     except Anomaly as anomaly:
         return anomaly.judgement(level, operations)
     except CannotJudge as reason:
@@ -77,24 +89,33 @@ def check_isolation(
     except BudgetExceeded:
         advice = "Raise the budget, check a shorter history, or end it with a read of every key."
         return Judgement("unknown", f"{level} is undecided after {counted(budget, 'step')}. {advice}")
-    if not circle:
-        return Judgement("ok", f"{level}: {counted(len(transactions.committed), 'transaction')}")
-    by_time = " with real-time order" if any(edge.kind == "time" for edge in circle) else ""
-    sentence = f"not {level}: {name or anomaly_of(circle)}{by_time}: {'; '.join(map(str, circle))}"
+
+    if cycle is not None:
+        return _violation(cycle, level, operations)
+    return Judgement("ok", f"{level}: {counted(len(transactions.committed), 'transaction')}")
+
+
+def _violation(cycle: _ForbiddenCycle, level: str, operations: list[Operation]) -> Judgement:
+    anomaly = cycle.anomaly or anomaly_of(cycle.edges)
+    if any(edge.kind == "time" for edge in cycle.edges):
+        anomaly += " with real-time order"
+    dependencies = "; ".join(map(str, cycle.edges))
+    sentence = f"not {level}: {anomaly}: {dependencies}"
+
     by_number = {op.id + 1: op for op in operations}
-    core = [by_number[edge.before] for edge in circle]
-    return Judgement("violation", sentence, Circle(sentence, core, judged=len(operations), edges=circle))
+    core = [by_number[edge.before] for edge in cycle.edges]
+    return Judgement("violation", sentence, Circle(sentence, core, judged=len(operations), edges=cycle.edges))
 
 
 def _with_valid_reads(transactions: Transactions, level: str) -> Transactions:
     """Return the transactions to search for cycles at `level`. Raise `Anomaly` for a forbidden read."""
-    allows_dirty_reads = level == LEVELS[0]
-    if anomaly := next(
-        transactions.impossible_reads() if allows_dirty_reads else transactions.anomalies(), None
-    ):
-        raise anomaly
-    if not allows_dirty_reads:
+    if level != "read uncommitted":
+        if anomaly := next(transactions.anomalies(), None):
+            raise anomaly
         return transactions
+
+    if anomaly := next(transactions.impossible_reads(), None):
+        raise anomaly
     clean = transactions.without_dirty_reads()
     if anomaly := next(clean.incompatible_orders(), None):
         note = "" if clean is transactions else " (uncommitted values omitted)"
@@ -102,36 +123,61 @@ def _with_valid_reads(transactions: Transactions, level: str) -> Transactions:
     return clean
 
 
-def _forbidden(transactions: Transactions, level: int, budget: Budget) -> tuple[Way, str]:
-    """Find a cycle that ``LEVELS[level]`` forbids, trying the most severe anomalies first.
-
-    Return (cycle, anomaly name). The cycle is () if there is none. The name is "" if `anomaly_of` can derive
-    the name from the cycle.
-    """
+def _find_forbidden_cycle(transactions: Transactions, level: str, budget: Budget) -> _ForbiddenCycle | None:
+    """Find a cycle that `level` forbids, trying the most severe anomalies first."""
     edges = transactions.compact_dependencies()
-    for kinds in (("ww",), ("ww", "wr"))[: level + 1]:
-        if cycle := find_cycle(transaction_graph(edge for edge in edges if edge.kind in kinds)):
-            return cycle, ""
-    if level < 2:
-        return (), ""
-    if lost := next(transactions.lost_updates(), None):
-        return lost, "lost update (G-single in either version order)"
-    if cycle := find_cycle(event_graph(edges)):
-        return cycle, ""
-    if level == 2:
-        cycle, keys = unavoidable_cycle(edges, transactions.unread_appends(), budget)
-        orders = f"every order of the unread appends to {', '.join(map(str, keys))} gives a forbidden cycle"
-        return cycle, f"{orders}, for example {anomaly_of(cycle)}" if cycle else ""
-    cycle = find_cycle(transaction_graph(edges))
-    if not cycle and level == 4:
-        cycle = find_cycle(transaction_graph([*edges, *transactions.compact_in_time()]))
-    return cycle, ""
+
+    if cycle := _cycle_of_kinds(edges, "ww"):
+        return _ForbiddenCycle(cycle)
+    if level == "read uncommitted":
+        return None
+
+    if cycle := _cycle_of_kinds(edges, "ww", "wr"):
+        return _ForbiddenCycle(cycle)
+    if level == "read committed":
+        return None
+
+    if lost_update := next(transactions.lost_updates(), None):
+        return _ForbiddenCycle(lost_update, "lost update (G-single in either version order)")
+    if cycle := find_cycle(event_graph(edges)):  # a cycle without two adjacent rw edges
+        return _ForbiddenCycle(cycle)
+    if level == "snapshot isolation":
+        return _cycle_of_unread_appends(transactions, edges, budget)
+
+    if cycle := find_cycle(transaction_graph(edges)):
+        return _ForbiddenCycle(cycle)
+    if level == "serializable":
+        return None
+
+    if cycle := find_cycle(transaction_graph([*edges, *transactions.compact_in_time()])):
+        return _ForbiddenCycle(cycle)
+    return None
+
+
+def _cycle_of_kinds(edges: list[Dependency], *kinds: str) -> EdgePath:
+    return find_cycle(transaction_graph(edge for edge in edges if edge.kind in kinds))
+
+
+def _cycle_of_unread_appends(
+    transactions: Transactions, edges: list[Dependency], budget: Budget
+) -> _ForbiddenCycle | None:
+    """Return an example cycle if no order of the appends that nobody read satisfies snapshot isolation."""
+    cycle, keys = unavoidable_cycle(edges, transactions.unread_appends(), budget)
+    if not cycle:
+        return None
+    key_names = ", ".join(map(str, keys))
+    problem = f"every order of the unread appends to {key_names} gives a forbidden cycle"
+    return _ForbiddenCycle(cycle, f"{problem}, for example {anomaly_of(cycle)}")
 
 
 def in_words(operation: Operation) -> str:
     """Format a transaction as text, such as ``read x = [1, 2], append 7 to y``."""
-    done = operation.result if operation.outcome == "ok" else operation.value
-    return ", ".join(
-        f"append {value!r} to {key}" if f == "append" else f"read {key} = {shortened(list(value or ()))}"
-        for f, key, value in done
-    )
+    steps = operation.result if operation.outcome == "ok" else operation.value
+    phrases = []
+    for action, key, value in steps:
+        if action == "append":
+            phrases.append(f"append {value!r} to {key}")
+        else:
+            elements = list(value or ())
+            phrases.append(f"read {key} = {shortened(elements)}")
+    return ", ".join(phrases)

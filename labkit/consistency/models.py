@@ -10,6 +10,8 @@ model takes a few lines:
 ...     def apply(self, state, f, value):
 ...         return (state, state) if f == "read" else (max(state, value), ANYTHING)
 
+As in Jepsen, ``f`` is the operation's name and ``value`` is its argument.
+
 Nondeterministic objects are not supported.
 """
 
@@ -22,6 +24,8 @@ from labkit.nodes.history import Operation
 
 
 class _Mark:
+    """A sentinel value with a readable name."""
+
     def __init__(self, name: str) -> None:
         self._name = name
 
@@ -34,7 +38,7 @@ ANYTHING: Final = _Mark("ANYTHING")
 ILLEGAL: Final = _Mark("ILLEGAL")
 """Returned instead of (state, result) when the call cannot take effect in this state."""
 _CLASS_DEFAULT: Final = _Mark("the class's own initial state")
-_PLAIN: Final = frozenset({str, int, type(None)})
+_PLAIN_TYPES: Final = frozenset({str, int, type(None)})
 
 
 def canonical(value: Any) -> Any:
@@ -46,12 +50,12 @@ def canonical(value: Any) -> Any:
     (False, True)
     """
     kind = type(value)
-    if kind in _PLAIN:
+    if kind in _PLAIN_TYPES:
         return value
     if kind is bool:
         return ("bool", str(value))
     if kind is list or kind is tuple:
-        if _PLAIN.issuperset(map(type, value)):
+        if _PLAIN_TYPES.issuperset(map(type, value)):
             return ("list", *value)
         return ("list", *map(canonical, value))
     if kind is set or kind is frozenset:
@@ -61,9 +65,9 @@ def canonical(value: Any) -> Any:
     return value
 
 
-def same(one: Any, other: Any) -> bool:
+def same(value: Any, other: Any) -> bool:
     """Whether two recorded values are the same value; see `canonical`."""
-    return bool(canonical(one) == canonical(other))
+    return bool(canonical(value) == canonical(other))
 
 
 class Model:
@@ -253,6 +257,7 @@ class Lock(Model):
 
 
 def _appended(state: Any, value: Any) -> Any:
+    """Apply `KeyValue`'s append: return (next state, result), or `ILLEGAL` if the types do not match."""
     if state is None:
         return value, ANYTHING
     if isinstance(state, str) and isinstance(value, str):

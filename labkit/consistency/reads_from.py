@@ -34,6 +34,7 @@ class Anomaly(Exception):
         self.operations = operations
 
     def judgement(self, level: str, history: Iterable[Operation]) -> Judgement:
+        """Return the verdict that `history` is not `level`, such as "causally consistent"."""
         sentence = f"not {level}: {self}"
         judged = sum(op.outcome != "fail" for op in history)
         return Judgement("violation", sentence, Contradiction(sentence, self.operations, judged=judged))
@@ -43,12 +44,12 @@ class Anomaly(Exception):
 class ReadsFrom:
     """The operations of a history grouped by session, and the write that each read observed.
 
-    ``writer`` maps a read's id to that write, or to None if the read returned the initial value. ``after``
+    ``writer`` maps a read's id to that write, or to None if the read returned the initial value. ``previous``
     maps an indeterminate write's id to the previous operation of the same process.
     """
 
     sessions: list[list[Operation]] = field(default_factory=list)
-    after: dict[int, Operation] = field(default_factory=dict)
+    previous: dict[int, Operation] = field(default_factory=dict)
     writer: dict[int, Operation | None] = field(default_factory=dict)
 
     @property
@@ -63,36 +64,44 @@ def reads_from(history: Iterable[Operation], initial: Any = None) -> ReadsFrom:
     written.
     """
     operations = sorted((op for op in history if op.outcome != "fail"), key=lambda op: op.invoked)
-    writes = _writes(operations, initial)
-    found = ReadsFrom()
+    writes = _index_writes(operations, initial)
+
+    relation = ReadsFrom()
     for op in operations:
         if op.f in READS and op.outcome == "ok":
-            found.writer[op.id] = _writer_of(op, writes, initial)
-    seen = {write.id for write in found.writer.values() if write is not None}
-    sessions: dict[Any, list[Operation]] = {}
+            relation.writer[op.id] = _writer_of(op, writes, initial)
+    _add_sessions(relation, operations)
+    return relation
+
+
+def _add_sessions(relation: ReadsFrom, operations: list[Operation]) -> None:
+    """Add a session for each indeterminate write that was read, and then one for each process."""
+    observed_ids = {write.id for write in relation.writer.values() if write is not None}
+    by_process: dict[Any, list[Operation]] = {}
     for op in operations:
-        session = sessions.setdefault(canonical(op.process), [])
+        session = by_process.setdefault(canonical(op.process), [])
         if op.outcome == "ok":
             session.append(op)
-        elif op.id in seen:
-            found.sessions.append([op])
+        elif op.id in observed_ids:
+            relation.sessions.append([op])
             if session:
-                found.after[op.id] = session[-1]
-    found.sessions += sessions.values()
-    return found
+                relation.previous[op.id] = session[-1]
+    relation.sessions += by_process.values()
 
 
-def _writes(operations: list[Operation], initial: Any) -> Mapping[Any, Operation]:
+def _index_writes(operations: list[Operation], initial: Any) -> Mapping[Any, Operation]:
+    """Map each (key, value) to its write. Raise `CannotJudge` if the history is unsupported."""
     writes: dict[Any, Operation] = {}
     for op in operations:
         if op.f in WRITES:
-            name = canonical(op.key), canonical(op.value)
-            if name in writes or name[1] == canonical(initial):
+            key = canonical(op.key)
+            value = canonical(op.value)
+            if (key, value) in writes or value == canonical(initial):
                 raise CannotJudge(
                     f"{described(op)} by {op.process} writes a value that key {op.key!r} already had; "
                     "give every write a unique value"
                 )
-            writes[name] = op
+            writes[key, value] = op
         elif op.f not in READS:
             raise CannotJudge(f"{described(op)} by {op.process} is neither a read nor a write")
     return writes

@@ -1,4 +1,4 @@
-"""The checker for the four session guarantees.
+"""The checker for the four session guarantees. A session is one process's operations, in order.
 
 They come from Terry et al., "Session guarantees for weakly consistent replicated data" (1994), as formulated
 by Viotti and Vukolic (2016). They hold if there is one order of all writes that satisfies:
@@ -42,85 +42,96 @@ def check_sessions(
     initial: Any = None,
 ) -> Judgement:
     """Check that a single write order satisfies `guarantees` (RYW, MR, MW, WFR) for every session."""
-    operations, asked = list(history), tuple(guarantees)
-    if unknown := [name for name in asked if name not in GUARANTEES]:
-        raise ValueError(f"unknown session guarantee {unknown[0]!r}; choose from {', '.join(GUARANTEES)}")
+    operations = list(history)
+    requested = tuple(guarantees)
+    for name in requested:
+        if name not in GUARANTEES:
+            raise ValueError(f"unknown session guarantee {name!r}; choose from {', '.join(GUARANTEES)}")
+    level = f"session consistent ({', '.join(requested)})"
+
     try:
-        found = reads_from(operations, initial)
-        _check(found, asked)
+        relation = reads_from(operations, initial)
+        _write_order(relation, requested).sorted()  # raises Anomaly if there is a cycle
     except CannotJudge as error:
         return Judgement("unknown", f"cannot check this history: {error}")
-    except Anomaly as broken:
-        return broken.judgement(f"session consistent ({', '.join(asked)})", operations)
-    count = counted(len(found.operations), "operation")
-    return Judgement("ok", f"session consistent ({', '.join(asked)}): {count}")
+    except Anomaly as anomaly:
+        return anomaly.judgement(level, operations)
+    count = counted(len(relation.operations), "operation")
+    return Judgement("ok", f"{level}: {count}")
 
 
-def _check(found: ReadsFrom, guarantees: tuple[str, ...]) -> None:
-    writes = [[op] for op in found.operations if op.f not in READS]
-    order = Order(ReadsFrom(sessions=writes))
-    reasons: dict[tuple[str, int], str] = {}
-    for session in _full_sessions(found):
-        for older, newer, guarantee, reader in _edges(session, found, "MW" in guarantees):
+def _write_order(relation: ReadsFrom, guarantees: tuple[str, ...]) -> Order:
+    """Build the graph of writes that `guarantees` require. Raise `Anomaly` if an edge is impossible."""
+    # With a session for each write, the graph starts without program-order edges.
+    separate_writes = [[op] for op in relation.operations if op.f not in READS]
+    order = Order(ReadsFrom(sessions=separate_writes))
+    reasons: dict[tuple[str, int], str] = {}  # cached, because one operation may require many edges
+
+    for session in _full_sessions(relation):
+        for older, newer, guarantee, op in _edges(session, relation, monotonic_writes="MW" in guarantees):
             if guarantee not in guarantees:
                 continue
             if newer is None:
-                raise Anomaly(
-                    f"{GUARANTEES[guarantee]}: {by(reader)} returned the initial value after {by(older)}",
-                    older,
-                    reader,
-                )
-            if older is newer and guarantee == "WFR":
-                raise Anomaly(f"{by(older)} was read by the same process before it was issued", older)
+                problem = f"{by(op)} returned the initial value after {by(older)}"
+                raise Anomaly(f"{GUARANTEES[guarantee]}: {problem}", older, op)
+
             if older is not newer:
-                if (guarantee, reader.id) not in reasons:
-                    reasons[guarantee, reader.id] = f"{GUARANTEES[guarantee]}, {by(reader)}"
-                order.add(older, newer, reasons[guarantee, reader.id])
-    order.sorted()
+                if (guarantee, op.id) not in reasons:
+                    reasons[guarantee, op.id] = f"{GUARANTEES[guarantee]}, {by(op)}"
+                order.add(older, newer, reasons[guarantee, op.id])
+            elif guarantee == "WFR":
+                raise Anomaly(f"{by(older)} was read by the same process before it was issued", older)
+    return order
 
 
-def _full_sessions(found: ReadsFrom) -> Iterator[list[Operation]]:
+def _full_sessions(relation: ReadsFrom) -> Iterator[list[Operation]]:
     """Yield the sequences of operations that the guarantees apply to, one per session.
 
-    In `found`, a write without a response is alone in a separate session. The guarantees still relate such a
-    write to the earlier operations of its process, so those operations are prepended to its session.
+    In `relation`, a write without a response is alone in a separate session. The guarantees still relate it
+    to the earlier operations of its process, so those operations are prepended to its session.
     """
-    ends = {op.id: session for session in found.sessions for op in session}
-    for session in found.sessions:
-        before = found.after.get(session[0].id) if session else None
-        if before is None:
+    session_of = {op.id: session for session in relation.sessions for op in session}
+    for session in relation.sessions:
+        previous = relation.previous.get(session[0].id) if session else None
+        if previous is None:
             yield session
         else:
-            earlier = ends[before.id]
-            yield [*earlier[: earlier.index(before) + 1], *session]
+            earlier = session_of[previous.id]
+            yield [*earlier[: earlier.index(previous) + 1], *session]
 
 
-def _edges(session: list[Operation], found: ReadsFrom, chained: bool) -> Iterator[Precedence]:
+def _edges(session: list[Operation], relation: ReadsFrom, *, monotonic_writes: bool) -> Iterator[Precedence]:
     """Yield the edges that the guarantees require between the writes that one session made or read.
 
-    `chained` means that the monotonic writes guarantee already orders the session's writes, so edges that
-    follow by transitivity are omitted.
+    With `monotonic_writes`, the session's writes are already ordered, so edges that follow by transitivity
+    are omitted.
     """
-    wrote: dict[Any, list[Operation]] = {}
-    read: dict[Any, Operation] = {}
+    writes_by_key: dict[Any, list[Operation]] = {}
     last_write: Operation | None = None
-    seen: list[Operation] = []
+    observed_writes: list[Operation] = []
+    last_observed_by_key: dict[Any, Operation] = {}
+
     for op in session:
-        own = wrote.setdefault(canonical(op.key), [])
+        key = canonical(op.key)
+        writes_to_key = writes_by_key.setdefault(key, [])
         if op.f in READS:
-            write = found.writer[op.id]
-            for older in own[-1:] if chained else own:
-                yield older, write, "RYW", op
-            if canonical(op.key) in read:
-                yield read[canonical(op.key)], write, "MR", op
-            if write is not None:
-                read[canonical(op.key)] = write
-                seen.append(write)
+            observed = relation.writer[op.id]
+            for older in writes_to_key:
+                yield older, observed, "RYW", op
+            if key in last_observed_by_key:
+                yield last_observed_by_key[key], observed, "MR", op
+
+            if observed is not None:
+                last_observed_by_key[key] = observed
+                observed_writes.append(observed)
         else:
             if last_write is not None:
                 yield last_write, op, "MW", op
-            for write in seen:
-                yield write, op, "WFR", op
-            seen = [] if chained else seen
+            for older in observed_writes:
+                yield older, op, "WFR", op
+
+            if monotonic_writes:
+                observed_writes.clear()
+                writes_to_key.clear()
             last_write = op
-            own.append(op)
+            writes_to_key.append(op)

@@ -39,13 +39,14 @@ class Staleness:
 
 def staleness(history: Iterable[Operation], *, initial: Any = None) -> list[Staleness]:
     """Return the staleness of every successful read, in order of invocation."""
-    found = reads_from(history, initial)
+    relation = reads_from(history, initial)
     writes: dict[Any, list[Operation]] = {}
-    for op in sorted(found.operations, key=lambda op: op.invoked):
+    for op in sorted(relation.operations, key=lambda op: op.invoked):
         if op.f not in READS:
             writes.setdefault(canonical(op.key), []).append(op)
-    reads = sorted((op for op in found.operations if op.f in READS), key=lambda op: op.invoked)
-    return [_of(op, found.writer[op.id], writes.get(canonical(op.key), [])) for op in reads]
+
+    reads = sorted((op for op in relation.operations if op.f in READS), key=lambda op: op.invoked)
+    return [_measure(op, relation.writer[op.id], writes.get(canonical(op.key), [])) for op in reads]
 
 
 @needs_complete_run
@@ -59,52 +60,64 @@ def check_bounded_staleness(
     """Check that no read was provably stale by more than `versions` versions or `ms` milliseconds."""
     operations = list(history)
     try:
-        measured = staleness(operations, initial=initial)
-        for each in measured:
-            _check(each, versions, ms)
+        measurements = staleness(operations, initial=initial)
+        for measurement in measurements:
+            _check_bounds(measurement, versions, ms)
     except CannotJudge as error:
         return Judgement("unknown", f"cannot check this history: {error}")
-    except Anomaly as broken:
-        return broken.judgement("within the staleness bound", operations)
-    worst = max((each.versions for each in measured), default=0)
-    reads, behind = counted(len(measured), "read"), counted(worst, "version")
+    except Anomaly as anomaly:
+        return anomaly.judgement("within the staleness bound", operations)
+
+    worst = max((measurement.versions for measurement in measurements), default=0)
+    reads = counted(len(measurements), "read")
+    behind = counted(worst, "version")
     return Judgement("ok", f"within the staleness bound: {reads}, at most {behind} behind")
 
 
-def _of(read: Operation, write: Operation | None, writes: list[Operation]) -> Staleness:
-    ended = -1 if write is None else write.returned
-    if ended is None:
-        return Staleness(read, 0, 0.0)
-    newer = []
-    for op in writes[bisect_right(writes, ended, key=lambda op: op.invoked) :]:
-        if op.invoked > read.invoked:
+def _measure(read: Operation, observed: Operation | None, writes: list[Operation]) -> Staleness:
+    """Measure a read that returned the write `observed`, or the initial value if that is None.
+
+    `writes` lists all writes to the key, in order of invocation.
+    """
+    completed_at = -1 if observed is None else observed.returned
+    if completed_at is None:  # no write is certainly newer than a write without a response
+        return Staleness(read, versions=0, ms=0.0)
+
+    first_newer = bisect_right(writes, completed_at, key=lambda op: op.invoked)
+    missed = []
+    for write in writes[first_newer:]:
+        if write.invoked > read.invoked:
             break
-        if op.returned is not None and op.returned < read.invoked:
-            newer.append(op)
-    return Staleness(read, len(newer), _age_ms(read, newer), tuple(newer))
+        if write.returned is not None and write.returned < read.invoked:
+            missed.append(write)
+    return Staleness(read, len(missed), _age_ms(read, missed), tuple(missed))
 
 
-def _age_ms(read: Operation, newer: list[Operation]) -> float | None:
-    times = [op.returned_us for op in newer if op.returned_us is not None]
-    if not newer:
+def _age_ms(read: Operation, missed: list[Operation]) -> float | None:
+    times = [op.returned_us for op in missed if op.returned_us is not None]
+    if not missed:
         return 0.0
     if not times or read.invoked_us is None:
         return None
     return (read.invoked_us - min(times)) / 1000
 
 
-def _check(each: Staleness, versions: int | None, ms: float | None) -> None:
-    if versions is not None and each.versions > versions:
+def _check_bounds(measurement: Staleness, versions: int | None, ms: float | None) -> None:
+    if versions is not None and measurement.versions > versions:
+        behind = counted(measurement.versions, "version")
         raise Anomaly(
-            f"{by(each.read)} was {counted(each.versions, 'version')} behind; the bound is {versions}",
-            *each.newer[-1:],
-            each.read,
+            f"{by(measurement.read)} was {behind} behind; the bound is {versions}",
+            *measurement.newer[-1:],
+            measurement.read,
         )
-    if ms is not None and each.ms is None:
-        raise CannotJudge(f"{by(each.read)} has no timestamps; record the history with time_us")
-    if ms is not None and each.ms is not None and each.ms > ms:
+
+    if ms is None:
+        return
+    if measurement.ms is None:
+        raise CannotJudge(f"{by(measurement.read)} has no timestamps; record the history with time_us")
+    if measurement.ms > ms:
         raise Anomaly(
-            f"{by(each.read)} was stale by {each.ms:g} ms; the bound is {ms:g} ms",
-            *each.newer[:1],
-            each.read,
+            f"{by(measurement.read)} was stale by {measurement.ms:g} ms; the bound is {ms:g} ms",
+            *measurement.newer[:1],
+            measurement.read,
         )

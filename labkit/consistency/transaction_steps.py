@@ -10,16 +10,17 @@ from labkit.consistency.reads_from import CannotJudge
 from labkit.nodes.history import Operation
 
 Steps = Sequence[Sequence[Any]]
+"""Each step is ``("append", key, value)`` or ``("r", key, the list that was read or None)``."""
 
 
 def steps_of(operation: Operation) -> Steps:
     """Return the validated steps of the response, or of the call if the transaction was not acknowledged."""
     name = f"T{operation.id + 1}"
-    steps = operation.result if operation.outcome == "ok" else operation.value
-    for given in (operation.value, steps):
-        if not (isinstance(given, list | tuple) and all(map(_is_step, given))):
+    steps: Steps = operation.result if operation.outcome == "ok" else operation.value
+    for recorded in (operation.value, steps):
+        if not (isinstance(recorded, list | tuple) and all(map(_is_step, recorded))):
             raise CannotJudge(
-                f'{name} has {shortened(given)} instead of steps such as ("append", "x", 1) '
+                f'{name} has {shortened(recorded)} instead of steps such as ("append", "x", 1) '
                 'and ("r", "x", (1, 2))'
             )
     if problem := mismatch(operation.value, steps):
@@ -34,12 +35,13 @@ def mismatch(call: Steps, response: Steps) -> str:
         return (
             f"the number of steps is {len(call)} in the call, but {len(response)} in the response; {advice}"
         )
-    for number, (asked, done) in enumerate(zip(call, response, strict=True), 1):
-        compared = 3 if asked[0] == "append" else 2
-        if tuple(asked[:compared]) != tuple(done[:compared]):
+    for number, (requested, reported) in enumerate(zip(call, response, strict=True), 1):
+        is_append = requested[0] == "append"
+        fields = 3 if is_append else 2  # the third field of a read is known only in the response
+        if tuple(requested[:fields]) != tuple(reported[:fields]):
             return (
-                f"step {number} is {shortened(asked)} in the call, but {shortened(done)} in the response; "
-                f"{advice}"
+                f"step {number} is {shortened(requested)} in the call, but {shortened(reported)} in the "
+                f"response; {advice}"
             )
     return ""
 
@@ -47,4 +49,7 @@ def mismatch(call: Steps, response: Steps) -> str:
 def _is_step(step: Any) -> bool:
     if not (isinstance(step, list | tuple) and len(step) == 3):
         return False
-    return step[0] == "append" or (step[0] == "r" and isinstance(step[2], list | tuple | None))
+    action, _, value = step
+    if action == "append":
+        return True
+    return action == "r" and isinstance(value, list | tuple | None)

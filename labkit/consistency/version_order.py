@@ -21,7 +21,7 @@ from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from labkit.consistency.cycles import Dependency, Way
+from labkit.consistency.cycles import Dependency, EdgePath
 from labkit.consistency.dependency_graph import Graph, components, event_graph, find_cycle, transaction_graph
 
 Appends = dict[int, dict[Any, Any]]
@@ -36,7 +36,8 @@ class Budget:
     """Counts the steps of a check."""
 
     def __init__(self, limit: int) -> None:
-        self.limit, self.spent = limit, 0
+        self.limit = limit
+        self.spent = 0
 
     def spend(self, steps: int) -> None:
         self.spent += steps
@@ -46,7 +47,7 @@ class Budget:
 
 def unavoidable_cycle(
     edges: Sequence[Dependency], unread: Mapping[Any, Mapping[int, Any]], budget: Budget
-) -> tuple[Way, list[Any]]:
+) -> tuple[EdgePath, list[Any]]:
     """Return ((), []) if some order of the `unread` appends satisfies snapshot isolation.
 
     Otherwise return an example of a forbidden cycle, and the keys whose orders were tried. `edges` alone must
@@ -54,39 +55,46 @@ def unavoidable_cycle(
     """
     if all(len(writers) < 2 for writers in unread.values()):
         return (), []
-    component = components(transaction_graph(edges))
-    inside = defaultdict[int, list[Dependency]](list)
+
+    component_of = components(transaction_graph(edges))
+    edges_by_component = defaultdict[int, list[Dependency]](list)
     for edge in edges:
-        if component[edge.before] == component[edge.after]:
-            inside[component[edge.before]].append(edge)
-    appends = defaultdict[int, Appends](dict)
+        if component_of[edge.before] == component_of[edge.after]:
+            edges_by_component[component_of[edge.before]].append(edge)
+
+    appends_by_component = defaultdict[int, Appends](dict)
     for key, writers in unread.items():
         for writer, value in writers.items():
-            if component.get(writer) in inside:
-                appends[component[writer]].setdefault(writer, {})[key] = value
-    for root, contended in appends.items():
-        cycle, keys = _search(inside[root], contended, budget)
+            if component_of.get(writer) in edges_by_component:
+                appends = appends_by_component[component_of[writer]]
+                appends.setdefault(writer, {})[key] = value
+
+    for component, appends in appends_by_component.items():
+        cycle, keys = _search(edges_by_component[component], appends, budget)
         if cycle:
             return cycle, keys
     return (), []
 
 
-def _search(edges: list[Dependency], appends: Appends, budget: Budget) -> tuple[Way, list[Any]]:
+def _search(edges: list[Dependency], appends: Appends, budget: Budget) -> tuple[EdgePath, list[Any]]:
     """Search one component: whenever two writers conflict in `_Schedule`, try both of their orders."""
-    example: Way = ()
-    keys: dict[Any, None] = {}
-    stack: list[Way] = [()]
+    example: EdgePath = ()
+    keys: dict[Any, None] = {}  # an ordered set of the keys whose orders were tried
+    stack: list[EdgePath] = [()]  # each entry holds the ww edges that one branch of the search assumes
     while stack:
         assumed = stack.pop()
         budget.spend(len(edges) + len(assumed))
         graph = event_graph([*edges, *assumed])
+
         # A schedule without locks gets stuck only if the assumed edges have closed a cycle.
-        if assumed and _Schedule(graph, {}, budget).run():
+        if assumed and not _Schedule(graph, {}, budget).run():
             example = example or find_cycle(graph)
             continue
+
         schedule = _Schedule(graph, appends, budget)
-        if not schedule.run():
+        if schedule.run():
             return (), []
+
         key, holder, waiter = schedule.conflict()
         keys[key] = None
         for before, after in ((holder, waiter), (waiter, holder)):
@@ -101,32 +109,40 @@ class _Schedule:
     """
 
     def __init__(self, graph: Graph, appends: Appends, budget: Budget) -> None:
-        self._graph, self._appends, self._budget = graph, appends, budget
-        self._holders: dict[Any, int] = {}
-        self._waiters = defaultdict[Any, list[int]](list)
+        self._graph = graph
+        self._appends = appends
+        self._budget = budget
+        self._holders: dict[Any, int] = {}  # by key: the transaction that holds the lock
+        self._waiters = defaultdict[Any, list[int]](list)  # by key: the start nodes that wait for the lock
+        self._in_degree = Counter(successor for edges in graph.values() for successor, _ in edges)
+        self._ready_starts = [node for node in graph if self._in_degree[node] == 0]
+        self._ready_commits: list[int] = []
 
-    def run(self) -> int:
-        """Schedule as many events as possible, and return the number that remain."""
-        missing = Counter(to for edges in self._graph.values() for to, _ in edges)
-        starts = [node for node in self._graph if not missing[node]]
-        commits: list[int] = []
+    def run(self) -> bool:
+        """Schedule as many starts and commits as possible, and return whether all were scheduled."""
         remaining = len(self._graph)
-        while commits or starts:
-            node = (commits or starts).pop()
-            if node % 2:
+        while self._ready_commits or self._ready_starts:
+            if self._ready_commits:  # commits go first, because they release locks
+                node = self._ready_commits.pop()
                 for key in self._appends.get(node // 2, ()):
                     del self._holders[key]
-                    starts += self._waiters.pop(key, ())
-            elif not self._lock(node // 2):
-                continue
+                    self._ready_starts += self._waiters.pop(key, ())
+            else:
+                node = self._ready_starts.pop()
+                if not self._lock(node // 2):
+                    continue
             remaining -= 1
-            for to, _ in self._graph[node]:
-                missing[to] -= 1
-                if not missing[to]:
-                    (commits if to % 2 else starts).append(to)
-        return remaining
+
+            for successor, _ in self._graph[node]:
+                self._in_degree[successor] -= 1
+                if self._in_degree[successor] == 0:
+                    is_commit = successor % 2 == 1
+                    ready = self._ready_commits if is_commit else self._ready_starts
+                    ready.append(successor)
+        return remaining == 0
 
     def _lock(self, transaction: int) -> bool:
+        """Lock all of the transaction's keys. If one is taken, wait for it instead and return False."""
         keys = self._appends.get(transaction, {})
         self._budget.spend(len(keys))
         for key in keys:
