@@ -96,7 +96,7 @@ class _Shrinking:
     """Shrinks one violation.
 
     `completed` lists the completed operations in order of return. `weakened` maps the id of each write to its
-    weakened form. For a queue, `by_value` maps an operation's id to all the operations on the same value.
+    weakened form. For a queue, `partners` maps an operation's id to all the operations on the same value.
     """
 
     def __init__(self, operations: Sequence[Operation], model: Model, is_violation: ViolationTest) -> None:
