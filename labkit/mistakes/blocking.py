@@ -39,6 +39,8 @@ def forbidden() -> Iterator[None]:
 
 
 def _guarded(function: Callable[..., Any], advice: str, *, in_clusters: bool = False) -> Callable[..., Any]:
+    """Wrap `function` to raise BlockingCall during a check and, with `in_clusters`, in any handler."""
+
     @functools.wraps(function)
     def guard(*arguments: Any) -> Any:
         if _is_forbidden.get() or (in_clusters and running.node is not None):

@@ -3,6 +3,8 @@
 They are name clashes with the kit or the lab, and methods whose bodies never run. A program may work in spite
 of them, so they explain a failure, but never cause one. ``Node.__init_subclass__`` refuses the mistakes that
 cannot work.
+
+"The kit" is labkit, which defines ``Node`` and ``Client``. The *given code* comes with a lab.
 """
 
 from __future__ import annotations
@@ -11,7 +13,7 @@ import ast
 import inspect
 from collections.abc import Iterator, Mapping
 from types import FunctionType, MemberDescriptorType
-from typing import Any
+from typing import Any, NamedTuple
 
 from labkit.mistakes.lint import syntax_tree
 from labkit.nodes.frozen_dataclass import functions_in
@@ -20,45 +22,86 @@ from labkit.nodes.node import Client, Node, why_it_never_runs
 from labkit.nodes.source_files import label_of
 
 ACTIONS = ("send", "broadcast", "set_timer", "cancel_timer", "complete", "fail", "give_up")
+"""The kit's methods that a node calls."""
 QUERIES = ("observe", "facts")
+"""The methods that a node may override, and that the kit calls without arguments."""
+
+_Assignment = ast.Assign | ast.AnnAssign | ast.AugAssign
+
+
+class _MethodMistake(NamedTuple):
+    """A mistake in one method. `line` counts from 1 at the start of the method's source."""
+
+    line: int
+    problem: str
+    advice: str
 
 
 def class_mistakes(namespace: Mapping[str, Any]) -> Iterator[str]:
     """Yield a message for each mistake in the node classes of a loaded program."""
-    values = (value for names in namespaces_of(namespace) for value in names.values())
-    for cls in dict.fromkeys(one for one in values if isinstance(one, type) and issubclass(one, Node)):
-        for name, member in ((name, member) for owner in cls.__mro__ for name, member in vars(owner).items()):
-            for function in (one for one in functions_in(member) if is_learners(one.__globals__)):
-                tree, first = syntax_tree(function.__code__)
-                for line, what, advice in _in_method(cls, name, function, tree):
-                    place = f"{label_of(function.__code__.co_filename)}, line {first + line - 1}"
-                    yield f"{cls.__name__}.{name} {what} ({place}). {advice}"
+    for cls in _node_classes(namespace):
+        for name, function in _learners_methods(cls):
+            tree, first_line = syntax_tree(function.__code__)
+            for mistake in _in_method(cls, name, function, tree):
+                file = label_of(function.__code__.co_filename)
+                line = first_line + mistake.line - 1
+                yield f"{cls.__name__}.{name} {mistake.problem} ({file}, line {line}). {mistake.advice}"
 
 
-def _in_method(
-    cls: type, name: str, function: FunctionType, tree: ast.Module
-) -> Iterator[tuple[int, str, str]]:
-    """Yield (line in `tree`, problem, advice) for one method."""
-    if not tree.body:
+def _node_classes(namespace: Mapping[str, Any]) -> list[type[Node]]:
+    """Return the distinct node classes in all modules of a program."""
+    classes = []
+    for module_globals in namespaces_of(namespace):
+        for value in module_globals.values():
+            if isinstance(value, type) and issubclass(value, Node) and value not in classes:
+                classes.append(value)
+    return classes
+
+
+def _learners_methods(cls: type) -> Iterator[tuple[str, FunctionType]]:
+    """Yield (name, function) for each method of `cls` and its bases that the learner wrote."""
+    for owner in cls.__mro__:
+        for name, member in vars(owner).items():
+            for function in functions_in(member):
+                if is_learners(function.__globals__):
+                    yield name, function
+
+
+def _in_method(cls: type, name: str, function: FunctionType, tree: ast.Module) -> Iterator[_MethodMistake]:
+    if not tree.body:  # the source is unavailable
         return
     if inspect.iscoroutinefunction(function) and "asyncio" not in function.__globals__:
-        yield 1, "is async, so its body never runs", "Remove async and await."
+        yield _MethodMistake(1, "is async, so its body never runs", "Remove async and await.")
     if _replaces_kit_method(cls, name, function, tree):
-        yield 1, f"replaces the kit's method {name}", "Give your method another name."
+        yield _MethodMistake(1, f"replaces the kit's method {name}", "Give your method another name.")
+
+    is_handler = name.startswith("on_")  # nothing uses the value that a handler returns
     for node in ast.walk(tree):
-        if isinstance(node, ast.Expr) or (isinstance(node, ast.Return) and name.startswith("on_")):
-            called = _called(cls, function, node.value)
-            if reason := why_it_never_runs(called):
-                what = f"calls {called.__name__}, which {reason[0]}, so its body never runs"
-                yield node.lineno, what, reason[1]
-        elif isinstance(node, ast.Assign | ast.AnnAssign | ast.AugAssign):
-            for attribute in _assigned(node):
-                if owner := _overwritten(cls, attribute, node):
-                    what = f"overwrites self.{attribute}, which belongs to {owner}"
-                    yield node.lineno, what, "Give your attribute another name."
+        if isinstance(node, ast.Expr) or (isinstance(node, ast.Return) and is_handler):
+            yield from _in_unused_result(cls, function, node)
+        elif isinstance(node, _Assignment):
+            yield from _in_assignment(cls, node)
 
 
-def _called(cls: type, caller: FunctionType, call: ast.expr | None) -> Any:
+def _in_unused_result(
+    cls: type, caller: FunctionType, statement: ast.Expr | ast.Return
+) -> Iterator[_MethodMistake]:
+    """Report a call that only creates a coroutine or a generator, which is then discarded."""
+    callee = _callee(cls, caller, statement.value)
+    if explanation := why_it_never_runs(callee):
+        reason, advice = explanation
+        problem = f"calls {callee.__name__}, which {reason}, so its body never runs"
+        yield _MethodMistake(statement.lineno, problem, advice)
+
+
+def _in_assignment(cls: type, statement: _Assignment) -> Iterator[_MethodMistake]:
+    for attribute in _assigned_attributes(statement):
+        if owner := _owner_if_clash(cls, attribute, statement):
+            problem = f"overwrites self.{attribute}, which belongs to {owner}"
+            yield _MethodMistake(statement.lineno, problem, "Give your attribute another name.")
+
+
+def _callee(cls: type, caller: FunctionType, call: ast.expr | None) -> Any:
     """Return the method or global function that an expression calls, or None."""
     match call:
         case ast.Call(func=ast.Attribute(value=ast.Name(id="self"), attr=name)):
@@ -70,14 +113,24 @@ def _called(cls: type, caller: FunctionType, call: ast.expr | None) -> Any:
 
 def _replaces_kit_method(cls: type, name: str, function: FunctionType, tree: ast.Module) -> bool:
     """Whether a method has the name of one of the kit's, but neither extends nor reimplements it."""
-    if not hasattr(Client if issubclass(cls, Client) else Node, name) or _is_exercise(tree):
+    kit_class = Client if issubclass(cls, Client) else Node
+    if not hasattr(kit_class, name) or _is_exercise(tree):
         return False
     if name in QUERIES:
-        return function.__code__.co_argcount - len(function.__defaults__ or ()) > 1
-    uses = [ast.unparse(one.value) for one in ast.walk(tree) if getattr(one, "attr", "") == name]  # type: ignore[attr-defined]
+        required_arguments = function.__code__.co_argcount - len(function.__defaults__ or ())
+        return required_arguments > 1  # more than self
+
+    # A method that extends the kit's calls it on something other than self, as in ``super().send(...)``.
+    receivers = _receivers(tree, name)
     if name == "broadcast":  # a loop over self.send is a complete implementation
-        return bool(uses) and set(uses) == {"self"}
-    return name in ACTIONS and set(uses) <= {"self"}
+        return receivers == {"self"}
+    return name in ACTIONS and receivers <= {"self"}
+
+
+def _receivers(tree: ast.Module, name: str) -> set[str]:
+    """Return the source text of each ``x`` for which `tree` contains ``x.name``."""
+    attributes = (node for node in ast.walk(tree) if isinstance(node, ast.Attribute))
+    return {ast.unparse(attribute.value) for attribute in attributes if attribute.attr == name}
 
 
 def _is_exercise(tree: ast.Module) -> bool:
@@ -86,7 +139,7 @@ def _is_exercise(tree: ast.Module) -> bool:
     return any(ast.unparse(decorator).startswith("exercise(") for decorator in decorators)
 
 
-def _assigned(statement: ast.stmt) -> Iterator[str]:
+def _assigned_attributes(statement: ast.stmt) -> Iterator[str]:
     """Yield the names of the attributes of ``self`` that a statement assigns."""
     for node in ast.walk(statement):
         match node:
@@ -94,18 +147,26 @@ def _assigned(statement: ast.stmt) -> Iterator[str]:
                 yield node.attr
 
 
-def _overwritten(cls: type, name: str, statement: ast.Assign | ast.AnnAssign | ast.AugAssign) -> str:
+def _owner_if_clash(cls: type, name: str, statement: _Assignment) -> str:
     """Return who defines the attribute `name` if assigning to it is a clash, or else ""."""
     member = inspect.getattr_static(cls, name, None)
-    value = ast.unparse(statement.value) if statement.value else f"self.{name}"
-    if isinstance(member, MemberDescriptorType) and member.__objclass__ is Node:
-        keeps_meaning = {
-            "peers": "self.peers" in value and "self.id]" not in value,
-            "random": "Random(" in value,
-        }
-        return "" if keeps_meaning.get(name) else "the kit"
-    is_fixed = isinstance(member, FunctionType) or (isinstance(member, property) and member.fset is None)
-    definition = next(functions_in(member), None) if is_fixed else None
+    is_slot_of_node = isinstance(member, MemberDescriptorType) and member.__objclass__ is Node
+    if is_slot_of_node:
+        return "" if _keeps_meaning(name, statement) else "the kit"
+
+    is_read_only_property = isinstance(member, property) and member.fset is None
+    if not (isinstance(member, FunctionType) or is_read_only_property):
+        return ""
+    definition = next(functions_in(member), None)
     if definition is None or is_learners(definition.__globals__):
         return ""
     return "the kit" if hasattr(Client, name) else "the given code"
+
+
+def _keeps_meaning(name: str, statement: _Assignment) -> bool:
+    """Whether assigning an attribute of ``Node`` is harmless, as ``self.peers = list(self.peers)`` is."""
+    value = ast.unparse(statement.value) if statement.value else f"self.{name}"
+    if name == "peers":
+        adds_own_id = "self.id]" in value
+        return "self.peers" in value and not adds_own_id
+    return name == "random" and "Random(" in value

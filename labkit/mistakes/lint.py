@@ -22,6 +22,7 @@ from typing import Any
 
 from labkit.nodes.namespaces import file_of, namespaces_of
 
+# What to use instead of randomness, of the wall clock, and of concurrency or networking.
 DICE = "a timer range, or self.random"
 CLOCK = "timers, or self.now_ms"
 ELSEWHERE = "messages and timers; the runtime does the rest"
@@ -32,14 +33,17 @@ MODULES = {
     "multiprocessing": ELSEWHERE, "subprocess": ELSEWHERE, "socket": ELSEWHERE,
     "os": "self.storage", "pathlib": "self.storage", "io": "self.storage", "tempfile": "self.storage",
 }  # fmt: skip
+"""The modules that a node must not use, each with its alternative."""
 BUILTINS = {
     "id": "an explicit identifier: id() differs between processes",
     "hash": "hashlib: hash() differs between processes",
     "open": "self.storage",
     "input": "a message",
 }
+"""The built-in functions that a node must not call, each with its alternative."""
 MUTABLE = (list, dict, set, bytearray)
 CHANGING = {"append", "extend", "insert", "add", "update", "setdefault", "pop", "remove", "discard", "clear"}
+"""The methods that modify a collection in place."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,13 +69,17 @@ class Finding:
 
 def findings_in(cls: type) -> list[Finding]:
     """Lint the methods of `cls` and the functions that they call by name."""
-    found = [*_shared_attributes(cls)]
+    findings = [*_shared_attributes(cls)]
     seen: set[types.CodeType] = set()
     for owner in cls.__mro__:
-        if owner.__module__.partition(".")[0] not in ("labkit", "builtins") or _is_learners(owner):
-            for name, function in _functions(owner):
-                found += _in_code(f"{cls.__name__}.{name}", function.__code__, function.__globals__, seen)
-    return found
+        if _top_package(owner.__module__) not in ("labkit", "builtins") or _is_learners(owner):
+            for name, function in _methods(owner):
+                findings += _in_code(f"{cls.__name__}.{name}", function.__code__, function.__globals__, seen)
+    return findings
+
+
+def _top_package(module: str) -> str:
+    return module.partition(".")[0]
 
 
 def _is_learners(owner: type) -> bool:
@@ -79,7 +87,8 @@ def _is_learners(owner: type) -> bool:
     return owner.__module__.startswith("labkit_")
 
 
-def _functions(owner: type) -> Iterator[tuple[str, types.FunctionType]]:
+def _methods(owner: type) -> Iterator[tuple[str, types.FunctionType]]:
+    """Yield (name, function) for a class's own methods, including property getters and static methods."""
     for name, value in vars(owner).items():
         function = getattr(value, "fget", None) or getattr(value, "__func__", value)
         if isinstance(function, types.FunctionType):
@@ -90,22 +99,25 @@ def _shared_attributes(cls: type) -> Iterator[Finding]:
     """Find mutable class attributes that a method modifies. Read-only tables are fine."""
     shared = {name: value for name, value in vars(cls).items() if isinstance(value, MUTABLE)}
     file = file_of(getattr(sys.modules.get(cls.__module__), "__dict__", {}))
-    for name, line in _changes(cls) if shared else ():
+    if not shared:
+        return
+    for name, line in _in_place_updates(cls):
         if name in shared:
-            what = f"is one {type(shared.pop(name)).__name__} that all nodes would share"
-            yield Finding(f"{cls.__name__}.{name}", line, what, f"self.{name} = ... in on_start", file)
+            collection = shared.pop(name)  # each attribute is reported once
+            problem = f"is one {type(collection).__name__} that all nodes would share"
+            yield Finding(f"{cls.__name__}.{name}", line, problem, f"self.{name} = ... in on_start", file)
 
 
-def _changes(cls: type) -> Iterator[tuple[str, int]]:
+def _in_place_updates(cls: type) -> Iterator[tuple[str, int]]:
     """Yield (attribute, line) for in-place updates such as ``self.log.append(x)`` or ``self.log[1] = x``."""
-    for _, function in _functions(cls):
-        tree, first = syntax_tree(function.__code__)
+    for _, function in _methods(cls):
+        tree, first_line = syntax_tree(function.__code__)
         for node in ast.walk(tree):
             by_call = isinstance(node, ast.Attribute) and node.attr in CHANGING
             by_index = isinstance(node, ast.Subscript) and not isinstance(node.ctx, ast.Load)
             target = getattr(node, "value", None) if by_call or by_index else None
             if isinstance(target, ast.Attribute):
-                yield target.attr, first + target.lineno - 1
+                yield target.attr, first_line + target.lineno - 1
 
 
 def advice_on(function: types.FunctionType) -> list[Finding]:
@@ -120,6 +132,7 @@ def advice_on(function: types.FunctionType) -> list[Finding]:
 def _in_code(
     where: str, code: types.CodeType, scope: dict[str, Any], seen: set[types.CodeType]
 ) -> Iterator[Finding]:
+    """Lint a function's bytecode, unless it is in `seen`. `where` names it, and `scope` holds its globals."""
     if code in seen:
         return
     seen.add(code)
@@ -130,41 +143,61 @@ def _in_code(
 def _in_instructions(
     where: str, code: types.CodeType, scope: dict[str, Any], seen: set[types.CodeType]
 ) -> Iterator[Finding]:
-    value = None  # the global that the previous instruction read
+    previous_global = None  # the value of the global that the previous instruction read, if it read one
     for instruction in dis.get_instructions(code):
-        line = instruction.positions.lineno if instruction.positions else None
-        name, is_read = instruction.argval, instruction.opname in ("LOAD_GLOBAL", "LOAD_NAME")
+        line = _line_of(instruction)
+        name = instruction.argval
+        reads_global = instruction.opname in ("LOAD_GLOBAL", "LOAD_NAME")
         if instruction.opname == "STORE_GLOBAL":
-            yield Finding(where, line or 0, f"changes the global {name!r}, which all nodes share", "self")
-        elif instruction.opname == "IMPORT_NAME" and name.partition(".")[0] in MODULES:
-            yield Finding(where, line or 0, f"imports {name}", MODULES[name.partition(".")[0]])
-        elif is_read:
-            yield from _in_global(where, name, line or 0, scope, seen)
-        elif isinstance(value, types.ModuleType) and file_of(vars(value)) and name in vars(value):
-            yield from _in_global(where, name, line or 0, vars(value), seen)  # as in ``log.trim()``
-        value = scope.get(name) if is_read else None
+            yield Finding(where, line, f"changes the global {name!r}, which all nodes share", "self")
+        elif instruction.opname == "IMPORT_NAME" and _top_package(name) in MODULES:
+            yield Finding(where, line, f"imports {name}", MODULES[_top_package(name)])
+        elif reads_global:
+            yield from _in_global(where, name, line, scope, seen)
+        elif _is_program_module_with(previous_global, name):  # as in ``log.trim()``
+            yield from _in_global(where, name, line, vars(previous_global), seen)
+        previous_global = scope.get(name) if reads_global else None
+
     for constant in code.co_consts:
-        if isinstance(constant, types.CodeType):
+        if isinstance(constant, types.CodeType):  # a nested function, lambda or comprehension
             yield from _in_code(where, constant, scope, seen)
+
+
+def _line_of(instruction: dis.Instruction) -> int:
+    """Return the instruction's line number, or 0 if it has none."""
+    if instruction.positions is None:
+        return 0
+    return instruction.positions.lineno or 0
+
+
+def _is_program_module_with(value: object, name: str) -> bool:
+    """Whether `value` is one of the learner's modules, and defines `name`."""
+    return isinstance(value, types.ModuleType) and bool(file_of(vars(value))) and name in vars(value)
 
 
 def _in_global(
     where: str, name: str, line: int, scope: dict[str, Any], seen: set[types.CodeType]
 ) -> Iterator[Finding]:
+    """Lint one use of a global or built-in name. If it is a function of the program, lint that function."""
     if name not in scope:
         if name in BUILTINS and hasattr(builtins, name):
             yield Finding(where, line, f"calls {name}()", BUILTINS[name])
         return
     value = scope[name]
-    module = value.__name__ if isinstance(value, types.ModuleType) else _origin(value)
-    instead = MODULES.get(module.partition(".")[0])
+    module = value.__name__ if isinstance(value, types.ModuleType) else _defining_module(value)
+    instead = MODULES.get(_top_package(module))
     if instead is not None:
-        yield Finding(where, line, f"uses {name}" + ("" if name == module else f" of {module}"), instead)
-    elif isinstance(value, types.FunctionType) and any(value.__globals__ is s for s in namespaces_of(scope)):
+        problem = f"uses {name}" if name == module else f"uses {name} of {module}"
+        yield Finding(where, line, problem, instead)
+    elif isinstance(value, types.FunctionType) and _is_in_same_program(value, scope):
         yield from _in_code(f"{where}, through {name},", value.__code__, value.__globals__, seen)
 
 
-def _origin(value: Any) -> str:
+def _is_in_same_program(function: types.FunctionType, scope: dict[str, Any]) -> bool:
+    return any(function.__globals__ is module_globals for module_globals in namespaces_of(scope))
+
+
+def _defining_module(value: Any) -> str:
     """Return the name of the module that defines a function, method or class.
 
     A bound method is attributed to the module of its instance's class, such as "random" for a random.Random.
@@ -172,7 +205,9 @@ def _origin(value: Any) -> str:
     bound = getattr(value, "__self__", None)
     if bound is not None and not isinstance(bound, types.ModuleType):
         return type(bound).__module__
-    return getattr(value, "__module__", None) or "" if callable(value) else ""
+    if not callable(value):
+        return ""
+    return getattr(value, "__module__", None) or ""
 
 
 def syntax_tree(code: types.CodeType) -> tuple[ast.Module, int]:
@@ -183,16 +218,17 @@ def syntax_tree(code: types.CodeType) -> tuple[ast.Module, int]:
     # inspect.getsourcelines would search all loaded modules for the file of a notebook's cell.
     lines = linecache.getlines(code.co_filename)[code.co_firstlineno - 1 :]
     try:
-        return ast.parse(textwrap.dedent("".join(inspect.getblock(lines)))), code.co_firstlineno
+        source = textwrap.dedent("".join(inspect.getblock(lines)))
+        return ast.parse(source), code.co_firstlineno
     except (SyntaxError, tokenize.TokenError):
         return ast.Module([], []), 0
 
 
 def _set_loops(where: str, function: types.FunctionType) -> Iterator[Finding]:
-    tree, first = syntax_tree(function.__code__)
+    tree, first_line = syntax_tree(function.__code__)
     for node in ast.walk(tree):
         if isinstance(node, ast.For | ast.comprehension) and _is_set(node.iter):
-            line = first + node.iter.lineno - 1
+            line = first_line + node.iter.lineno - 1
             yield Finding(where, line, "loops over a set, whose order is not fixed", "sorted(...)")
 
 

@@ -18,7 +18,11 @@ from labkit.nodes import running
 from labkit.nodes.namespaces import is_learners
 from labkit.nodes.source_files import label_of
 
-CLOCK, RANDOM, OTHER = "clock", "random", "other"
+# The kinds of nondeterminism.
+CLOCK = "clock"
+RANDOM = "random"
+OTHER = "other"
+
 _MESSAGES = {
     CLOCK: "{function} reads the wall clock with {call}() ({place}). Simulated time is unrelated to that "
     "clock, so results can differ between runs and machines. Use self.now_ms, or a timer.",
@@ -37,9 +41,9 @@ def watched_call(function: Callable[..., Any], name: str, kind: str) -> Callable
     """Wrap `function`, which is called `name`, so that its use by a handler is recorded."""
 
     @wraps(function)
-    def call(*given: Any, **named: Any) -> Any:
+    def call(*args: Any, **kwargs: Any) -> Any:
         note(name, kind)
-        return function(*given, **named)
+        return function(*args, **kwargs)
 
     call.__module__ = name.partition(".")[0]
     return call
@@ -60,11 +64,19 @@ def note(call: str, kind: str) -> None:
 @lru_cache(maxsize=64)
 def _output_lines(code: CodeType) -> frozenset[int]:
     """Return the numbers of the lines of a function's statements that print or log."""
-    tree, first = syntax_tree(code)
-    calls = (one.value for one in ast.walk(tree) if isinstance(one, ast.Expr))
-    return frozenset(
-        first + line - 1
-        for call in calls
-        if isinstance(call, ast.Call) and ast.unparse(call.func).rpartition(".")[2] in _OUTPUT_CALLS
-        for line in range(call.lineno, (call.end_lineno or call.lineno) + 1)
-    )
+    tree, first_line = syntax_tree(code)
+    offset = first_line - 1
+    lines: set[int] = set()
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Expr) and _is_output_call(node.value):
+            call = node.value
+            last_line = call.end_lineno or call.lineno
+            lines.update(range(offset + call.lineno, offset + last_line + 1))
+    return frozenset(lines)
+
+
+def _is_output_call(expression: ast.expr) -> bool:
+    if not isinstance(expression, ast.Call):
+        return False
+    _, _, function_name = ast.unparse(expression.func).rpartition(".")
+    return function_name in _OUTPUT_CALLS

@@ -1,4 +1,7 @@
-"""Comparable snapshots of arbitrary objects, for detecting that something has modified them."""
+"""Comparable snapshots of arbitrary objects, for detecting that something has modified them.
+
+``judging.shared`` uses them to find the globals that a learner's program changes during a check.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ from typing import Any
 from labkit.nodes.plain import is_message
 
 SCALARS = frozenset({type(None), bool, int, float, complex, str, bytes})
-_BOUND = (MethodType, BuiltinMethodType, MethodWrapperType)
+_BOUND_METHODS = (MethodType, BuiltinMethodType, MethodWrapperType)
 _WRAPPERS = (MappingProxyType, CellType, partial, enumerate, filter, map, zip)
 _DATA_MODULES = frozenset({"_thread", "argparse", "collections", "queue", "types", "weakref"})
 """The standard modules whose objects keep a program's data in their attributes."""
@@ -30,25 +33,26 @@ def snapshot(value: Any) -> list[Any]:
 
     Classes, functions, loggers and the objects of other libraries are only compared by identity.
     """
-    found: list[Any] = []
-    waiting, seen = [value], set[int]()
-    while waiting:
-        one = waiting.pop()
-        if type(one) in SCALARS or is_message(one) or isinstance(one, Enum):
-            found.append(one)
-        elif id(one) not in seen:
-            seen.add(id(one))
-            own, parts = _contents(one)
+    entries: list[Any] = []
+    stack = [value]
+    visited_ids = set[int]()
+    while stack:
+        current = stack.pop()
+        if type(current) in SCALARS or is_message(current) or isinstance(current, Enum):
+            entries.append(current)
+        elif id(current) not in visited_ids:
+            visited_ids.add(id(current))
+            own_state, parts = _contents(current)
             if SCALARS.issuperset(map(type, parts)):
-                found.append((id(one), own, parts))
+                entries.append((id(current), own_state, parts))
             else:
-                found.append((id(one), own, len(parts)))
-                waiting += parts
-    return found
+                entries.append((id(current), own_state, len(parts)))
+                stack += parts
+    return entries
 
 
 def _contents(value: Any) -> tuple[Any, list[Any]]:
-    """Return an object's own state, and the objects that it holds."""
+    """Return an object's own state, such as an iterator's position, and the objects that it holds."""
     kind = type(value)
     if isinstance(value, dict):
         return None, [*dict.keys(value), *dict.values(value), *_attributes(value)]
@@ -56,11 +60,14 @@ def _contents(value: Any) -> tuple[Any, list[Any]]:
         return None, [*value, *_attributes(value)]
     if kind is GeneratorType:
         frame = value.gi_frame
-        return (frame.f_lasti, list(frame.f_locals.values())) if frame else (None, [])
-    if kind in _BOUND:
+        if frame is None:  # the generator has finished
+            return None, []
+        return frame.f_lasti, list(frame.f_locals.values())
+    if kind in _BOUND_METHODS:
         return None, [value.__self__]
     if kind in _WRAPPERS or kind.__module__ == "itertools":
-        return repr(value) if kind is count else None, gc.get_referents(value)
+        position = repr(value) if kind is count else None  # only its repr reveals a counter's position
+        return position, gc.get_referents(value)
     if kind.__module__ == "builtins" and hasattr(kind, "__length_hint__"):  # an iterator
         with suppress(OverflowError):
             return operator.length_hint(value), []
@@ -70,19 +77,27 @@ def _contents(value: Any) -> tuple[Any, list[Any]]:
 def _attributes(value: Any) -> list[Any]:
     """Return the names and values of the attributes of an object that may hold a program's data."""
     kind = type(value)
-    if not (is_in_program(kind) or kind.__module__ in _DATA_MODULES) or is_logging(value):
+    may_hold_data = is_in_program(kind) or kind.__module__ in _DATA_MODULES
+    if not may_hold_data or is_logging(value) or isinstance(value, type):
         return []
-    if isinstance(value, type):
-        return []
-    with suppress(Exception):
-        state: Any = object.__getstate__(value) if hasattr(kind, "__slots__") else vars(value)
-        tables = filter(None, state if isinstance(state, tuple) else [state])
-        pairs = (pair for table in tables for pair in table.items() if not _is_cached(kind, pair[0]))
-        return [part for pair in pairs for part in pair]
+    with suppress(Exception):  # reading a learner's object may raise anything
+        names_and_values = []
+        for table in _attribute_tables(value):
+            for name, attribute in table.items():
+                if not _is_cached_property(kind, name):
+                    names_and_values += [name, attribute]
+        return names_and_values
     return []
 
 
-def _is_cached(kind: type, name: str) -> bool:
+def _attribute_tables(value: Any) -> list[dict[str, Any]]:
+    """Return an object's ``__dict__`` and a dict of its slots, except those that are missing or empty."""
+    state: Any = object.__getstate__(value) if hasattr(type(value), "__slots__") else vars(value)
+    tables = state if isinstance(state, tuple) else [state]
+    return [table for table in tables if table]
+
+
+def _is_cached_property(kind: type, name: str) -> bool:
     return type(getattr(kind, name, None)).__name__ == "cached_property"
 
 
@@ -94,8 +109,8 @@ class References:
 
     def __init__(self, objects: Iterable[Any], collections: Iterable[Iterable[Any]]) -> None:
         separator = (object(),)  # without it, an item could move to the next object unnoticed
-        self._objects = [part for one in objects for part in (one, separator)]
-        self._collections = [part for one in collections for part in (one, separator)]
+        self._objects = _each_followed_by(separator, objects)
+        self._collections = _each_followed_by(separator, collections)
         self._before = self._current()
 
     def are_unchanged(self) -> bool:
@@ -105,6 +120,13 @@ class References:
 
     def _current(self) -> list[Any]:
         return [*gc.get_referents(*self._objects), *chain.from_iterable(self._collections)]
+
+
+def _each_followed_by(separator: object, items: Iterable[Any]) -> list[Any]:
+    separated = []
+    for item in items:
+        separated += [item, separator]
+    return separated
 
 
 def is_in_program(thing: Any) -> bool:
@@ -124,18 +146,20 @@ class CachedFunction:
 
     def __init__(self, function: Callable[..., Any]) -> None:
         update_wrapper(self, function)
-        self.results: list[tuple[Any, list[Any]]] = []
+        self.results: list[tuple[Any, list[Any]]] = []  # each result with its snapshot
 
-    def __call__(self, /, *given: Any, **named: Any) -> Any:
-        result = self.__wrapped__(*given, **named)
+    def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
+        result = self.__wrapped__(*args, **kwargs)
         if type(result) not in SCALARS and len(self.results) < RESULTS_MAX:
             # The result for an object, such as a node, is not shared unless that object is.
-            owners = (type(one) for one in given if not (is_message(one) or isinstance(one, Enum)))
-            if not any(map(is_in_program, owners)):
+            owner_types = (type(arg) for arg in args if not (is_message(arg) or isinstance(arg, Enum)))
+            if not any(map(is_in_program, owner_types)):
                 self.results.append((result, snapshot(result)))
         return result
 
     def take_modified(self) -> bool:
         """Whether a result has been modified since it was cached, or since the last call of this method."""
-        before, self.results[:] = self.results[:], [(one, snapshot(one)) for one, _ in self.results]
-        return any(old[1] != new[1] for old, new in zip(before, self.results, strict=True))
+        old_snapshots = [old_snapshot for _, old_snapshot in self.results]
+        self.results[:] = [(result, snapshot(result)) for result, _ in self.results]
+        new_snapshots = [new_snapshot for _, new_snapshot in self.results]
+        return old_snapshots != new_snapshots
