@@ -24,26 +24,39 @@ def dataset(name: str) -> Any:
 
 def dataset_path(name: str) -> Path:
     """Verify a data set's checksum, and return the path of its CSV file."""
-    folders = [root / "datasets" / name for root in (course_root(), installed_course())]
-    folder = next(filter(Path.is_dir, folders), folders[-1])  # a team's repository may have only labs/
-    if not re.fullmatch(r"\w+", name) or not folder.is_dir():
-        have = ", ".join(sorted(p.parent.name for p in folder.parent.glob("*/README.md"))) or "none"
-        raise CourseError(f"there is no dataset {name!r}; available datasets: {have}")
-    path = folder / f"{name}.csv"
-    found = re.search(r"SHA-256 \| `([0-9a-f]{64})`", (folder / "README.md").read_text(encoding="utf-8"))
-    if found is None:
+    folder = _folder_of(name)
+    readme = (folder / "README.md").read_text(encoding="utf-8")
+    checksum_row = re.search(r"SHA-256 \| `(?P<checksum>[0-9a-f]{64})`", readme)
+    if checksum_row is None:
         raise CourseError(
             f"the README of dataset {name!r} has no SHA-256 line; restore datasets/{name}/README.md"
         )
-    content = path.read_bytes()  # Git for Windows may have converted its line endings
-    if found[1] not in (
-        hashlib.sha256(text).hexdigest() for text in (content, content.replace(b"\r\n", b"\n"))
-    ):
+
+    path = folder / f"{name}.csv"
+    if not _has_checksum(path, checksum_row["checksum"]):
         raise CourseError(
             f"{path.name} does not match the checksum in its README; delete it and run labkit lab "
             f"(in a clone: git checkout datasets/{name})"
         )
     return path
+
+
+def _folder_of(name: str) -> Path:
+    """Find a data set in the learner's copy of the course, or else in the installed one."""
+    local_folder = course_root() / "datasets" / name  # a team's repository may have only labs/
+    installed_folder = installed_course() / "datasets" / name
+    folder = local_folder if local_folder.is_dir() else installed_folder
+    if not re.fullmatch(r"\w+", name) or not folder.is_dir():
+        names = sorted(readme.parent.name for readme in folder.parent.glob("*/README.md"))
+        available = ", ".join(names) or "none"
+        raise CourseError(f"there is no dataset {name!r}; available datasets: {available}")
+    return folder
+
+
+def _has_checksum(path: Path, checksum: str) -> bool:
+    content = path.read_bytes()
+    with_unix_newlines = content.replace(b"\r\n", b"\n")  # Git for Windows may have converted them
+    return any(hashlib.sha256(data).hexdigest() == checksum for data in (content, with_unix_newlines))
 
 
 def one_way_ms(places: Mapping[str, str]) -> dict[tuple[str, str], float]:
@@ -54,13 +67,14 @@ def one_way_ms(places: Mapping[str, str]) -> dict[tuple[str, str], float]:
     """
     with dataset_path("region_round_trips").open(encoding="utf-8", newline="") as file:
         rows = list(csv.DictReader(file))
-    trips = {(row["source"], row["destination"]): int(row["round_trip_ms"]) for row in rows}
-    unknown = sorted(set(places.values()) - {region for region, _ in trips})
+    round_trips_ms = {(row["source"], row["destination"]): int(row["round_trip_ms"]) for row in rows}
+    unknown = sorted(set(places.values()) - {region for region, _ in round_trips_ms})
     if unknown:
         raise CourseError(f"unknown region {unknown[0]!r}; see datasets/region_round_trips/README.md")
-    return {
-        (one, other): trips[here, there] / 2
-        for one, here in places.items()
-        for other, there in places.items()
-        if here != there
-    }
+
+    delays_ms = {}
+    for source, source_region in places.items():
+        for destination, destination_region in places.items():
+            if source_region != destination_region:
+                delays_ms[source, destination] = round_trips_ms[source_region, destination_region] / 2
+    return delays_ms

@@ -31,30 +31,30 @@ async def tour(launcher: str = "either", say: Callable[[str], Any] = print) -> N
 async def _run_cluster(program: Bundle, launcher: str, say: Callable[[str], Any]) -> None:
     system = System.of(5, "Crew")
     with Cluster(program, system, launcher=launcher, link=Link(delay_ms=(2, 12))) as cluster:
-        await _until(cluster, "n1", system.node_ids)
-        say(_captains(cluster))
+        await _until_all_follow(cluster, "n1", system.node_ids)
+        say(_who_follows_whom(cluster))
         say("\nWe kill n1's process.")
         cluster.crash("n1")
-        await _until(cluster, "n2", ("n2", "n3", "n4", "n5"))
-        say(_captains(cluster))
+        await _until_all_follow(cluster, "n2", ("n2", "n3", "n4", "n5"))
+        say(_who_follows_whom(cluster))
         say("\nn1 restarts in a new process.")
         cluster.restart("n1")
-        await _until(cluster, "n1", system.node_ids)
-        say(_captains(cluster))
+        await _until_all_follow(cluster, "n1", system.node_ids)
+        say(_who_follows_whom(cluster))
         say("\nWe partition the network: n1 n2 | n3 n4 n5.")
         cluster.partition(("n1", "n2"), ("n3", "n4", "n5"))
-        await _until(cluster, "n3", ("n3", "n4", "n5"))
-        say(_captains(cluster))
+        await _until_all_follow(cluster, "n3", ("n3", "n4", "n5"))
+        say(_who_follows_whom(cluster))
     say("\nNow there are two leaders: split brain. A check finds a short counterexample in the simulator:\n")
 
 
-async def _until(cluster: Cluster, captain: str, ids: tuple[str, ...]) -> None:
-    await cluster.until(lambda: all(cluster.observe(id).get("captain") == captain for id in ids))
+async def _until_all_follow(cluster: Cluster, captain: str, ids: tuple[str, ...]) -> None:
+    await cluster.until(lambda: all(cluster.observe(node_id).get("captain") == captain for node_id in ids))
 
 
-def _captains(cluster: Cluster) -> str:
-    up = [id for id in cluster.system.node_ids if cluster.is_up(id)]
-    return ", ".join(f"{id} follows {cluster.observe(id)['captain']}" for id in up)
+def _who_follows_whom(cluster: Cluster) -> str:
+    up = [node_id for node_id in cluster.system.node_ids if cluster.is_up(node_id)]
+    return ", ".join(f"{node_id} follows {cluster.observe(node_id)['captain']}" for node_id in up)
 
 
 def main(launcher: str = "either") -> int:

@@ -28,15 +28,17 @@ def reveal_from(key: str, demo: Callable[[], Outcome]) -> Any:
         return reveal(key, *demo())
     except Unwritten as missing:
         stops.report(str(missing))
-        return print(f"No result yet: {missing}")
+        print(f"No result yet: {missing}")
+        return None
 
 
 def scripted(nodes: tuple[str, ...], messages: list[tuple[int, str, str, Any]]) -> Trace:
     """Build a trace from (send time in ms, sender, receiver, message) tuples, with a latency of 5 ms."""
     rows: list[Row] = []
-    for number, (at_ms, sender, receiver, sent) in enumerate(messages, 1):
-        rows.append((at_ms * 1000, "send", sender, receiver, sent, number))
-        rows.append(((at_ms + 5) * 1000, "deliver", receiver, sender, sent, number))
+    for message_id, (sent_ms, sender, receiver, message) in enumerate(messages, 1):
+        rows.append((sent_ms * 1000, "send", sender, receiver, message, message_id))
+        rows.append(((sent_ms + 5) * 1000, "deliver", receiver, sender, message, message_id))
+    # At equal times, a delivery comes before the send that it may have caused.
     return Trace(nodes, sorted(rows, key=lambda row: (row[TIME], row[KIND] == "send")))
 
 
@@ -79,7 +81,7 @@ def lab_package(lab: str, name: str) -> ModuleType | None:
 class Step(NamedTuple):
     """A rule: when `sender` receives `trigger`, it sends `message` to `receivers`.
 
-    If `trigger` is None, the message is sent at startup.
+    `trigger` is (source, message). If it is None, the message is sent at startup.
     """
 
     sender: NodeId

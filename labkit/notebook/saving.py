@@ -26,15 +26,27 @@ def drop_dead_widgets(model: dict[str, Any], **_: Any) -> None:
     notebook = model.get("content")
     if model.get("type") != "notebook" or not isinstance(notebook, dict) or not _is_course(notebook):
         return
-    alive = notebook.get("metadata", {}).get("widgets", {}).get(STATE, {}).get("state", {})
-    outputs = (output for cell in notebook.get("cells", []) for output in cell.get("outputs", []))
-    views = [output["data"] for output in outputs if VIEW in output.get("data", {})]
-    dead = [data for data in views if data[VIEW].get("model_id") not in alive]
-    for data in dead:
-        if len(data) > 1:
+
+    metadata = notebook.get("metadata", {})
+    widget_states = metadata.get("widgets", {}).get(STATE, {}).get("state", {})
+    outputs = _widget_outputs(notebook)
+    dead_outputs = [data for data in outputs if data[VIEW].get("model_id") not in widget_states]
+    for data in dead_outputs:
+        has_fallback = len(data) > 1
+        if has_fallback:
             del data[VIEW]
-    if len(dead) == len(views):
-        notebook.get("metadata", {}).pop("widgets", None)
+    if len(dead_outputs) == len(outputs):
+        metadata.pop("widgets", None)
+
+
+def _widget_outputs(notebook: dict[str, Any]) -> list[dict[str, Any]]:
+    """Return the data, keyed by MIME type, of each output that shows a widget."""
+    outputs = []
+    for cell in notebook.get("cells", []):
+        for output in cell.get("outputs", []):
+            if VIEW in output.get("data", {}):
+                outputs.append(output["data"])
+    return outputs
 
 
 def without_widget_state(data: bytes) -> bytes:
@@ -53,8 +65,10 @@ def _is_course(notebook: dict[str, Any]) -> bool:
     """Whether any cell has a course id such as ``ex-01-3``, in its ``id`` field or nbgrader's metadata."""
     for cell in notebook.get("cells", []):
         nbgrader = cell.get("metadata", {}).get("nbgrader")
-        ids = cell.get("id"), nbgrader.get("grade_id") if isinstance(nbgrader, dict) else None
-        if any(isinstance(id, str) and RELEASED_ID.fullmatch(id) for id in ids):
+        ids = [cell.get("id")]
+        if isinstance(nbgrader, dict):
+            ids.append(nbgrader.get("grade_id"))
+        if any(isinstance(cell_id, str) and RELEASED_ID.fullmatch(cell_id) for cell_id in ids):
             return True
     return False
 

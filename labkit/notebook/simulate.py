@@ -38,13 +38,13 @@ def simulate(
     The same `seed` always gives the same run.
     """
     roles = [node] if client is None else [node, client]
-    name = "" if client is None else client.__name__
-    system = System.of(nodes, node.__name__, client=name, workload=workload, fifo=fifo)
+    client_role = "" if client is None else client.__name__
+    system = System.of(nodes, node.__name__, client=client_role, workload=workload, fifo=fifo)
     run = Simulation(LocalProgram.of(*roles), system, seed=seed, link=Link(**link))
     run.track_leaders()
     if partition_ms is not None:
-        first, last = partition_ms
-        run.at(first, run.isolate, system.node_ids[0]).at(last, run.heal)
+        start_ms, end_ms = partition_ms
+        run.at(start_ms, run.isolate, system.node_ids[0]).at(end_ms, run.heal)
     if script is not None:
         script(run)
     with watched():

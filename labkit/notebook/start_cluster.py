@@ -49,15 +49,22 @@ def start_cluster(
     """
     if address and launcher == "subprocess":
         raise ValueError('address= needs Ray, but launcher="subprocess" runs without it. Remove one of them.')
-    name = "" if client is None else client.__name__
-    system = System.of(nodes, node.__name__, client=name, workload=workload, gap_ms=gap_ms, fifo=fifo)
-    path = Path("recorded") / f"{recorded}.json"
+    client_role = "" if client is None else client.__name__
+    system = System.of(nodes, node.__name__, client=client_role, workload=workload, gap_ms=gap_ms, fifo=fifo)
+    recording_path = Path("recorded") / f"{recorded}.json"
     if not has_processes():
-        return _recorded(path)
-    cluster = only_cluster(_program(node), system, seed=seed, time_scale=time_scale, link=Link(**link),
-                           launcher=launcher or "either", address=address)  # fmt: skip
+        return _recorded(recording_path)
+    cluster = only_cluster(
+        _program(node),
+        system,
+        seed=seed,
+        time_scale=time_scale,
+        link=Link(**link),
+        launcher=launcher or "either",
+        address=address,
+    )
     if recorded and os.environ.get("LABKIT_RECORD") == "1":
-        _save_at_end(cluster, path)
+        _save_at_end(cluster, recording_path)
     return cluster
 
 
@@ -67,6 +74,7 @@ def has_processes() -> bool:
 
 
 _closers: list[Callable[[], None]] = []
+"""The functions to call before the next cluster starts."""
 
 
 def only_cluster(program: Bundle | type[Node], system: System, **options: Any) -> Any:
@@ -101,15 +109,16 @@ def _program(node: type[Node]) -> Bundle | type[Node]:
 
 
 def _save_at_end(cluster: Any, path: Path) -> None:
+    """Make the cluster save its recording at `path`, without any answers, when it is closed."""
     close: Callable[[], None] = cluster.close
 
     def save_and_close() -> None:
         cluster.close = close  # closing it again, perhaps in another folder, saves nothing
         path.parent.mkdir(exist_ok=True)
         cluster.save_recording(path)
-        raw = json.loads(path.read_text(encoding="utf-8"))
-        raw["bundle"] = _as_given(raw["bundle"])
-        path.write_text(json.dumps(raw, separators=(",", ":")) + "\n", encoding="utf-8")
+        recording = json.loads(path.read_text(encoding="utf-8"))
+        recording["bundle"] = _as_given(recording["bundle"])
+        path.write_text(json.dumps(recording, separators=(",", ":")) + "\n", encoding="utf-8")
         close()
 
     cluster.close = save_and_close
@@ -120,11 +129,14 @@ def _as_given(bundle: dict[str, Any]) -> dict[str, Any]:
 
     Recordings are distributed to learners, so they must not contain solutions.
     """
-    bases = [[id, _as_given(base)] for id, base in bundle.get("bases", ())]
-    return {**bundle, "sections": []} | ({"bases": bases} if bases else {})
+    stripped = {**bundle, "sections": []}  # the sections hold the notebook's cells
+    earlier_labs = [[lab_id, _as_given(base)] for lab_id, base in bundle.get("bases", ())]
+    if earlier_labs:
+        stripped["bases"] = earlier_labs
+    return stripped
 
 
-def _recorded(path: Path) -> Any:
+def _recorded(path: Path) -> Recorded:
     if not path.is_file():
         raise CourseError(
             "this cell needs real processes, which are not available here; skip it, no later cell needs it"
@@ -142,11 +154,20 @@ class Recorded:
     """A recording with the interface of a ``Cluster``. It can be inspected, and ignores all commands."""
 
     def __init__(self, recording: Any) -> None:
-        self._recording, self.system, self.trace = recording, recording.system, recording.trace
-        self.history, self.violation, self.finished = recording.history, recording.violation, True
-        self.now_ms, self.network = 0.0, Network("recorded")  # used by the control panel
-        self.lag_ms, self.is_closed = 0.0, True
-        self.is_on_ray, self.link_changes = False, list[Any]()
+        self._recording = recording
+        self.system = recording.system
+        self.trace = recording.trace
+        self.history = recording.history
+        self.violation = recording.violation
+        self.finished = True
+
+        # The control panel reads these.
+        self.now_ms = 0.0
+        self.network = Network("recorded")
+        self.lag_ms = 0.0
+        self.is_closed = True
+        self.is_on_ray = False
+        self.link_changes: list[Any] = []
 
     @waiting
     async def until(self, _condition: Callable[[], Any], timeout_s: float = 30) -> bool:
@@ -164,11 +185,12 @@ class Recorded:
 
     def observe(self, id: str) -> dict[str, Any]:
         """Return a node's final observable state."""
-        return self._recording.observations.get(id, {})
+        state: dict[str, Any] = self._recording.observations.get(id, {})
+        return state
 
     def observations(self, *ids: str) -> dict[str, dict[str, Any]]:
         """Return the final observable state for each of `ids` (by default, every node and client)."""
-        return {id: self.observe(id) for id in ids or self._recording.observations}
+        return {node_id: self.observe(node_id) for node_id in ids or self._recording.observations}
 
     def storage(self, id: str) -> dict[str, Any]:
         """Return a node's final storage. It is empty in the recordings of projects."""
@@ -180,6 +202,7 @@ class Recorded:
 
     def unread_events(self, positions: dict[str, int]) -> list[Any]:
         """Return the recorded events in the first call with these `positions`, and then none."""
+        # A recording is a single stream, so it keeps one read position, under the key "".
         events = list(self.trace)[positions.get("", 0) :]
         positions[""] = len(self.trace)
         return events
