@@ -17,7 +17,8 @@ class SignalAlarm:
     """An interval timer that calls `handler` every `period_s` seconds, even during a blocking call."""
 
     def __init__(self, handler: Handler, period_s: float) -> None:
-        self._handler, self._period_s = handler, period_s
+        self._handler = handler
+        self._period_s = period_s
 
     def start(self) -> bool:
         """Start the alarm.
@@ -52,11 +53,14 @@ class ThreadAlarm:
     """
 
     def __init__(self, handler: Handler, period_s: float, should_wake: Callable[[FrameType], bool]) -> None:
-        self._handler, self._period_s, self._should_wake = handler, period_s, should_wake
-        self._next_s, self._is_stopped = period_s, False
+        self._handler = handler
+        self._period_s = period_s
+        self._should_wake = should_wake
+        self._next_s = period_s
+        self._is_stopped = False
         # Releasing this lock wakes the thread. A signal handler could deadlock in ``threading.Event.set``.
-        self._changed = _thread.allocate_lock()
-        self._changed.acquire()
+        self._wakeup = _thread.allocate_lock()
+        self._wakeup.acquire()
         self._thread = threading.Thread(target=self._run, name="labkit alarm", daemon=True)
 
     def start(self) -> bool:
@@ -65,11 +69,13 @@ class ThreadAlarm:
         Any existing SIGTERM handler is replaced until ``stop`` is called. This is safe because Windows would
         never call that handler.
         """
-        self._previous = signal.getsignal(signal.SIGTERM)  # None if C code installed it
+        self._previous_handler = signal.getsignal(signal.SIGTERM)  # None if C code installed it
         is_nested = any(thread.name == self._thread.name for thread in threading.enumerate())
-        if is_nested or self._previous is None or threading.current_thread() is not threading.main_thread():
+        if is_nested or self._previous_handler is None:
             return False
-        self._main = threading.get_ident()
+        if threading.current_thread() is not threading.main_thread():
+            return False
+        self._main_thread_id = threading.get_ident()
         self._thread.start()
         signal.signal(signal.SIGTERM, self._handler)
         return True
@@ -77,23 +83,26 @@ class ThreadAlarm:
     def ring_in(self, seconds: float) -> None:
         """Reschedule the next alarm to fire in `seconds`."""
         self._next_s = seconds
-        _release(self._changed)
+        _release(self._wakeup)
 
     def stop(self) -> None:
         """Cancel the alarm, and release the signal."""
         self._is_stopped = True
-        _release(self._changed)
+        _release(self._wakeup)
         self._thread.join()
-        signal.signal(signal.SIGTERM, self._previous)
+        signal.signal(signal.SIGTERM, self._previous_handler)
 
     def _run(self) -> None:
         while not self._is_stopped:
-            if self._changed.acquire(timeout=self._next_s):
+            if self._wakeup.acquire(timeout=self._next_s):  # the alarm was rescheduled or stopped
                 continue
             self._next_s = self._period_s
-            frame = sys._current_frames()[self._main]
+
+            frame = sys._current_frames()[self._main_thread_id]
             is_waiting = frame.f_code is threading.Condition.wait.__code__
-            waiter = frame.f_locals.get("waiter") if is_waiting and self._should_wake(frame) else None
+            waiter = None
+            if is_waiting and self._should_wake(frame):
+                waiter = frame.f_locals.get("waiter")  # the lock on which ``Condition.wait`` blocks
             _thread.interrupt_main(signal.SIGTERM)
             if waiter is not None:
                 _release(waiter)

@@ -1,6 +1,7 @@
 """Split the steps of a single-node unit test into test cases, so that a failure shows only the last case.
 
-A new case begins when the check creates a node with an id that the current case already uses.
+A *step* is one call of a node's handler, which a ``NodeHarness`` records. A new case begins when the check
+creates a node with an id that the current case already uses.
 """
 
 from __future__ import annotations
@@ -22,7 +23,8 @@ STEPS_MAX = 2_000
 class HarnessStep(NamedTuple):
     """One handler call, with the node's storage before the call and its state after the call.
 
-    ``role`` is the node's class name, and ``incarnation`` is its incarnation number.
+    ``role`` is the node's class name, ``system`` has the ids of all servers and clients, and ``incarnation``
+    counts the node's starts.
     """
 
     step: Step
@@ -38,8 +40,12 @@ class HarnessStep(NamedTuple):
     @property
     def storage_after(self) -> dict[str, Any]:
         """The node's storage after the call."""
-        saves = (effect[1] for effect in self.effects if effect[0] == "save")
-        return self.storage | {name: value for fields in saves for name, value in fields.items()}
+        storage = self.storage.copy()
+        for effect in self.effects:
+            match effect:
+                case "save", fields:
+                    storage.update(fields)
+        return storage
 
 
 class Taken(NamedTuple):
@@ -56,8 +62,13 @@ class Taken(NamedTuple):
 
 def last_case(taken: Sequence[Taken]) -> list[FormattedStep]:
     """Describe the steps of the last case. Omit a node's first boot if its storage was empty."""
-    formatted = [step.describe() for step in taken[_case_start(taken) :][-STEPS_MAX:]]
-    return [one for one in formatted if one.step.kind != "start" or one.step.data != ()]
+    case = taken[_case_start(taken) :]
+    formatted_steps = [call.describe() for call in case[-STEPS_MAX:]]
+    return [formatted for formatted in formatted_steps if not _is_boot_with_empty_storage(formatted.step)]
+
+
+def _is_boot_with_empty_storage(step: Step) -> bool:
+    return step.kind == "start" and step.data == ()
 
 
 def last_case_steps(taken: Sequence[Taken]) -> list[HarnessStep]:
@@ -67,28 +78,32 @@ def last_case_steps(taken: Sequence[Taken]) -> list[HarnessStep]:
 
 def last_case_state(taken: Sequence[Taken], about: str = "") -> Comparison | None:
     """Return the state of the nodes in the last test case, with the changes of its last step."""
-    steps = last_case_steps(taken)
-    latest = {one.step.node: one for one in steps}
-    replicas = {id: Replica.of(one.state, one.storage_after) for id, one in latest.items()}
-    own = [one for one in steps if one.step.node == steps[-1].step.node]
-    if len(own) > 1:
-        replicas[own[-1].step.node] = Replica.of(own[-1].state, own[-1].storage_after, before=own[-2].state)
+    records = last_case_steps(taken)
+    latest_by_node = {record.step.node: record for record in records}
+    replicas = {
+        node_id: Replica.of(record.state, record.storage_after) for node_id, record in latest_by_node.items()
+    }
+
+    records_of_last_node = [record for record in records if record.step.node == records[-1].step.node]
+    if len(records_of_last_node) > 1:
+        previous, last = records_of_last_node[-2:]
+        replicas[last.step.node] = Replica.of(last.state, last.storage_after, before=previous.state)
     return comparison("State after the last step", replicas, about)
 
 
 def _case_start(taken: Sequence[Taken]) -> int:
     """Return the index of the first step of the last test case."""
-    begins, ids = 0, set[str]()
-    case_of: dict[int, int] = {}
-    for place, (node, is_first, *_) in enumerate(taken):
-        if is_first:
-            if node.id in ids:
-                begins, ids = place, set()
-            ids.add(node.id)
-            case_of[id(node)] = begins
-        begins = min(begins, case_of.get(id(node), begins))  # reusing an earlier node merges the cases
-    return begins
-
-
-# Released names.
-HandStep = HarnessStep
+    start = 0
+    ids_in_case: set[NodeId] = set()
+    start_by_harness: dict[int, int] = {}  # keyed by object identity, since node ids are reused
+    for index, call in enumerate(taken):
+        harness = call.node
+        if call.is_first:
+            if harness.id in ids_in_case:
+                start = index
+                ids_in_case = set()
+            ids_in_case.add(harness.id)
+            start_by_harness[id(harness)] = start
+        # A step of a node from an earlier case merges the cases.
+        start = min(start, start_by_harness.get(id(harness), start))
+    return start

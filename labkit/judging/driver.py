@@ -12,6 +12,7 @@ other state: if a design avoids that state, the run ends without a failure.
 
     drive(program, system, scenario)
 
+A *rule*, such as ``lost``, intercepts the messages that it selects until it is lifted.
 A lab adds the steps of its own protocol, such as moving a shard, in a subclass.
 """
 
@@ -19,18 +20,18 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
 from inspect import isroutine
 from types import ModuleType
-from typing import Any, Protocol, TypeVar
-from weakref import WeakKeyDictionary
+from typing import Any, TypeVar
 
 from labkit.judging.goals import reach
+from labkit.judging.monitors import Monitor as Monitor
+from labkit.judging.monitors import RunJudges
 from labkit.judging.own_scenarios import OwnScenario, require_own_classes, violation_from
 from labkit.judging.randomized_testing import numbered_scenarios, scenarios
 from labkit.judging.series import Series
 from labkit.judging.verdict import CheckViolation, Requirement, expect, trial
-from labkit.nodes.facts import RAISED, STORM, Violation
+from labkit.nodes.facts import RAISED, STORM
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node_state import display_of
@@ -40,7 +41,6 @@ from labkit.runs.explorer import Judge
 from labkit.runs.interception import Predicate, Rule
 from labkit.runs.network import Link, Stream
 from labkit.runs.replica_state import JudgeWithView
-from labkit.runs.runtime import Runtime
 from labkit.runs.simulation import Simulation
 from labkit.state.declaration import Display
 from labkit.state.replicas import ProtocolView
@@ -56,13 +56,6 @@ INSTANT_MS = 0.002
 """A wait that only separates two faults. The minimizer tells faults apart by their times."""
 
 
-class Monitor(Protocol):
-    """Checks invariants while a run is in progress."""
-
-    def scan(self) -> Violation | None:
-        """Examine the events since the last call, and return the first violation so far."""
-
-
 class Driver:
     """The steps of a scenario: client operations, faults, and waiting in virtual time. ``drive`` creates it.
 
@@ -71,7 +64,8 @@ class Driver:
     """
 
     def __init__(self, run: Simulation, monitor: Any = None) -> None:
-        self.run, self.monitor = run, monitor
+        self.run = run
+        self.monitor = monitor
         run.is_directed = True
         self.servers = list(run.system.node_ids)
         self.random = Stream(run.seed, "scenario")
@@ -79,10 +73,11 @@ class Driver:
         """The range of message delays that ``repair`` restores."""
         self.tracked: list[Rule] = []
         """Every rule that the scenario has added, including those that were lifted."""
-        self._rules: list[Rule] = []
-        self._started: dict[NodeId, list[int]] = {id: [] for id in run.system.client_ids}
-        self._seen = 0
-        self._omitted = Counter[NodeId]()
+        self._rules: list[Rule] = []  # those that the next ``repair`` lifts
+        # An index of the history by client, which ``_started_by`` keeps up to date.
+        self._operation_ids: dict[NodeId, list[int]] = {client: [] for client in run.system.client_ids}
+        self._operations_indexed = 0
+        self._omitted_operations = Counter[NodeId]()
 
     # -- time -----------------------------------------------------------------------------------
 
@@ -127,30 +122,28 @@ class Driver:
         """
         if isinstance(among, int | float):
             raise TypeError(f"among must be ids of servers; for a time limit, pass within_ms={among}")
-        ids = [id for id in self.members(among) if id in self.servers]
+        ids = [node_id for node_id in self.members(among) if node_id in self.servers]
         if not ids:
             raise ValueError(f"{among!r} names no server; the servers are {', '.join(self.servers)}")
         limit_ms = self.progress_ms if within_ms is None else within_ms
 
         def leaders() -> list[NodeId]:
-            return [id for id, display in self._displays(ids).items() if display.leads]
+            return [node_id for node_id, display in self._displays(ids).items() if display.leads]
 
         self.until(lambda: len(leaders()) == 1, limit_ms)
-        found = leaders()
-        several = f"{' and '.join(found)} each claim to lead; pass only servers that can reach each other"
-        none = "none of them leads. A leader must say so in its __display__, with show.leads(True)"
-        for id, display in self._displays(ids).items():
-            if display.error:
-                none = f"{id}'s __display__ raised {display.error}"
+        leader_ids = leaders()
+        problem = _why_no_single_leader(leader_ids, self._displays(ids))
         waited = f"waited {limit_ms:,.0f} ms for one leader among {', '.join(ids)}"
-        expect(len(found) == 1, f"{waited}, but {several if found else none}", about=ids)
-        return found[0]
+        expect(len(leader_ids) == 1, f"{waited}, but {problem}", about=ids)
+        return leader_ids[0]
 
     def _displays(self, ids: Sequence[NodeId]) -> dict[NodeId, Display]:
-        running = (id for id in ids if self.run.is_up(id) and not self.run.is_paused(id))
-        return {id: display_of(getattr(self.run.handle(id), "node", None)) for id in running}
+        """Return the result of ``__display__`` for each of these nodes that is running."""
+        running = (node_id for node_id in ids if self.run.is_up(node_id) and not self.run.is_paused(node_id))
+        return {node_id: display_of(getattr(self.run.handle(node_id), "node", None)) for node_id in running}
 
     def _is_violated(self) -> bool:
+        """Let the monitor see the latest events, and return whether the run violates an invariant."""
         if self.run.violation is None and self.monitor is not None:
             self.run.violation = violation_from("a monitor's scan()", self.monitor.scan())
         return self.run.violation is not None
@@ -164,31 +157,36 @@ class Driver:
 
     def invoke(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> Any:
         """Queue an operation without waiting, and return its `value`. A client runs one at a time."""
-        self._started_by(client)
-        queued = self.run.queued(client)
+        self._started_by(client)  # raises if there is no such client
+        queued_before = self.run.queued(client)
         self.run.invoke(client, f, key, value)
-        # The minimizer omits operations. One that stays pending keeps the scenario from using its result.
-        self._omitted[client] += self.run.queued(client) == queued
+        if self.run.queued(client) == queued_before:
+            # The minimizer omitted the operation. It stays pending, so the scenario cannot use its result.
+            self._omitted_operations[client] += 1
         return value
 
     def operations(self, client: NodeId) -> list[Operation]:
         """Return the operations that `client` has started, each with its ``outcome`` and ``result``."""
-        return [self.run.history.operations[id] for id in self._started_by(client)]
+        return [self.run.history.operations[operation_id] for operation_id in self._started_by(client)]
 
     def pending(self, *clients: NodeId) -> int:
         """Count the operations that are queued or in flight at these clients, by default at all."""
         count = 0
-        for client in clients or self._started:
+        for client in clients or self._operation_ids:
             started = len(self._started_by(client))
-            count += self.run.queued(client) + self._omitted[client] - started
-            count += self.in_flight(client) is not None
+            requested = self.run.queued(client) + self._omitted_operations[client]
+            count += requested - started
+            if self.in_flight(client) is not None:
+                count += 1
         return count
 
     def in_flight(self, client: NodeId) -> Operation | None:
         """Return the operation that `client` is waiting for, if any."""
         started = self._started_by(client)
-        last = self.run.history.operations[started[-1]] if started else None
-        return last if last is not None and last.returned_us is None else None
+        if not started:
+            return None
+        last = self.run.history.operations[started[-1]]
+        return last if last.returned_us is None else None
 
     def finish(self, *clients: NodeId, within_ms: float | None = None, when: str = "") -> None:
         """Run until these clients, by default all, have no pending operation. Fail if one takes too long.
@@ -197,7 +195,7 @@ class Driver:
         describes the situation in the failure message, as in "after the leader crashed".
         """
         start_ms = self.run.now_ms
-        for client in clients or self._started:
+        for client in clients or self._operation_ids:
             while self.pending(client):
                 limit_ms = self.progress_ms if within_ms is None else within_ms
                 if not self._ends_operation(client, start_ms, limit_ms):
@@ -220,10 +218,10 @@ class Driver:
 
     def _ends_operation(self, client: NodeId, start_ms: float, limit_ms: float) -> bool:
         """Run until the client's next pending operation ends. Return False if it exceeds the limit."""
-        left = self.pending(client)
+        pending_before = self.pending(client)
 
         def has_ended() -> bool:
-            return self.pending(client) < left
+            return self.pending(client) < pending_before
 
         self.until(lambda: self.in_flight(client) or has_ended(), self.run.system.gap_ms + START_MS)
         if operation := self.in_flight(client):
@@ -234,42 +232,45 @@ class Driver:
         """Fail because an operation exceeded its limit. A subclass can add its protocol's advice."""
         operation = self.in_flight(client)
         name = str(operation).removesuffix(" (unknown)") if operation else f"{client}'s next operation"
-        what = f"{name} did not complete within {limit_ms:,.0f} ms {when}"
-        expect(False, what.rstrip(), about=[operation or client])
+        message = f"{name} did not complete within {limit_ms:,.0f} ms {when}"
+        expect(False, message.rstrip(), about=[operation or client])
 
     def _started_by(self, client: NodeId) -> list[int]:
         """Return the history's ids of the operations that `client` has started."""
-        if client not in self._started:
-            known = f"the clients are {', '.join(self._started)}" if self._started else "the system has none"
-            raise ValueError(f"there is no client {client!r}; {known}")
+        if client not in self._operation_ids:
+            clients = ", ".join(self._operation_ids)
+            choices = f"the clients are {clients}" if self._operation_ids else "the system has none"
+            raise ValueError(f"there is no client {client!r}; {choices}")
+
         operations = self.run.history.operations
-        while self._seen < len(operations):
-            self._started[operations[self._seen].client].append(self._seen)
-            self._seen += 1
-        return self._started[client]
+        while self._operations_indexed < len(operations):
+            operation_id = self._operations_indexed
+            self._operation_ids[operations[operation_id].client].append(operation_id)
+            self._operations_indexed += 1
+        return self._operation_ids[client]
 
     # -- faults ---------------------------------------------------------------------------------
 
     def members(self, parties: Parties) -> list[NodeId]:
         """Return the ids that `parties` names: one id, several, or None for all servers and clients."""
-        everyone = [id for id, _ in self.run.system.members]
+        everyone = [node_id for node_id, _ in self.run.system.members]
         if parties is None:
             return everyone
         ids = [parties] if isinstance(parties, str) else list(parties)
-        for id in ids:
-            if id not in everyone:
-                raise ValueError(f"there is no node {id!r}; the nodes are {', '.join(everyone)}")
+        for node_id in ids:
+            if node_id not in everyone:
+                raise ValueError(f"there is no node {node_id!r}; the nodes are {', '.join(everyone)}")
         return ids
 
     def crash(self, *parties: str) -> None:
         """Crash these nodes. They lose their attributes and timers, and keep their storage."""
-        for id in self._targets(parties):
-            self.run.crash(id)
+        for node_id in self._targets(parties):
+            self.run.crash(node_id)
 
     def restart(self, *parties: str) -> None:
         """Restart those of these nodes that have crashed."""
-        for id in self._targets(parties):
-            self.run.restart(id)
+        for node_id in self._targets(parties):
+            self.run.restart(node_id)
 
     def reboot(self, *parties: str) -> None:
         """Crash these nodes, and restart them at once."""
@@ -281,7 +282,8 @@ class Driver:
         if side is None and trial().is_own_test:
             raise ValueError('side is None, so no link would be cut; pass node ids, as in partition("n1")')
         inside = self.members(side)
-        if outside := [id for id in self.members(other) if id not in inside]:
+        outside = [node_id for node_id in self.members(other) if node_id not in inside]
+        if outside:
             self.run.partition(inside, outside)
 
     def drop(self, source: Parties = None, to: Parties = None, **filters: Any) -> Rule:
@@ -301,9 +303,9 @@ class Driver:
 
     def deliver_copies(self, ids: Iterable[int]) -> None:
         """Deliver late copies of the messages with these ids in the trace, in order, despite any fault."""
-        for id in ids:
+        for message_id in ids:
             self.wait(INSTANT_MS)
-            self.run.deliver_copy(id)
+            self.run.deliver_copy(message_id)
         self.wait(INSTANT_MS)
 
     def selection(
@@ -319,16 +321,13 @@ class Driver:
 
         Return a predicate for the simulator's rules, and its description in reports, which `what` replaces.
         """
-        classes = kinds if isinstance(kinds, tuple) else (kinds,)
-        if not all(isinstance(kind, type) for kind in classes):
-            raise TypeError(f"kinds must be a message class or a tuple of them, but got {kinds!r}")
-        require_own_classes(classes)
+        classes = _message_classes(kinds)
         if where is not None and not callable(where):
             raise TypeError(f"where must be a function of (source, destination, message), but got {where!r}")
-        for parties in source, to:
-            if callable(parties) or (isinstance(parties, tuple) and any(map(callable, parties))):
-                raise TypeError("source and to are node ids; pass classes as kinds=, a function as where=")
-        senders, receivers = frozenset(self.members(source)), frozenset(self.members(to))
+        _require_node_ids(source)
+        _require_node_ids(to)
+        senders = frozenset(self.members(source))
+        receivers = frozenset(self.members(to))
 
         def selects(sender: NodeId, receiver: NodeId, message: Any) -> object:
             if not (sender in senders and receiver in receivers and isinstance(message, classes)):
@@ -343,6 +342,7 @@ class Driver:
 
     @staticmethod
     def _describe(source: Parties, to: Parties, classes: Iterable[type], prefix: str = "") -> str:
+        """Describe a selection, as in "some Reply from n1 to c1"."""
         names = " and ".join("messages" if kind is object else kind.__name__ for kind in classes)
         parts = [prefix, names]
         for word, parties in ("from", source), ("to", to):
@@ -369,12 +369,13 @@ class Driver:
         run.set_link(delay_ms=self.healthy_delay_ms, loss=0, duplication=0, tail=0)
         if run.network.default_link.corruption:
             run.set_link(corruption=0)
-        for id in self.servers:
-            run.crash_within(id, None)
-            run.resume(id)
-            run.restart(id)
+        for node_id in self.servers:
+            run.crash_within(node_id, None)
+            run.resume(node_id)
+            run.restart(node_id)
 
     def _targets(self, parties: Sequence[str]) -> list[NodeId]:
+        """Return the ids of the nodes to crash or restart, once all nodes have started."""
         if not parties:
             raise ValueError("name at least one node; for all servers, pass *driver.servers")
         ids = self.members(parties)
@@ -387,6 +388,29 @@ class Driver:
             self.until(lambda: False, 0)
 
 
+def _why_no_single_leader(leader_ids: Sequence[NodeId], displays: dict[NodeId, Display]) -> str:
+    if leader_ids:
+        return f"{' and '.join(leader_ids)} each claim to lead; pass only servers that can reach each other"
+    for node_id, display in reversed(displays.items()):
+        if display.error:
+            return f"{node_id}'s __display__ raised {display.error}"
+    return "none of them leads. A leader must say so in its __display__, with show.leads(True)"
+
+
+def _message_classes(kinds: object) -> tuple[type, ...]:
+    """Validate the `kinds` of a selection, and return them as a tuple."""
+    classes = kinds if isinstance(kinds, tuple) else (kinds,)
+    if not all(isinstance(kind, type) for kind in classes):
+        raise TypeError(f"kinds must be a message class or a tuple of them, but got {kinds!r}")
+    require_own_classes(classes)
+    return classes
+
+
+def _require_node_ids(parties: object) -> None:
+    if callable(parties) or (isinstance(parties, tuple) and any(map(callable, parties))):
+        raise TypeError("source and to are node ids; pass classes as kinds=, a function as where=")
+
+
 def _require_text(goal: object) -> None:
     if not isinstance(goal, str):
         raise TypeError('describe the goal first, as in driver.require("a reply is lost", lambda: ...)')
@@ -397,33 +421,11 @@ D = TypeVar("D", bound=Driver)
 
 def _violated_invariant(failure: CheckViolation) -> Requirement | None:
     """Return the invariant as the broken rule, since the title of a scripted check describes its scenario."""
-    check, example = trial().check, failure.counterexample
+    check = trial().check
+    example = failure.counterexample
     if example is None or example.rule in (check.title, RAISED, STORM):
         return None
     return Requirement(example.rule, look_at=check.look_at)
-
-
-@dataclass
-class _Judges:
-    """The monitor and the judge of ``drive``. Each run gets a monitor of its own."""
-
-    monitor: Callable[[Any], Monitor] | None
-    judge: Judge | None
-    series: Series | None
-    _monitors: WeakKeyDictionary[Runtime, Monitor] = field(default_factory=WeakKeyDictionary)
-
-    def monitor_of(self, run: Runtime) -> Monitor | None:
-        if self.monitor is not None and run not in self._monitors:
-            if not hasattr(created := self.monitor(run), "scan"):
-                raise TypeError(f"monitor(run) must return an object with a scan method, not {created!r}")
-            self._monitors[run] = created
-        return self._monitors.get(run)
-
-    def verdict(self, run: Runtime) -> Violation | None:
-        watching = self.monitor_of(run)
-        found = None if watching is None else violation_from("a monitor's scan()", watching.scan())
-        found = found or (violation_from("the judge", self.judge(run)) if self.judge else None)
-        return self.series.explained(found, run) if found and self.series else found
 
 
 def drive(
@@ -454,17 +456,17 @@ def drive(
             "verify(lambda program: drive(program, system, scenario), load_project())"
         )
     series = scenario if isinstance(scenario, Series) else None
-    own = OwnScenario() if trial().is_own_test and not series else None
-    judges = _Judges(monitor, judge, series)
+    learners_scenario = OwnScenario() if trial().is_own_test and not series else None
+    judges = RunJudges(monitor, judge, series)
 
     def play(run: Simulation, number: int = 0) -> None:
-        driving = driver(run, judges.monitor_of(run))
+        run_driver = driver(run, judges.monitor_of(run))
         if isinstance(scenario, Series):
-            scenario.play(driving, number)
-        elif own:
-            own.play(lambda: scenario(driving), run, driving.tracked)
+            scenario.play(run_driver, number)
+        elif learners_scenario:
+            learners_scenario.play(lambda: scenario(run_driver), run, run_driver.tracked)
         else:
-            scenario(driving)
+            scenario(run_driver)
 
     full_judge = JudgeWithView(judges.verdict, view) if view else judges.verdict
     try:
@@ -473,9 +475,10 @@ def drive(
         else:
             scenarios(program, system, play, runs=runs, link=link, judge=full_judge)
     except CheckViolation as failure:
-        if own is None and failure.rule is None:
+        if learners_scenario:
+            failure.what += learners_scenario.note
+        elif failure.rule is None:
             failure.rule = _violated_invariant(failure)
-        failure.what += own.note if own else ""
         raise
-    if own and trial().replaying is None:
-        own.report_unused_steps()
+    if learners_scenario and trial().replaying is None:
+        learners_scenario.report_unused_steps()

@@ -20,8 +20,8 @@ ODD_FORM = "your code produced a value that this check cannot interpret"
 COPY_NOTE = "the check sees a copy, in which lists and dicts are tuples, and sets are frozensets"
 """Add this to a message that shows a learner's value as having the wrong type."""
 
-_KIT = str(Path(__file__).parents[1])
-_CODE = (ModuleType, type, FunctionType, MethodType, BuiltinFunctionType)
+_LABKIT_FOLDER = str(Path(__file__).parents[1])
+_CODE_TYPES = (ModuleType, type, FunctionType, MethodType, BuiltinFunctionType)
 _BAD_ARGUMENTS = re.compile(
     r"\(\) (takes |missing \d|got an unexpected|got multiple|got some positional)|invalid keyword argument"
 )
@@ -32,14 +32,18 @@ _COPIED_TYPE = re.compile(r"\b(tuple|frozenset)\b")
 
 def own_fault(error: Exception) -> str:
     """Describe `error` if it is a bug in the check. Return "" if the answer may have caused it."""
-    frames = list(traceback.walk_tb(error.__traceback__))
-    if any(frame.f_globals.get("__name__", "").startswith("labkit_program_") for frame, _ in frames):
+    if _passed_through_program(error):
         return ""
-    if not (
-        isinstance(error, NameError | ImportError) or _is_missing_api(error) or _has_bad_arguments(error)
-    ):
-        return ""
-    return f"the check itself crashed in {_location(error)}: {_named(error)}; this is not a bug in your code"
+    if isinstance(error, NameError | ImportError) or _is_missing_api(error) or _has_bad_arguments(error):
+        crash = f"the check itself crashed in {_location(error)}: {_type_and_message(error)}"
+        return f"{crash}; this is not a bug in your code"
+    return ""
+
+
+def _passed_through_program(error: Exception) -> bool:
+    """Whether the traceback has a frame of the learner's program."""
+    modules = (frame.f_globals.get("__name__", "") for frame, _ in traceback.walk_tb(error.__traceback__))
+    return any(module.startswith("labkit_program_") for module in modules)
 
 
 def odd_form(error: Exception) -> str:
@@ -48,7 +52,7 @@ def odd_form(error: Exception) -> str:
         problem = f"got {brief(error.obj)}, expected an object with the attribute {error.name!r}"
         is_copy = isinstance(error.obj, tuple)
     else:
-        problem = f"{_named(error)} ({_location(error)})"
+        problem = f"{_type_and_message(error)} ({_location(error)})"
         is_copy = bool(_COPIED_TYPE.search(str(error)))
     return f"{ODD_FORM}: {problem}; {COPY_NOTE}" if is_copy else f"{ODD_FORM}: {problem}"
 
@@ -61,7 +65,9 @@ def _is_missing_api(error: Exception) -> bool:
     if not isinstance(error, AttributeError) or error.name is None:
         return False
     is_data = is_message(error.obj) or isinstance(error.obj, Enum)
-    return isinstance(error.obj, _CODE) or (type(error.obj).__module__.startswith("labkit.") and not is_data)
+    if isinstance(error.obj, _CODE_TYPES):
+        return True
+    return type(error.obj).__module__.startswith("labkit.") and not is_data
 
 
 def _has_bad_arguments(error: Exception) -> bool:
@@ -71,18 +77,23 @@ def _has_bad_arguments(error: Exception) -> bool:
     """
     if not isinstance(error, TypeError) or not _BAD_ARGUMENTS.search(str(error)):
         return False
-    return not re.search(r"[(,]\s*\*", _frame(error).line or "")
+    return not re.search(r"[(,]\s*\*", _frame_of_check(error).line or "")
 
 
 def _location(error: Exception) -> str:
-    return f"{Path(label_of(_frame(error).filename)).name}, line {_frame(error).lineno}"
+    frame = _frame_of_check(error)
+    file_name = Path(label_of(frame.filename)).name
+    return f"{file_name}, line {frame.lineno}"
 
 
-def _frame(error: Exception) -> traceback.FrameSummary:
+def _frame_of_check(error: Exception) -> traceback.FrameSummary:
     """Return the innermost traceback frame outside labkit. This frame belongs to the check's code."""
     frames = traceback.extract_tb(error.__traceback__)
-    return [*frames[:1], *(frame for frame in frames if not frame.filename.startswith(_KIT))][-1]
+    for frame in reversed(frames):
+        if not frame.filename.startswith(_LABKIT_FOLDER):
+            return frame
+    return frames[0]
 
 
-def _named(error: Exception) -> str:
+def _type_and_message(error: Exception) -> str:
     return f"{type(error).__name__}: {error}" if str(error) else type(error).__name__

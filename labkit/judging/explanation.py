@@ -2,6 +2,8 @@
 
 A check's title, advice and reference are about the rule that it tests. They are not shown if the check
 stopped for another reason, such as an exception, because the code may well obey that rule.
+
+A *message storm* is a run in which messages multiply without end. A safety violation may be its cause.
 """
 
 from __future__ import annotations
@@ -21,6 +23,7 @@ STOPPED_BY = {
     Cause.MISSING_FUNCTION: "a function that the check calls is missing",
     Cause.MALFORMED_RESULT: "the check could not use a result of your code",
 }
+"""The title of a failure, for each cause that stops a check before it can judge its rule."""
 HEADLINE_MAX = 160
 STORM_ADVICE = (
     "the handlers in the cycle: what should change in each round, so that it ends? "
@@ -48,12 +51,22 @@ def look_at(verdict: Verdict) -> str:
         return verdict.check.look_at
     if is_storm(verdict) and "\n" in verdict.what:  # the further lines show the cycle
         return STORM_ADVICE
-    exercise, frames = verdict.check.exercise, _frames(verdict)
+    return _advice_on_exception(verdict)
+
+
+def _advice_on_exception(verdict: Verdict) -> str:
+    """Return advice on an exception whose traceback lies outside the checked answer, or else ""."""
+    exercise = verdict.check.exercise
+    frames = _traceback_frames(verdict)
+    checks_several_answers = not exercise[-1].isdigit()  # as "9.E" does
+    if not frames or checks_several_answers or Cause.NEVER_RETURNED in verdict.causes:
+        return ""
+
     # A frame is in a file, or in a section such as "exercise 1.2, cell 7".
     sections = [file.partition(",")[0] for file, _ in frames]
-    is_part = not exercise[-1].isdigit()
-    if not frames or is_part or f"exercise {exercise}" in sections or Cause.NEVER_RETURNED in verdict.causes:
+    if f"exercise {exercise}" in sections:
         return ""
+
     file, line = frames[-1]
     if file.startswith(REFERENCE):
         return "the values that your answer returns or stores, which the code in the traceback could not use"
@@ -71,9 +84,10 @@ def problem(verdict: Verdict) -> str:
         return headline(verdict.causes[cause])
     if verdict.status != "failed":
         return ""
-    if reasons := [reason for cause, reason in STOPPED_BY.items() if cause in verdict.causes]:
-        return reasons[0]
-    if _frames(verdict):
+    for cause, reason in STOPPED_BY.items():
+        if cause in verdict.causes:
+            return reason
+    if _traceback_frames(verdict):
         return "an exception was raised"
     if is_storm(verdict):
         return "the nodes send too many messages"
@@ -95,25 +109,29 @@ def _is_unsafe(verdict: Verdict) -> bool:
 
 def seeks_cause_of_storm(verdicts: Sequence[Verdict]) -> bool:
     """Whether the first failure is a storm, and a later check may yet find a safety violation."""
-    failed = [verdict for verdict in verdicts if verdict.status == "failed"]
-    is_over = any(_is_unsafe(one) or Cause.NEVER_RETURNED in one.causes for one in failed)
-    return bool(failed) and is_storm(failed[0]) and not is_over
+    failures = [verdict for verdict in verdicts if verdict.status == "failed"]
+    if not failures or not is_storm(failures[0]):
+        return False
+    return not any(_is_unsafe(failure) or Cause.NEVER_RETURNED in failure.causes for failure in failures)
 
 
 def safety_first(verdicts: Sequence[Verdict]) -> list[Verdict]:
     """Return the verdicts in order, but if the first failure is a storm, put a safety violation before it."""
     ordered = list(verdicts)
-    failed = [place for place, verdict in enumerate(verdicts) if verdict.status == "failed"]
-    unsafe = [place for place in failed if _is_unsafe(verdicts[place])]
-    if unsafe and is_storm(verdicts[failed[0]]):
-        ordered.insert(failed[0], ordered.pop(unsafe[0]))
+    failed_indexes = [index for index, verdict in enumerate(verdicts) if verdict.status == "failed"]
+    unsafe_indexes = [index for index in failed_indexes if _is_unsafe(verdicts[index])]
+    if unsafe_indexes and is_storm(verdicts[failed_indexes[0]]):
+        ordered.insert(failed_indexes[0], ordered.pop(unsafe_indexes[0]))
     return ordered
 
 
 def headline(message: str) -> str:
     """Return the first sentence of the message about a cause, as a title."""
-    return cut(re.split(r"\. |; |\n", message)[0].removesuffix("."), HEADLINE_MAX)
+    first_sentence = re.split(r"\. |; |\n", message)[0]
+    return cut(first_sentence.removesuffix("."), HEADLINE_MAX)
 
 
-def _frames(verdict: Verdict) -> tuple[tuple[str, int], ...]:
-    return read_exception(verdict.what.removesuffix(verdict.causes.get(Cause.PARTLY_LOADED, ""))).frames
+def _traceback_frames(verdict: Verdict) -> tuple[tuple[str, int], ...]:
+    """Return (file, line) for each frame of the traceback in a failure's message, if it has one."""
+    load_error = verdict.causes.get(Cause.PARTLY_LOADED, "")
+    return read_exception(verdict.what.removesuffix(load_error)).frames

@@ -35,10 +35,14 @@ def reach(run: Simulation, goal: str, condition: Callable[[], object], *, within
 def goals_line(goals: Mapping[tuple[str, bool], int]) -> str:
     """Summarize how often goals were reached, and name those that no run reached.
 
+    `goals` maps (goal, whether it was reached) to the number of times that this happened.
+
     >>> goals_line({("a leader", True): 3, ("two logs differ", False): 3})
     '3 of 6 goals reached; some goals not exercised: two logs differ'
     """
     reached = sum(count for (_, is_reached), count in goals.items() if is_reached)
-    never = [goal for goal, _ in goals if (goal, True) not in goals]
+    never_reached = [goal for goal, _ in goals if (goal, True) not in goals]
     line = f"{reached} of {sum(goals.values())} goals reached"
-    return Evidence(f"{line}; {MISSED}: {', '.join(never)}", Outcome.GOALS_MISSED) if never else line
+    if not never_reached:
+        return line
+    return Evidence(f"{line}; {MISSED}: {', '.join(never_reached)}", Outcome.GOALS_MISSED)

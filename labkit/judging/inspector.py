@@ -31,9 +31,10 @@ ONLY_WARN = (
     Cause.DEPRECATION,
     Cause.IGNORED_BREAKPOINT,
 )
+"""The causes that are only warnings, whatever the verdict."""
 INSPECTED = (*ALWAYS_FAIL, *EXPLAIN, *ONLY_WARN)
 
-_OBSERVED = {
+_CAUSE_OF_NONDETERMINISM = {
     nondeterminism.CLOCK: Cause.WALL_CLOCK,
     nondeterminism.RANDOM: Cause.RANDOMNESS,
     nondeterminism.OTHER: Cause.NONDETERMINISM,
@@ -44,33 +45,42 @@ class Inspector:
     """Watches a loaded program. It must be created before the program's first node starts."""
 
     def __init__(self, namespace: Mapping[str, Any]) -> None:
-        self._namespace, self._shared = namespace, SharedState(namespace)
+        self._namespace = namespace
+        self._shared = SharedState(namespace)
 
     def causes(self, *, ran_nodes: bool, has_failed: bool) -> dict[Cause, str]:
         """Return what the program has done wrong since the last call.
 
         A check that ran no nodes may change globals. The source code is analyzed only after a failure.
         """
-        found = {_OBSERVED[kind]: text for kind, text in nondeterminism.observed.items()}
+        causes = {_CAUSE_OF_NONDETERMINISM[kind]: text for kind, text in nondeterminism.observed.items()}
         nondeterminism.observed.clear()
-        if (name := self._shared.modified()) and ran_nodes:
-            found[Cause.SHARED_STATE] = (
-                f"a node modified {name}, which all simulated nodes share; "
+
+        modified_variable = self._shared.modified()  # also sets the baseline for the next check
+        if modified_variable and ran_nodes:
+            causes[Cause.SHARED_STATE] = (
+                f"a node modified {modified_variable}, which all simulated nodes share; "
                 "real nodes share no memory, so keep this state in an attribute of self"
             )
         if warning := breakpoints.take_warning():
-            found[Cause.IGNORED_BREAKPOINT] = warning
+            causes[Cause.IGNORED_BREAKPOINT] = warning
+        causes.update(self._causes_in_globals())
+        if has_failed and ran_nodes and self._first_class_mistake:
+            causes[Cause.CLASS_MISTAKE] = self._first_class_mistake
+        return causes
+
+    def _causes_in_globals(self) -> dict[Cause, str]:
+        """Return the messages that ``labkit.loading`` left under special keys in the program's modules."""
+        causes = {}
         if CLASH in self._namespace:
-            found[Cause.REDEFINED_CLASS] = self._namespace[CLASH]
-        for names in namespaces_of(self._namespace):
-            if FORBIDDEN in names:
-                found.setdefault(Cause.FORBIDDEN_OPERATION, names[FORBIDDEN])
-            if DEPRECATED in names:
-                found.setdefault(Cause.DEPRECATION, names[DEPRECATED])
-        if has_failed and ran_nodes and self._class_mistake:
-            found[Cause.CLASS_MISTAKE] = self._class_mistake
-        return found
+            causes[Cause.REDEFINED_CLASS] = self._namespace[CLASH]
+        for module_globals in namespaces_of(self._namespace):
+            if FORBIDDEN in module_globals:
+                causes.setdefault(Cause.FORBIDDEN_OPERATION, module_globals[FORBIDDEN])
+            if DEPRECATED in module_globals:
+                causes.setdefault(Cause.DEPRECATION, module_globals[DEPRECATED])
+        return causes
 
     @cached_property
-    def _class_mistake(self) -> str:
+    def _first_class_mistake(self) -> str:
         return next(class_mistakes(self._namespace), "")

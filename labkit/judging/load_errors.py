@@ -1,4 +1,8 @@
-"""Decide whether a check failed because a cell or file did not load, and report that error in its place."""
+"""Decide whether a check failed because a cell or file did not load, and report that error in its place.
+
+A learner's program is loaded in *sections*, one for each notebook cell. A *problem* is the message of a load
+error. It starts with the name of its section or file, as in "exercise 1.2, line 3: NameError: ...".
+"""
 
 from __future__ import annotations
 
@@ -8,29 +12,49 @@ from collections.abc import Sequence
 from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Verdict, failed_because
 from labkit.loading.bundle import Section, is_in_file
-from labkit.loading.statements import answers_within, marked_exercise, parsed
+from labkit.loading.statements import Uses, answers_within, marked_exercise, parsed
 
 
 def with_load_error(verdict: Verdict, problems: Sequence[str], sections: Sequence[Section]) -> Verdict:
     """Replace a verdict with the load error that caused it, if one of `problems` did."""
-    problem = next((one for one in problems if _causes(one, verdict, sections)), "")
-    if verdict.passed or not problem:
+    causes = (problem for problem in problems if _has_caused(problem, verdict, sections))
+    cause = next(causes, "")
+    if verdict.passed or not cause:
         return verdict
-    if "NameError: " in problem:  # an earlier error left the name undefined
-        problem = problems[0]
-    what = f"{'the file' if is_in_file(problem) else 'a cell'} did not load: {problem}"
-    return failed_because(verdict, Cause.NOT_LOADED, what)
+    if "NameError: " in cause:  # an earlier error left the name undefined
+        cause = problems[0]
+    source = "the file" if is_in_file(cause) else "a cell"
+    return failed_because(verdict, Cause.NOT_LOADED, f"{source} did not load: {cause}")
 
 
-def _causes(problem: str, verdict: Verdict, sections: Sequence[Section]) -> bool:
+def _has_caused(problem: str, verdict: Verdict, sections: Sequence[Section]) -> bool:
     """Whether a load error is in a file, in the checked answer, or in a cell that defines a missing name."""
-    exercise = re.match(r"exercise (\d+\.\d+)", problem)
-    checked = verdict.check.exercise, verdict.awaits
-    if is_in_file(problem) or (exercise and exercise[1] in checked):
+    if is_in_file(problem):
         return True
-    failed = (one for one in sections if problem.startswith((f"{one.name}:", f"{one.name}, line ")))
-    uses = [use for one in failed for use in parsed(one.source).every]
-    if any(marked_exercise(one) in checked for use in uses for one in answers_within(use)):
+
+    needed_exercises = (verdict.check.exercise, verdict.awaits)
+    label = re.match(r"exercise (?P<exercise>\d+\.\d+)", problem)
+    if label and label["exercise"] in needed_exercises:
         return True
-    names = (name for use in uses for name in use.made)
-    return any(f"{kind} {name!r}" in verdict.what for name in names for kind in ("name", "class", "function"))
+
+    for statement in _statements_of_failed_cell(problem, sections):
+        if any(marked_exercise(answer) in needed_exercises for answer in answers_within(statement)):
+            return True
+        defined_names = statement.made
+        if any(_is_reported_missing(name, verdict) for name in defined_names):
+            return True
+    return False
+
+
+def _statements_of_failed_cell(problem: str, sections: Sequence[Section]) -> list[Uses]:
+    """Return all top-level statements of the section that `problem` names."""
+    statements: list[Uses] = []
+    for section in sections:
+        if problem.startswith((f"{section.name}:", f"{section.name}, line ")):
+            statements.extend(parsed(section.source).every)
+    return statements
+
+
+def _is_reported_missing(name: str, verdict: Verdict) -> bool:
+    """Whether the failure's message quotes `name`, as in "name 'quorum' is not defined"."""
+    return any(f"{kind} {name!r}" in verdict.what for kind in ("name", "class", "function"))

@@ -15,6 +15,9 @@ in any of these cases:
 The second case does not apply to the faults of a *directed* run (``Simulation.is_directed``), except late
 copies and what its links draw at random. They are the premise of its assertions. With only some of them, a
 correct program may fail too, and the message would mention a fault that the run no longer has.
+
+An ``Omission`` is (what to omit, first microsecond, last microsecond). It names a kind of fault, a client,
+or a whole *group* such as FAULTS or OPERATIONS.
 """
 
 from __future__ import annotations
@@ -23,7 +26,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Sequence
 from contextvars import ContextVar
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from labkit.judging.watchdog import NeverReturned
 from labkit.nodes.facts import Violation
@@ -56,7 +59,7 @@ class Outcome(NamedTuple):
 
     run: ScriptedSimulation
     violation: Violation | None
-    cause: Any
+    cause: object
     omitted: tuple[Omission, ...]
 
     @property
@@ -73,25 +76,29 @@ class Outcome(NamedTuple):
 class Minimizer:
     """Searches for a smaller run with the same failure as `first`. ``best`` is the smallest such run so far.
 
+    `attempt` repeats the run with some omissions, and `events` is the budget for all attempts.
     `reducible` is true if the check declares that a correct program passes with any subset of the faults.
     """
 
     def __init__(
         self, attempt: Callable[[Sequence[Omission]], Outcome], first: Outcome, events: int, reducible: bool
     ) -> None:
-        self.best, self._attempt, self._reducible = first, attempt, reducible
-        self._budget = self._left = events
+        self.best = first
+        self._attempt = attempt
+        self._reducible = reducible
+        self._budget = self._events_left = events
         self._deadline = time.thread_time() + CPU_S_MAX
         self.is_exhausted = False
 
     def minimize(self) -> Outcome:
         """Return the smallest failing run found. Faults are minimized first, as they explain the failure."""
-        has_premise = self.best.run.is_directed and not (self.best.is_unsafe or self._reducible)
-        candidates = (*MESSAGE_FAULTS, LATE_COPY) if has_premise else (FAULTS, OPERATIONS)
+        faults_are_premise = self.best.run.is_directed and not (self.best.is_unsafe or self._reducible)
+        candidates = (*MESSAGE_FAULTS, LATE_COPY) if faults_are_premise else (FAULTS, OPERATIONS)
         groups = [group for group in candidates if self._may_omit(group)]
-        before = None
-        while self.best is not before:
-            before = self.best
+
+        previous_best = None
+        while self.best is not previous_best:  # until a whole round finds nothing smaller
+            previous_best = self.best
             for group in groups:
                 self._omit_kinds(group)
                 self._omit_end(group)
@@ -99,20 +106,31 @@ class Minimizer:
         return self.best
 
     def _may_omit(self, group: str) -> bool:
+        """Whether a failure still shows a bug after some of `group` is omitted (see the module's docstring).
+
+        This tries a control run without the whole group, which may become ``best``.
+        """
         is_optional = self.best.is_unsafe or (self._reducible and group == FAULTS)
-        if not self._of(group) or (group == OPERATIONS and not is_optional):
+        if not self._injected(group):
             return False
-        control = self._run([(group, 0, FOREVER)])
-        if control and (is_optional or group == LATE_COPY) and control.cause == self.best.cause:
+        if group == OPERATIONS and not is_optional:
+            return False
+
+        control = self._rerun_with([(group, 0, FOREVER)])
+        if control is None:
+            return is_optional
+        may_omit_all = is_optional or group == LATE_COPY
+        if may_omit_all and control.cause == self.best.cause:
             self.best = control
-        return is_optional or (control is not None and control.has_passed)
+        return is_optional or control.has_passed
 
     def _omit_kinds(self, group: str) -> None:
         """Try omitting each kind of fault, or each client's operations, in decreasing order of frequency."""
-        for kind, _ in Counter(one.kind for one in self._of(group)).most_common():
-            remaining = {one.kind for one in self._of(group)}
+        counts = Counter(injected.kind for injected in self._injected(group))
+        for kind, _ in counts.most_common():
+            remaining = {injected.kind for injected in self._injected(group)}
             if kind in remaining and len(remaining) > 1:
-                self._try(group, (kind, 0, FOREVER))
+                self._try_omitting(group, (kind, 0, FOREVER))
 
     def _omit_end(self, group: str) -> None:
         """Omit as many trailing faults or operations as possible. `group` selects which of the two to omit.
@@ -120,61 +138,79 @@ class Minimizer:
         Binary search works because an omission does not affect the earlier part of the run.
         """
         times = self._times(group)
-        passes, fails = 0, len(times)
-        while fails - passes > 1:
-            middle = (passes + fails) // 2
-            if self._try(group, (group, times[middle - 1] + 1, FOREVER)):
-                fails = middle
+        # The bounds on how many of these times the failure needs.
+        too_few = 0
+        enough = len(times)
+        while enough - too_few > 1:
+            middle = (too_few + enough) // 2
+            first_us = times[middle - 1] + 1
+            if self._try_omitting(group, (group, first_us, FOREVER)):
+                enough = middle
             else:
-                passes = middle
+                too_few = middle
 
     def _omit_intervals(self, group: str) -> None:
         """Try omitting everything before the last fault or operation, then halves, quarters and so on."""
         size = len(self._times(group)) - 1
         while size >= 1 and not self.is_exhausted:
-            start = 0
-            while start < len(times := self._times(group)) - 1 and not self.is_exhausted:
-                end = min(start + size, len(times) - 1)
-                first_us = times[start - 1] + 1 if start else 0
-                if not self._try(group, (group, first_us, (times[end - 1] + times[end]) // 2)):
-                    start = end
-            size = min((size + 1) // 2, len(times) - 1) if size > 1 else 0
+            self._omit_intervals_of_size(group, size)
+            if size == 1:
+                return
+            half = (size + 1) // 2
+            size = min(half, len(self._times(group)) - 1)
 
-    def _try(self, group: str, omission: Omission) -> bool:
+    def _omit_intervals_of_size(self, group: str, size: int) -> None:
+        """Try omitting each interval that spans `size` of the group's times. The last time is always kept."""
+        start = 0
+        while not self.is_exhausted:
+            times = self._times(group)  # each successful omission changes them
+            last_index = len(times) - 1
+            if start >= last_index:
+                return
+            end = min(start + size, last_index)
+            first_us = times[start - 1] + 1 if start else 0
+            last_us = (times[end - 1] + times[end]) // 2
+            if not self._try_omitting(group, (group, first_us, last_us)):
+                start = end
+
+    def _try_omitting(self, group: str, omission: Omission) -> bool:
         """Rerun with one more omission.
 
         If the new run is smaller and fails in the same way, store it in ``best`` and return True.
         """
-        outcome = self._run([omission])
+        outcome = self._rerun_with([omission])
         if outcome is None or outcome.cause != self.best.cause:
             return False
-        if _size(outcome, group) >= _size(self.best, group) or _size(outcome, FAULTS) > _size(
-            self.best, FAULTS
-        ):
+        if _size(outcome, group) >= _size(self.best, group):
+            return False
+        if _size(outcome, FAULTS) > _size(self.best, FAULTS):
             return False
         self.best = outcome
         return True
 
-    def _run(self, more: Sequence[Omission]) -> Outcome | None:
-        if self._left < self.best.run.cost + SETUP_EVENTS or time.thread_time() >= self._deadline:
+    def _rerun_with(self, omissions: Sequence[Omission]) -> Outcome | None:
+        """Repeat the best run with further omissions. Return None if the search must stop."""
+        if self._events_left < self.best.run.cost + SETUP_EVENTS or time.thread_time() >= self._deadline:
             self.is_exhausted = True
         if self.is_exhausted:
             return None
         if report := progress.get():
-            report(100 * (self._budget - self._left) // self._budget)
+            report(100 * (self._budget - self._events_left) // self._budget)
         try:
-            outcome = self._attempt([*self.best.omitted, *more])
+            outcome = self._attempt([*self.best.omitted, *omissions])
         except NeverReturned:  # a different bug, which must not replace the failure that the check found
             self.is_exhausted = True
             return None
-        self._left -= outcome.run.cost + SETUP_EVENTS
+        self._events_left -= outcome.run.cost + SETUP_EVENTS
         return outcome
 
-    def _of(self, group: str) -> list[Injected]:
+    def _injected(self, group: str) -> list[Injected]:
+        """Return the best run's faults or operations that belong to `group`."""
         return self.best.run.injected_of(group)
 
     def _times(self, group: str) -> list[int]:
-        return sorted({one.time_us for one in self._of(group)})
+        """Return the distinct times at which the best run injects something of `group`, in order."""
+        return sorted({injected.time_us for injected in self._injected(group)})
 
 
 def _size(outcome: Outcome, group: str) -> int:

@@ -31,51 +31,59 @@ def model_based_test(
     A failing sequence is shrunk before it is reported. A sequence ends early if it needs a later
     exercise that is not written yet.
     """
-    current, draw = trial(), seeded_random(getattr(model, "__name__", ""))
-    names = [name for name in dir(model) if not name.startswith("_") and callable(getattr(model, name))]
-    known = len(current.taken)
+    current = trial()
+    sequence_rng = seeded_random(getattr(model, "__name__", ""))
+    action_names = [
+        name for name in dir(model) if not name.startswith("_") and callable(getattr(model, name))
+    ]
+    earlier_steps = len(current.taken)
+    failures: list[CheckViolation] = []
 
     def first_failure(actions: Actions) -> int:
         """Run `actions` on a new node. Return the failing action's 1-based position, or 0 if all pass."""
-        del current.taken[known:]
-        applied = 0
+        current.end_steps_at(earlier_steps)  # forget the steps of the previous sequence
+        position = 0
         try:
-            instance, rng = model(program), random.Random(0)
-            for applied, (name, seed) in enumerate(actions, 1):  # noqa: B007
-                rng.seed(seed)
-                getattr(instance, name)(rng)
-        except CheckViolation as wrong:
-            found.append(wrong)
-            return max(applied, 1)
+            instance = model(program)
+            action_rng = random.Random(0)
+            for name, seed in actions:
+                position += 1
+                action_rng.seed(seed)
+                getattr(instance, name)(action_rng)
+        except CheckViolation as failure:
+            failures.append(failure)
+            return max(position, 1)  # the node may have failed while it started
         except Unwritten as missing:
             if not _comes_later(missing.exercise, current.check.exercise):
                 raise
         return 0
 
-    found: list[CheckViolation] = []
     count = current.count(nodes)
     for number in range(1, count + 1):
-        actions = [(draw.choice(names), draw.getrandbits(32)) for _ in range(longest * number // count)]
+        length = longest * number // count
+        actions = [(sequence_rng.choice(action_names), sequence_rng.getrandbits(32)) for _ in range(length)]
         if first_failure(actions):
+            # Run the shortest sequence last, so that the report shows its steps and its message.
             first_failure(_shortest(actions, first_failure))
-            raise found[-1]
-    del current.taken[known:]
+            raise failures[-1]
+    current.end_steps_at(earlier_steps)
 
 
 def _shortest(actions: Actions, first_failure: Callable[[Actions], int]) -> Actions:
     """Shrink a failing sequence by removing, one at a time, the actions that the failure does not need."""
     actions = actions[: first_failure(actions)]
-    for place in reversed(range(len(actions) - 1)):
-        shorter = [*actions[:place], *actions[place + 1 :]]
-        if applied := first_failure(shorter):
-            actions = shorter[:applied]
+    for index in reversed(range(len(actions) - 1)):
+        shorter = [*actions[:index], *actions[index + 1 :]]
+        if failing_position := first_failure(shorter):
+            actions = shorter[:failing_position]
     return actions
 
 
 def _comes_later(missing: str, exercise: str) -> bool:
     """Whether the exercise id `missing`, which may be empty, comes after `exercise`."""
-    awaited, own = missing.rpartition(".")[2], exercise.rpartition(".")[2]
-    return awaited.isdigit() and own.isdigit() and int(awaited) > int(own)
+    missing_number = missing.rpartition(".")[2]
+    checked_number = exercise.rpartition(".")[2]
+    return missing_number.isdigit() and checked_number.isdigit() and int(missing_number) > int(checked_number)
 
 
 # Released names.

@@ -1,4 +1,8 @@
-"""Bounded model checking: explore every event interleaving in a small system, and fail on a violation."""
+"""Bounded model checking: explore every event interleaving in a small system, and fail on a violation.
+
+The search is in ``runs.search``. This module reports its result to the running check, whose state ``trial()``
+returns. If that check is replaying a saved counterexample, only the saved steps are run.
+"""
 
 from __future__ import annotations
 
@@ -44,44 +48,54 @@ def model_check(
     """
     if not isinstance(program, LocalProgram):
         return
-    current, experiment = trial(), Experiment(program, system, tuple(derive))
-    if (saved := current.replaying) and saved.seed == SEED:
-        if all(saved.setup.get(key) == value for key, value in system.encoded().items()):
+    current = trial()
+    experiment = Experiment(program, system, tuple(derive))
+
+    saved = current.replaying
+    if saved and saved.seed == SEED:
+        if _was_found_in(system, saved):
             _replay(experiment, saved)
             return
         if "name" not in saved.setup:  # without a check name, the counterexample may belong to another check
             return
+
     try:
-        found = search(experiment, bounds, stages)
+        result = search(experiment, bounds, stages)
     except NotComparable as reason:
         current.evidence.append(search_skipped(reason))
         return
-    except LookupError as reason:
+    except LookupError as reason:  # a stage's goal is unreachable
         if unreached is None:
             raise CheckViolation(f"the scenario cannot make progress: {reason}") from reason
         current.evidence.append(unreached or search_skipped(reason))
         return
-    current.evidence.append(searched(found, about))
-    if found.violation:
-        _fail(experiment, found.schedule, found.violation)
+    current.evidence.append(searched(result, about))
+    if result.violation:
+        _fail(experiment, result.schedule, result.violation)
+
+
+def _was_found_in(system: System, saved: Counterexample) -> bool:
+    return all(saved.setup.get(key) == value for key, value in system.encoded().items())
 
 
 def _replay(experiment: Experiment, saved: Counterexample) -> None:
+    """Run the steps of a saved counterexample, and fail the check if they still violate an invariant."""
     experiment = replace(experiment, duplicates=saved_duplicates(saved.setup))
-    _, taken, violation = experiment.replay(saved.schedule)
+    _, steps_taken, violation = experiment.replay(saved.schedule)
     trial().replayed = Replayed.of_schedule(experiment, saved.schedule)
     if violation and violation.is_unwritten:
         raise Unwritten(violation.what)
     if violation:
-        _fail(experiment, taken, violation)
+        _fail(experiment, steps_taken, violation)
     trial().evidence[:] = [NO_LONGER_FAILS]
 
 
 def _fail(experiment: Experiment, schedule: Sequence[Step], violation: Violation) -> None:
+    """Fail the check, with a shrunk counterexample unless only its status is wanted."""
     if not trial().explains:
         raise failure_of(violation)
-    short = counterexample(experiment, schedule, violation, check=trial().check.exercise, seed=SEED)
-    raise failure_of(violation, short)
+    shrunk = counterexample(experiment, schedule, violation, check=trial().check.exercise, seed=SEED)
+    raise failure_of(violation, shrunk)
 
 
 # Released names.

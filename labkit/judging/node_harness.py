@@ -7,7 +7,7 @@ any peer.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -64,7 +64,9 @@ def _edits_of_check(previous: HarnessStep | None, record: HarnessStep) -> str:
     if previous is None:
         return ""
     edits = changes(Snapshot(previous.storage_after), Snapshot(record.storage))
-    return f"before this step, the check changed its disk: {'; '.join(map(as_words, edits))}" if edits else ""
+    if not edits:
+        return ""
+    return "before this step, the check changed its disk: " + "; ".join(map(as_words, edits))
 
 
 class NodeHarness:
@@ -81,23 +83,33 @@ class NodeHarness:
     ):
         self.id = id
         self.system = (id, *peers, *clients)
-        self._place = role, tuple(peers), self.system
+        self._role = role
+        self._peers = tuple(peers)
+        self._member_ids = self.system
         self._handle = program.handle(role, id, tuple(peers), self.system, "by hand")
         # Attribute snapshots are only needed to explain a failure, so the grader's first run skips them.
         self._records_state = getattr(program, "records_state", True) and trial().explains
+
         self.storage: dict[str, Any] = dict(storage)
-        self.timers: dict[Any, tuple[int, int]] = {}
-        self.sent: list[tuple[NodeId, Any]] = []
-        self.effects: list[Effect] = []
-        self.ended: dict[int, tuple[str, Any]] = {}
+        self.timers: dict[Any, tuple[int, int]] = {}  # by name, the least and most microseconds
+        self.sent: list[tuple[NodeId, Any]] = []  # every (destination, message) so far
+        self.effects: list[Effect] = []  # of the last step only
+        self.ended: dict[int, tuple[str, Any]] = {}  # each operation's ``outcome``, by its id
         self.now_us = 0
-        self._incarnation, self._calls = 0, 0
-        self._seen = Snapshot()
-        self._latest: HarnessStep | None = None
+
+        self._incarnation = 0
+        self._next_operation_id = 0
+        self._snapshot = Snapshot()
+        self._previous_step: HarnessStep | None = None
         self._transcript = _Transcript(id, self.storage, self._records_state)
-        is_restart, reserved = self._is_restart(), trial().reserved
-        self._boot(Step("start", id, None, None if is_restart else tuple(sorted(storage.items()))))
-        reserved[id] = [*reserved.get(id, ()), self._handle] if is_restart else [self._handle]
+
+        # The step of a first boot has the initial storage as its data, and that of a restart has None.
+        reserved = trial().reserved  # see ``Trial.reserved``
+        is_restart = self._is_restart()
+        initial_storage = None if is_restart else tuple(sorted(storage.items()))
+        self._boot(Step("start", id, None, initial_storage))
+        earlier_incarnations = reserved.get(id, []) if is_restart else []
+        reserved[id] = [*earlier_incarnations, self._handle]
 
     def deliver(self, source: NodeId, message: Any) -> list[Any]:
         """Deliver `message` from `source`. Return the messages that the node sends, in order."""
@@ -109,18 +121,18 @@ class NodeHarness:
         if timer is None and len(self.timers) == 1:
             timer = next(iter(self.timers))
         if timer not in self.timers:
-            named = "timer" if timer is None else f"timer {timer!r}"
+            timer_name = "timer" if timer is None else f"timer {timer!r}"
             pending = ", ".join(map(str, self.timers)) or "none"
-            what = f"the check cannot fire {self.id}'s {named}; pending timers: {pending}"
-            raise CheckViolation(what, rule=Requirement(f"the {named} is pending when it is needed"))
+            problem = f"the check cannot fire {self.id}'s {timer_name}; pending timers: {pending}"
+            raise CheckViolation(problem, rule=Requirement(f"the {timer_name} is pending when it is needed"))
         del self.timers[timer]
         step = Step("timer", self.id, None, timer)
         return self._run_step(step, lambda: self._handle.fire(timer, self.now_us))
 
     def invoke(self, f: str, key: Any = None, value: Any = None) -> Operation:
         """Invoke an operation on a client node, and return the ``Operation`` for use with ``outcome``."""
-        operation = Operation(self._calls, self.id, self.id, f, key, value)
-        self._calls += 1
+        operation = Operation(self._next_operation_id, self.id, self.id, f, key, value)
+        self._next_operation_id += 1
         self._transcript.calls[operation.id] = f, key, value
         step = Step("invoke", self.id, None, (f, key, value))
         self._run_step(step, lambda: self._handle.invoke(operation, self.now_us))
@@ -147,19 +159,24 @@ class NodeHarness:
 
     def all_sent_to(self, peer: NodeId, kind: type | None = None) -> list[Any]:
         """Return all messages sent to `peer` so far, in order, optionally filtered by the class `kind`."""
-        return [m for to, m in self.sent if to == peer and (kind is None or isinstance(m, kind))]
+        messages = [message for destination, message in self.sent if destination == peer]
+        if kind is None:
+            return messages
+        return [message for message in messages if isinstance(message, kind)]
 
     def sent_to(self, peer: NodeId, kind: type | None = None) -> Any:
         """Return the last message sent to `peer`, optionally filtered by the class `kind`.
 
         The check fails if there is no such message.
         """
-        found = self.all_sent_to(peer, kind)
-        if not found:
-            other = self.all_sent_to(peer)
-            but = f"; its last message to {peer} was {other[-1]}" if other else ""
-            raise CheckViolation(f"{self.id} sent no {kind.__name__ if kind else 'message'} to {peer}{but}")
-        return found[-1]
+        if messages := self.all_sent_to(peer, kind):
+            return messages[-1]
+
+        expected = kind.__name__ if kind else "message"
+        problem = f"{self.id} sent no {expected} to {peer}"
+        if other_messages := self.all_sent_to(peer):
+            problem += f"; its last message to {peer} was {other_messages[-1]}"
+        raise CheckViolation(problem)
 
     def observe(self) -> dict[str, Any]:
         """Return the node's observable state, as shown in panels."""
@@ -175,29 +192,40 @@ class NodeHarness:
         The boot counts as a restart if the node starts with nonempty storage that equals its predecessor's.
         The predecessor is the last node that ran with the same id.
         """
-        same = (taken.node for taken in reversed(trial().taken) if taken.node.id == self.id)
-        before = next(same, None)
-        return bool(self.storage) and before is not None and before.storage == self.storage
+        with_same_id = (call.node for call in reversed(trial().taken) if call.node.id == self.id)
+        predecessor = next(with_same_id, None)
+        return bool(self.storage) and predecessor is not None and predecessor.storage == self.storage
 
-    def _run_step(self, step: Step, handler: Any) -> list[Any]:
+    def _run_step(self, step: Step, handler: Callable[[], list[Effect]]) -> list[Any]:
         """Run one handler, record the step and apply its effects. Return the messages that it sent."""
-        before, disk, transcript = self._seen, self.storage.copy(), self._transcript
-        transcript.storage = self.storage  # the check may have replaced it
+        storage_before = self.storage.copy()
+        self._transcript.storage = self.storage  # the check may have replaced it
         self.effects = handler()
         if self._records_state:
-            self._seen = snapshot_of(self._handle, before)
-        record = HarnessStep(
-            step, *self._place, self._incarnation, self.now_us, disk, self._seen, self.effects
-        )
-        describe = partial(transcript.describe, record, self._latest)
-        self._latest = record
-        is_first = step.kind == "start" and step.data is not None
-        trial().taken.append(Taken(transcript, is_first, describe, record))
-        for effect in self.effects:
-            self._note_effect(effect)
-        return [effect[2] for effect in self.effects if effect[0] == "send"]
+            self._snapshot = snapshot_of(self._handle, self._snapshot)
 
-    def _note_effect(self, effect: Effect) -> None:
+        record = HarnessStep(
+            step,
+            self._role,
+            self._peers,
+            self._member_ids,
+            self._incarnation,
+            self.now_us,
+            storage_before,
+            self._snapshot,
+            self.effects,
+        )
+        describe = partial(self._transcript.describe, record, self._previous_step)
+        self._previous_step = record
+        is_first = step.kind == "start" and step.data is not None
+        trial().taken.append(Taken(self._transcript, is_first, describe, record))
+
+        sent_before = len(self.sent)
+        for effect in self.effects:
+            self._apply_effect(effect)
+        return [message for _, message in self.sent[sent_before:]]
+
+    def _apply_effect(self, effect: Effect) -> None:
         match effect:
             case "send", peer, message:
                 self.sent.append((peer, message))
@@ -208,13 +236,13 @@ class NodeHarness:
             case "cancel_timer", name:
                 self.timers.pop(name, None)
             case "ok" | "fail" | "info" as kind, *ended:
-                self._end(kind, *ended)
+                self._end_operation(kind, *ended)
             case "unwritten", exercise:
                 raise Unwritten(exercise)
             case "error", text:
                 raise CheckViolation(f"{self.id} raised {text}")
 
-    def _end(self, kind: str, operation: int, result: Any = None) -> None:
+    def _end_operation(self, kind: str, operation: int, result: Any = None) -> None:
         if operation in self.ended:
             raise CheckViolation(f"{self.id} ended operation {operation} twice; end each operation only once")
         self.ended[operation] = (kind, result)

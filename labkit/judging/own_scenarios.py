@@ -1,4 +1,8 @@
-"""Detect mistakes that would let a learner's own scenario pass although it tested nothing."""
+"""Detect mistakes that would let a learner's own scenario pass although it tested nothing.
+
+A *scenario* is a function that scripts a simulated run through a ``Driver``. It waits for *goals*, and adds
+*rules* that drop or hold messages. A learner runs such a test with ``verify``.
+"""
 
 from __future__ import annotations
 
@@ -24,11 +28,14 @@ class OwnScenario:
     """Runs a scenario, and records which of its steps had an effect in at least one run."""
 
     def __init__(self) -> None:
-        self._has_ended = self._has_queued = self._has_started = False
+        self._has_reached_end = False
+        self._has_queued_operation = False
+        self._has_started_operation = False
         self._missed_goals: set[str] = set()
         # Rules are identified by their position, because their descriptions can differ between runs.
-        self._rules: dict[int, str] = {}
+        self._rule_descriptions: dict[int, str] = {}
         self._used_rules: set[int] = set()
+        # Descriptions of held messages that another fault dropped after they were released.
         self._lost_releases: list[str] = []
         self.note = ""
         """The text to add to the message of a failure in the latest run."""
@@ -37,7 +44,7 @@ class OwnScenario:
         """Call `scenario`, which advances `run` and appends to `rules`."""
         try:
             require_executed("scenario", scenario())
-            self._has_ended = True
+            self._has_reached_end = True
         except GoalMissed:
             self._missed_goals.update(goal for goal, is_reached in run.goals if not is_reached)
             raise
@@ -45,13 +52,19 @@ class OwnScenario:
             self._record(run, rules)
 
     def _record(self, run: Simulation, rules: Sequence[Rule]) -> None:
-        self._lost_releases = self._lost_releases or run.lost_releases
-        self.note = "".join(f"\nNote: {text}; {RELEASE_ADVICE}" for text in run.lost_releases[:1])
-        self._has_queued |= any(map(run.queued, run.system.client_ids))
-        self._has_started |= bool(run.history.operations)
+        """Note which steps of the scenario had an effect in `run`."""
+        if not self._lost_releases:
+            self._lost_releases = run.lost_releases
+        self.note = f"\nNote: {run.lost_releases[0]}; {RELEASE_ADVICE}" if run.lost_releases else ""
+
+        if any(run.queued(client) for client in run.system.client_ids):
+            self._has_queued_operation = True
+        if run.history.operations:
+            self._has_started_operation = True
+
         for position, rule in enumerate(rules):
-            self._rules.setdefault(position, rule.what or "crashing a node")
-            if rule.messages or rule.node:
+            self._rule_descriptions.setdefault(position, rule.what or "crashing a node")
+            if rule.messages or rule.node:  # it has selected a message, or crashed a node
                 self._used_rules.add(position)
 
     def report_unused_steps(self) -> None:
@@ -59,15 +72,15 @@ class OwnScenario:
 
         An unused rule causes only a warning, because a test may assert that it selected nothing.
         """
-        if self._missed_goals and not self._has_ended:
+        if self._missed_goals and not self._has_reached_end:
             goals = "; ".join(sorted(self._missed_goals))
             raise NotExercised(f"every run ended early, because it did not reach a goal: {goals}")
-        for position, what in self._rules.items():
+        for position, description in self._rule_descriptions.items():
             if position not in self._used_rules:
-                warn(f"this rule had no effect in any run: {what}", stacklevel=CALLER)
-        for text in self._lost_releases[:1]:
-            warn(f"{text}; {RELEASE_ADVICE}", stacklevel=CALLER)
-        if self._has_queued and not self._has_started:
+                warn(f"this rule had no effect in any run: {description}", stacklevel=CALLER)
+        if self._lost_releases:
+            warn(f"{self._lost_releases[0]}; {RELEASE_ADVICE}", stacklevel=CALLER)
+        if self._has_queued_operation and not self._has_started_operation:
             warn("no operation started in any run; call driver.finish() after invoke", stacklevel=CALLER)
 
 
@@ -88,18 +101,18 @@ def require_own_classes(classes: Iterable[type]) -> None:
     current = trial()
     if not (current.is_own_test and isinstance(current.program, LocalProgram)):
         return
-    loaded = [classes_of(names) for names in namespaces_of(current.program.namespace)]
+    classes_by_module = [classes_of(namespace) for namespace in namespaces_of(current.program.namespace)]
     for kind in classes:
-        namesakes = [found[kind.__name__] for found in loaded if kind.__name__ in found]
-        if namesakes and not any(issubclass(one, kind) for one in namesakes):
+        namesakes = [by_name[kind.__name__] for by_name in classes_by_module if kind.__name__ in by_name]
+        if namesakes and not any(issubclass(namesake, kind) for namesake in namesakes):
             raise TypeError(
                 f"this {kind.__name__} is from another copy of your program, so no message would match it. "
                 f"Call project = load_project() once, pass project to verify, and use project.{kind.__name__}"
             )
 
 
-def violation_from(source: str, found: object) -> Violation | None:
+def violation_from(source: str, result: object) -> Violation | None:
     """Validate and return the result of a judge or a monitor. False must not count as a pass."""
-    if found is None or isinstance(found, Violation):
-        return found
-    raise TypeError(f"{source} must return None or a Violation(rule, what), but returned {found!r}")
+    if result is None or isinstance(result, Violation):
+        return result
+    raise TypeError(f"{source} must return None or a Violation(rule, what), but returned {result!r}")

@@ -46,14 +46,24 @@ The last item maps a check's name to its failing experiment, so that later exper
 share: ContextVar[Share] = ContextVar("share", default=(0, 1, {}))
 """The seed partition that this process runs. By default, it contains all seeds."""
 
-EVENTS, SETUP = 800_000, 150
-"""The default event budget of ``portfolio`` (about ten CPU seconds), and a run's startup cost in events."""
+EVENTS = 800_000
+"""The default event budget of ``portfolio``. It lasts about ten CPU seconds."""
+
+SETUP = 150
+"""The cost of starting a run, counted in events."""
+
+RUNS_FACTOR_MAX = 4
+"""``scenarios`` tries up to this many times its number of runs, until each needed fault has occurred."""
 
 ROUNDS = (0.025, 0.1, 0.875)
 """Each round's fraction of the budget. Short rounds come first, so that easy bugs are found quickly."""
 
-SEARCHED, WALKED, BY_PRIORITY, ON_LEADERS, SWARMED = 35, 10, 5, 20, 30
-"""Each test method's percentage of a round's events. SEARCHED (model checking) applies to the total."""
+# Each test method's percentage of a round's events.
+SEARCHED = 35  # model checking; it runs once, so this is a percentage of the whole budget
+WALKED = 10  # uniform random walks
+BY_PRIORITY = 5  # priority-based walks
+ON_LEADERS = 20  # timed runs with faults that target leaders
+SWARMED = 30  # timed runs with a random subset of the fault types
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,23 +116,34 @@ def scenarios(
     Pass `reducible` if a correct program passes `play` with any subset of its faults. A failure can then
     be minimized further.
     """
-    current, experiment = trial(), Experiment(program, system, tuple(derive), judge)
-    if _skips(current, experiment, is_timed=True):
+    current = trial()
+    experiment = Experiment(program, system, tuple(derive), judge)
+    if not _begin_experiment(current, experiment, is_timed=True):
         return
+
+    run_count = current.count(runs)
     faults: Counter[str] = Counter()
-    for seed in _seeds(current, played := current.count(runs)):
+    for seed in _seeds(current, run_count):
         faults += play_one(current, experiment.seeded(seed), play, link, reducible=reducible).faults
-    if current.replaying or share.get()[1] > 1:
+
+    _, share_count, _ = share.get()
+    if current.replaying or share_count > 1:
         needs = ()  # a replay or a subset of the seeds need not include every fault
     while missing := [name for name in needs if not faults[name]]:
-        if played >= 4 * runs:
+        if run_count >= RUNS_FACTOR_MAX * runs:
             names = ", ".join(map(plural, missing))
-            raise NotExercised(f"in {played} runs, these faults never occurred: {names}")
-        extra = experiment.seeded(_seed(current, played))
+            raise NotExercised(f"in {run_count} runs, these faults never occurred: {names}")
+        extra = experiment.seeded(_seed(current, run_count))
         faults += play_one(current, extra, play, link, reducible=reducible).faults
-        played += 1
-    hurt = fault_counts(faults)
-    current.evidence.append(f"{played} run{'s' * (played > 1)}" + (f" with faults ({hurt})" if hurt else ""))
+        run_count += 1
+    current.evidence.append(_summary_of_runs(run_count, faults))
+
+
+def _summary_of_runs(run_count: int, faults: Counter[str]) -> str:
+    summary = f"{run_count} runs" if run_count > 1 else f"{run_count} run"
+    if fault_list := fault_counts(faults):
+        summary += f" with faults ({fault_list})"
+    return summary
 
 
 def numbered_scenarios(
@@ -135,20 +156,25 @@ def numbered_scenarios(
     judge: Judge | None = None,
 ) -> None:
     """Like ``scenarios``, but call ``play(run, number)`` once for each of the `numbers`, in any budget."""
-    current, experiment = trial(), Experiment(program, system, (), judge)
-    if _skips(current, experiment, is_timed=True):
+    current = trial()
+    experiment = Experiment(program, system, (), judge)
+    if not _begin_experiment(current, experiment, is_timed=True):
         return
-    part, parts, _ = share.get()
-    numbers = (number for number in numbers if number % parts == part)
+
+    share_index, share_count, _ = share.get()
+    numbers = (number for number in numbers if number % share_count == share_index)
     if current.replaying:
-        numbers = [int(current.replaying.seed.rpartition("/")[2])]
-    played, faults = 0, Counter[str]()
+        _, _, saved_number = current.replaying.seed.rpartition("/")
+        numbers = [int(saved_number)]
+
+    run_count = 0
+    faults = Counter[str]()
     for number in numbers:
         seeded = experiment.seeded(_seed(current, number))
         faults += play_one(current, seeded, lambda run: play(run, number), link).faults  # noqa: B023
-        played += 1
-    listed = f" ({fault_counts(faults)})" if faults else ""
-    current.evidence.append(f"a sweep of {counted(played, 'run')}{listed}")
+        run_count += 1
+    fault_list = f" ({fault_counts(faults)})" if faults else ""
+    current.evidence.append(f"a sweep of {counted(run_count, 'run')}{fault_list}")
 
 
 def walks(
@@ -164,7 +190,8 @@ def walks(
 
     Any pending timer may fire next, so a protocol whose safety depends on timing fails.
     """
-    current, experiment = trial(), Experiment(program, system, tuple(derive), judge)
+    current = trial()
+    experiment = Experiment(program, system, tuple(derive), judge)
     _walk(current, experiment, limits or Walk(), current.count(count))
 
 
@@ -187,60 +214,82 @@ def portfolio(
     and, before the last round, model checking. `system` is tested in timed runs, both with faults that target
     leaders and with a random subset of the fault types in `kinds` (swarm testing, Groce et al. 2012).
     """
-    current, rules = trial(), (tuple(derive), judge)
+    current = trial()
+    derivations = tuple(derive)
     if isinstance(program, LocalProgram):
-        for finding in program.findings(role for _, role in system.members):
-            if not finding.is_observable:
-                nondeterminism.observed.setdefault(nondeterminism.OTHER, str(finding))
-    timed, known = Experiment(program, system, *rules), len(current.evidence)
+        _note_unobservable_nondeterminism(program, system)
+    timed = Experiment(program, system, derivations, judge)
+    earlier_evidence = len(current.evidence)
 
-    def under(attack: Callable[..., object]) -> Play:
+    def scenario_with(schedule_faults: Callable[..., object]) -> Play:
         def play(run: Simulation) -> None:
-            attack(run, until_ms, target=target)
+            schedule_faults(run, until_ms, target=target)
             run.run(until_ms)
             if liveness is not None:
                 _expect_recovery(run, liveness)
 
         return play
 
-    for part in ROUNDS:
-        del current.evidence[known:]  # report only the last round
-        played = round(current.count(events) * part)
+    leader_faults = scenario_with(on_leaders)
+    mixed_faults = scenario_with(partial(swarm, kinds=kinds))
+    total_events = current.count(events)
+    for fraction in ROUNDS:
+        del current.evidence[earlier_evidence:]  # report only the last round
+        round_events = round(total_events * fraction)
         if small is not None:
-            untimed = Experiment(program, small.system, *rules)
-            if part == ROUNDS[-1] and isinstance(program, LocalProgram):
-                states = current.count(events) * SEARCHED // 100
-                _search(current, untimed, small, states)
-            steps = max(1, small.walk.steps_max // 2)
-            _walk(current, untimed, small.walk, played * WALKED // 100 // steps + 1)
+            untimed = Experiment(program, small.system, derivations, judge)
+            if fraction == ROUNDS[-1] and isinstance(program, LocalProgram):
+                _search(current, untimed, small, total_events * SEARCHED // 100)
             by_priority = replace(small.walk, demotions=2)
-            _walk(current, untimed, by_priority, played * BY_PRIORITY // 100 // steps + 1)
-        _timed_runs(current, timed, under(on_leaders), "targeting leaders", played * ON_LEADERS // 100)
-        mixed = under(partial(swarm, kinds=kinds))
-        _timed_runs(current, timed, mixed, "with mixed faults", played * SWARMED // 100)
+            _walk_for(current, untimed, small.walk, round_events * WALKED // 100)
+            _walk_for(current, untimed, by_priority, round_events * BY_PRIORITY // 100)
+        _timed_runs(current, timed, leader_faults, "targeting leaders", round_events * ON_LEADERS // 100)
+        _timed_runs(current, timed, mixed_faults, "with mixed faults", round_events * SWARMED // 100)
+
+
+def _note_unobservable_nondeterminism(program: LocalProgram, system: System) -> None:
+    """Record the first lint finding that running the program would not reveal, such as a thread."""
+    for finding in program.findings(role for _, role in system.members):
+        if not finding.is_observable:
+            nondeterminism.observed.setdefault(nondeterminism.OTHER, str(finding))
 
 
 def _expect_recovery(run: Simulation, liveness: Liveness) -> None:
+    """End the faults, leave some random nodes down, and fail unless the liveness goal is met in time."""
     rng = Stream(run.seed, "who stays down")
     nodes = run.system.node_ids
-    down = rng.some(nodes)[: rng.below(liveness.down + 1)] if liveness.down else []
-    only: list[NodeId] = [id for id in nodes if id not in down]
-    met = recovers(run, lambda: liveness.goal(run), liveness.within_ms, only=only)
-    named = f"{', '.join(down)} stayed down" if down else "all nodes were back up"
-    expect(met, f"{liveness.what}: not within {liveness.within_ms:g} ms of the last fault ({named})")
+    down: list[NodeId] = []
+    if liveness.down:
+        candidates = rng.some(nodes)
+        down = candidates[: rng.below(liveness.down + 1)]
+    up = [node_id for node_id in nodes if node_id not in down]
+
+    has_recovered = recovers(run, lambda: liveness.goal(run), liveness.within_ms, only=up)
+    situation = f"{', '.join(down)} stayed down" if down else "all nodes were back up"
+    expect(
+        has_recovered,
+        f"{liveness.what}: not within {liveness.within_ms:g} ms of the last fault ({situation})",
+    )
+
+
+def _walk_for(current: Trial, experiment: Experiment, limits: Walk, events: int) -> None:
+    """Run random schedules for about `events` events."""
+    typical_steps = max(1, limits.steps_max // 2)
+    _walk(current, experiment, limits, events // typical_steps + 1)
 
 
 def _walk(current: Trial, experiment: Experiment, limits: Walk, count: int) -> None:
-    if _skips(current, experiment):
+    """Run `count` random schedules as one experiment."""
+    if not _begin_experiment(current, experiment):
         return
     events = 0
     for seed in _seeds(current, count):
-        world, taken = random_walk(experiment, seed, limits)
+        world, schedule = random_walk(experiment, seed, limits)
         violation = experiment.verdict(world)
         world.close()
-        events += len(taken)
+        events += len(schedule)
         if violation:
-            fail(current, experiment.seeded(seed), violation, taken)
+            fail(current, experiment.seeded(seed), violation, schedule)
     kind = "random schedule" if limits.demotions is None else "priority-based schedule"
     current.evidence.append(f"{counted(count, kind)} ({events:,} events)")
 
@@ -250,39 +299,47 @@ def _search(current: Trial, experiment: Experiment, small: Small, states: int) -
 
     A search is skipped if node states cannot be compared, or if a stage's goal is unreachable.
     """
-    number, shares, _ = share.get()
-    if _skips(current, experiment) or current.experiments % shares != number:
+    if not _begin_experiment(current, experiment):
         return
-    phases = [(small.bounds, ())] + ([(small.staged, small.stages)] if small.stages else [])
+    share_index, share_count, _ = share.get()
+    if current.experiments % share_count != share_index:  # a search has no seeds, so one share runs all of it
+        return
+
+    phases: list[tuple[Bounds, tuple[Stage, ...]]] = [(small.bounds, ())]
+    if small.stages:
+        phases.append((small.staged, small.stages))
     for bounds, stages in phases:
         bounded = replace(bounds, states_max=min(bounds.states_max, states // len(phases)))
         try:
-            found = search(experiment, bounded, stages)
+            result = search(experiment, bounded, stages)
         except (NotComparable, LookupError) as reason:
             current.evidence.append(search_skipped(reason))
             continue
-        if found.violation:
-            fail(current, experiment, found.violation, found.schedule)
-        current.evidence.append(searched(found))
+        if result.violation:
+            fail(current, experiment, result.violation, result.schedule)
+        current.evidence.append(searched(result))
 
 
 def _timed_runs(current: Trial, experiment: Experiment, play: Play, name: str, events: int) -> None:
     """Run timed simulations for about `events` events. The first run's length determines the run count."""
-    if _skips(current, experiment, is_timed=True):
+    if not _begin_experiment(current, experiment, is_timed=True):
         return
-    first = _seed(current, 0)
-    length, faults = play_one(current, experiment.seeded(first), play, None, reducible=True)
-    runs = 1 if current.replaying else max(1, events // (length + SETUP))
+    first_seed = _seed(current, 0)
+    events_per_run, faults = play_one(current, experiment.seeded(first_seed), play, None, reducible=True)
+    runs = 1 if current.replaying else max(1, events // (events_per_run + SETUP))
     for seed in _seeds(current, runs):
-        if seed != first:
+        if seed != first_seed:
             faults += play_one(current, experiment.seeded(seed), play, None, reducible=True).faults
     kinds = ", ".join(map(plural, sorted(faults)))
     current.evidence.append(f"{counted(runs, 'timed run')} {name} ({sum(faults.values()):,} faults: {kinds})")
 
 
 def _seeds(current: Trial, count: int) -> Iterable[str]:
-    first, step = (0, 1) if current.replaying else share.get()[:2]
-    return (_seed(current, number) for number in range(first, 1 if current.replaying else count, step))
+    """Return this process's share of an experiment's `count` seeds or, in a replay, only the saved seed."""
+    if current.replaying:
+        return [current.replaying.seed]
+    share_index, share_count, _ = share.get()
+    return (_seed(current, number) for number in range(share_index, count, share_count))
 
 
 def _seed(current: Trial, number: int) -> str:
@@ -291,28 +348,44 @@ def _seed(current: Trial, number: int) -> str:
     return f"{current.seed}/{current.experiments}/{number}"
 
 
-def _skips(current: Trial, experiment: Experiment, *, is_timed: bool = False) -> bool:
-    """Number the next experiment and return whether to skip it. In a replay, also run the saved schedule."""
+def _begin_experiment(current: Trial, experiment: Experiment, *, is_timed: bool = False) -> bool:
+    """Number the next experiment and return whether to run it. In a replay, also run the saved schedule."""
     current.experiments += 1
-    replaying = current.replaying
-    if replaying is None:
-        return current.experiments > share.get()[2].get(current.check.name, current.experiments)
-    if replaying.setup.get("experiment") != current.experiments:
-        return True
-    if replaying.setup.get("kind") == "run":
+    saved = current.replaying
+    if saved is None:
+        _, _, known_failures = share.get()
+        failing_experiment = known_failures.get(current.check.name)
+        return failing_experiment is None or current.experiments <= failing_experiment
+
+    if saved.setup.get("experiment") != current.experiments:
         return False
-    pace = replaying.setup.get("pace")
-    experiment = replace(experiment, seed=replaying.seed, pace=Pace(*pace) if pace else None)
-    gaps = experiment.pace is not None and not experiment.pace.lossless
-    experiment = replace(experiment, duplicates=saved_duplicates(replaying.setup), gaps=gaps)
-    world, taken, violation = experiment.replay(replaying.schedule)
-    current.replayed = Replayed.of_schedule(experiment, replaying.schedule)
+    if saved.setup.get("kind") != "run":  # a timed run is repeated from its seed instead
+        _replay_schedule(current, experiment, saved, is_timed=is_timed)
+    return True
+
+
+def _replay_schedule(
+    current: Trial, experiment: Experiment, saved: Counterexample, *, is_timed: bool
+) -> None:
+    """Run a saved untimed schedule, and end the check with its result.
+
+    This returns only if the result is inconclusive. The caller then repeats the timed run from its seed.
+    """
+    saved_pace = saved.setup.get("pace")
+    pace = Pace(*saved_pace) if saved_pace else None
+    experiment = replace(
+        experiment,
+        seed=saved.seed,
+        pace=pace,
+        duplicates=saved_duplicates(saved.setup),
+        gaps=pace is not None and not pace.lossless,
+    )
+    world, steps_taken, violation = experiment.replay(saved.schedule)
+    current.replayed = Replayed.of_schedule(experiment, saved.schedule)
     if violation is None:
         raise NoLongerFails
-    if is_timed and not _holds_with_time(violation, replaying, world, experiment.pace):
-        return False  # inconclusive: repeat the timed run with the saved seed
-    fail(current, experiment, violation, taken)
-    return True
+    if not is_timed or _holds_with_time(violation, saved, world, pace):
+        fail(current, experiment, violation, steps_taken)
 
 
 def _holds_with_time(violation: Violation, saved: Counterexample, world: World, pace: Pace | None) -> bool:

@@ -1,4 +1,8 @@
-"""Support for replaying a counterexample: the seed of its check, and the result of the replay."""
+"""Support for replaying a counterexample: the seed of its check, and the result of the replay.
+
+A check has a *base seed*, which is "public" in a notebook. The seed of each of its runs has the form
+"base seed/experiment number/run number". A *schedule* is the list of a run's steps, without their times.
+"""
 
 from __future__ import annotations
 
@@ -39,5 +43,5 @@ def base_seed_of(example: Counterexample | None) -> str:
         return "public"
     if example.is_unit_test:
         return example.seed
-    found = re.fullmatch(r"(.+)/\d+/\d+", example.seed)
-    return found[1] if found else "public"
+    run_seed = re.fullmatch(r"(?P<base_seed>.+)/\d+/\d+", example.seed)
+    return run_seed["base_seed"] if run_seed else "public"

@@ -1,4 +1,8 @@
-"""Rerun a saved counterexample in full against the current code, for use in the debugger."""
+"""Rerun a saved counterexample in full against the current code, for use in the debugger.
+
+A counterexample's ``setup`` says how to repeat it. An untimed run has a *schedule*, the list of its steps. A
+timed run may have a *script* of the check's calls to the simulator, and lists what the minimizer "omitted".
+"""
 
 from __future__ import annotations
 
@@ -14,6 +18,7 @@ from labkit.nodes.counterexample import Counterexample, Step
 from labkit.nodes.events import row_of
 from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.history import History
+from labkit.nodes.message import NodeId
 from labkit.nodes.program import Program
 from labkit.nodes.system import System
 from labkit.nodes.trace import ENDS, HANDLERS, KIND, Trace, event_of
@@ -68,7 +73,7 @@ def reproduce(check: Check | None, program: Program, example: Counterexample) ->
     if current.replayed is not None:
         return _failing_run(current.replayed, verdict, verdict.counterexample or example)
     if steps := last_case_steps(current.taken):
-        return _step_check(steps, verdict)
+        return _unit_test_run(steps, verdict)
     raise NotReproducible(verdict.what or "no node took a step when this counterexample was replayed")
 
 
@@ -79,25 +84,41 @@ def reproduce_quickly(check: Check | None, program: Program, example: Counterexa
     step to look at first in a run that has changed.
     """
     kind = example.setup.get("kind")
-    if check is not None and (kind == "schedule" or (kind == "run" and "omitted" in example.setup)):
+    is_untimed = kind == "schedule"
+    is_minimized = kind == "run" and "omitted" in example.setup
+    if check is not None and (is_untimed or is_minimized):
         current = Trial(check, base_seed_of(example), replaying=example, explains=False)
         verdict = run_trial(current, program)
-        replayed, is_same = current.replayed, verdict.what == example.what
-        if replayed and is_same and (kind == "schedule" or replayed.run.events == example.events):
+        replayed = current.replayed
+        has_same_message = verdict.what == example.what
+        if replayed and has_same_message and (is_untimed or replayed.run.events == example.events):
             return _failing_run(replayed, verdict, example)
     return reproduce(check, program, example)
 
 
-def _failing_run(replayed: Replayed, verdict: Verdict | None, found: Counterexample) -> FailingRun:
-    run, violation = replayed.run, replayed.violation
-    steps = [index for index, row in enumerate(run.trace.rows) if row[KIND] in HANDLERS]
-    number = found.setup.get("summary", {}).get("focus", 0)
-    end = run.violation.at if run.violation else len(run.trace)
-    focus = steps[number - 1] if 0 < number <= len(steps) else max((i for i in steps if i <= end), default=0)
-    kind = "schedule" if run.now_us is None else "run"
+def _failing_run(replayed: Replayed, verdict: Verdict | None, example: Counterexample) -> FailingRun:
+    run = replayed.run
     return FailingRun(
-        kind, verdict, violation, run.trace, run.history, focus, replayed.experiment, run, replayed.rerun
+        kind="schedule" if run.now_us is None else "run",
+        verdict=verdict,
+        violation=replayed.violation,
+        trace=run.trace,
+        history=run.history,
+        focus=_focus(run, example),
+        experiment=replayed.experiment,
+        run=run,
+        rerun=replayed.rerun,
     )
+
+
+def _focus(run: Runtime, example: Counterexample) -> int:
+    """Return the trace index of the step that `example` points out, or else of the failing step."""
+    step_indexes = [index for index, row in enumerate(run.trace.rows) if row[KIND] in HANDLERS]
+    step_number: int = example.setup.get("summary", {}).get("focus", 0)
+    if 0 < step_number <= len(step_indexes):
+        return step_indexes[step_number - 1]
+    end = run.violation.at if run.violation else len(run.trace)
+    return max((index for index in step_indexes if index <= end), default=0)
 
 
 def _from_file(program: Program, example: Counterexample) -> Replayed:
@@ -114,10 +135,11 @@ def _from_file(program: Program, example: Counterexample) -> Replayed:
             experiment = replace(experiment, duplicates=saved_duplicates(setup), gaps=not is_lossless)
             return Replayed.of_schedule(experiment, example.schedule)
 
-        def rerun(other: Program) -> Runtime:
-            script, omitted = setup["script"], setup.get("omitted", ())
+        def rerun(other_program: Program) -> Runtime:
+            script = setup["script"]
+            omitted = setup.get("omitted", ())
             run = ScriptedSimulation(
-                other, experiment.system, seed=example.seed, link=link_of(script), omitted=omitted
+                other_program, experiment.system, seed=example.seed, link=link_of(script), omitted=omitted
             )
             if example.rule != STORM:  # the scenario may have raised the limit
                 run.events_max += example.events
@@ -131,30 +153,68 @@ def _from_file(program: Program, example: Counterexample) -> Replayed:
     return Replayed(experiment, run, run.violation, rerun)
 
 
-def _step_check(steps: Sequence[HarnessStep], verdict: Verdict) -> FailingRun:
+def _unit_test_run(steps: Sequence[HarnessStep], verdict: Verdict) -> FailingRun:
     """Build a trace and a history from the recorded steps of a ``node_harness`` unit test."""
-    trace = Trace(dict.fromkeys(id for one in steps for id in one.system))
-    history, rows, focus = History(), trace.rows, 0
-    in_flight: dict[tuple[str, int], int] = {}
-    invoked = dict.fromkeys(trace.nodes, 0)
-    for one in steps:
-        step, now_us, focus = one.step, one.now_us, len(rows)
+    node_ids: list[NodeId] = []
+    for record in steps:
+        node_ids.extend(record.system)
+    builder = _HarnessTraceBuilder(node_ids)
+
+    last_step_index = 0
+    for record in steps:
+        last_step_index = len(builder.trace.rows)
+        builder.add_event(record)
+        builder.add_effects(record)
+
+    violation = Violation(verdict.check.title, verdict.what) if verdict.status == "failed" else None
+    return FailingRun(
+        "by hand",
+        verdict,
+        violation,
+        builder.trace,
+        builder.history,
+        last_step_index,
+        harness_steps=tuple(steps),
+    )
+
+
+class _HarnessTraceBuilder:
+    """Converts a unit test's steps to a history, and to trace rows: (time_us, kind, node, peer, data, id)."""
+
+    def __init__(self, node_ids: Sequence[NodeId]) -> None:
+        self.trace = Trace(dict.fromkeys(node_ids))
+        self.history = History()
+        # Each harness numbers its own operations from 0, but the history numbers them all together.
+        self._invocation_counts = dict.fromkeys(self.trace.nodes, 0)
+        self._history_ids: dict[tuple[NodeId, int], int] = {}  # of the operations in flight
+
+    def add_event(self, record: HarnessStep) -> None:
+        """Add the event that the step handled."""
+        step = record.step
+        now_us = record.now_us
+        rows = self.trace.rows
         if step.kind == "start":
-            if step.data is None:
+            is_restart = step.data is None
+            if is_restart:
                 rows.append((now_us, "crash", step.node, None, None, 0))
-            rows.append((now_us, "start", step.node, None, None, one.incarnation))
+            rows.append((now_us, "start", step.node, None, None, record.incarnation))
         elif step.kind == "invoke":
-            id = history.invoke(step.node, *step.data, time_us=now_us).id
-            in_flight[step.node, invoked[step.node]] = id
-            invoked[step.node] += 1
-            rows.append((now_us, "invoke", step.node, None, step.data, id))
+            operation = self.history.invoke(step.node, *step.data, time_us=now_us)
+            self._history_ids[step.node, self._invocation_counts[step.node]] = operation.id
+            self._invocation_counts[step.node] += 1
+            rows.append((now_us, "invoke", step.node, None, step.data, operation.id))
         else:
             rows.append((now_us, step.kind, step.node, step.source, step.data, 0))
-        for effect in one.effects:
-            event = event_of(row_of(effect, step.node, now_us, message_id=len(rows)))
-            if event.kind in ENDS and (step.node, event.id) in in_flight:
-                event = event._replace(id=in_flight.pop((step.node, event.id)))
-                getattr(history, event.kind)(event.id, *effect[2:], time_us=now_us)
+
+    def add_effects(self, record: HarnessStep) -> None:
+        """Add the step's effects, and end the operations that they complete."""
+        node_id = record.step.node
+        rows = self.trace.rows
+        for effect in record.effects:
+            event = event_of(row_of(effect, node_id, record.now_us, message_id=len(rows)))
+            if event.kind in ENDS and (node_id, event.id) in self._history_ids:
+                event = event._replace(id=self._history_ids.pop((node_id, event.id)))
+                end_operation = getattr(self.history, event.kind)  # ``ok``, ``fail`` or ``info``
+                result_if_any = effect[2:]
+                end_operation(event.id, *result_if_any, time_us=record.now_us)
             rows.append(event)
-    violation = Violation(verdict.check.title, verdict.what) if verdict.status == "failed" else None
-    return FailingRun("by hand", verdict, violation, trace, history, focus, harness_steps=tuple(steps))

@@ -1,4 +1,7 @@
-"""Correctness conditions on a run's history, for use as the `judge` of ``walks`` and ``scenarios``."""
+"""Correctness conditions on a run's history, for use as the `judge` of ``walks`` and ``scenarios``.
+
+A *judge* is a function that examines a finished run, and returns a ``Violation`` or None.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,7 @@ def linearizable(
         judgement = check_linearizable(of(run) if of else run.history, model)
         if judgement.verdict == "unknown":
             raise Undecided(judgement.reason)
-        if judgement:
+        if judgement:  # the history is linearizable
             return None
         remarks = (judgement.violation.remark,) if judgement.violation else ()
         return Violation(rule, str(judgement), about=subjects_of(judgement), safety=True, remarks=remarks)
@@ -40,9 +43,16 @@ def subjects_of(judgement: Judgement) -> tuple[Any, ...]:
     The result contains up to three operations, starting with the one that cannot be linearized. If those
     operations read or wrote any nonempty strings, the result ends with one of the strings.
     """
-    found = judgement.violation
-    if found is None:
+    violation = judgement.violation
+    if violation is None:
         return ()
-    operations = sorted(found.shown, key=lambda op: (op != found.stuck, -op.invoked))[:3]
-    values = [value for op in operations for value in (op.result, op.value) if value and type(value) is str]
-    return (*operations, *values[:1])
+
+    stuck_then_newest = sorted(
+        violation.shown, key=lambda operation: (operation != violation.stuck, -operation.invoked)
+    )
+    operations = stuck_then_newest[:3]
+    for operation in operations:
+        for value in (operation.result, operation.value):
+            if value and type(value) is str:
+                return (*operations, value)
+    return tuple(operations)

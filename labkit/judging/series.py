@@ -1,4 +1,7 @@
-"""``Series``: numbered scenarios that ``drive`` runs once each, such as the cases of a ``Sweep``."""
+"""``Series``: numbered scenarios that ``drive`` runs once each, such as the cases of a ``Sweep``.
+
+A *scenario* scripts one simulated run through a ``Driver``. Its *context* describes the run's faults.
+"""
 
 from __future__ import annotations
 
@@ -33,12 +36,12 @@ class Series(ABC):
         try:
             self.run(driver, number)
         except CheckViolation as failure:
-            if run.violation is None:
+            if run.violation is None:  # an assertion of the scenario failed
                 explained = self.explained(Violation("", failure.what), run)
                 failure.what = explained.what
                 failure.remarks = explained.remarks
                 failure.args = (failure.what,)
-            elif run.violation.rule not in (RAISED, STORM, UNWRITTEN):
+            elif run.violation.rule not in (RAISED, STORM, UNWRITTEN):  # an invariant is violated
                 run.violation = self.explained(run.violation, run)
             raise
 
@@ -47,7 +50,7 @@ class Series(ABC):
         context = self.context(run)
         if not context:
             return violation
-        first, newline, rest = violation.what.partition("\n")
+        first_line, newline, rest = violation.what.partition("\n")
         remark = f". {context}"
-        what = f"{first.removesuffix('.')}{remark}{newline}{rest}"
-        return replace(violation, what=what, remarks=(*violation.remarks, remark))
+        message = f"{first_line.removesuffix('.')}{remark}{newline}{rest}"
+        return replace(violation, what=message, remarks=(*violation.remarks, remark))

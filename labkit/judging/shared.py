@@ -7,11 +7,11 @@ unchanged during a check. Only the caches of pure functions are exempt.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from enum import Enum, EnumType
 from functools import partial
-from types import FunctionType, ModuleType
+from types import CellType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
 from labkit.judging.memoization import is_memo
@@ -24,7 +24,11 @@ _ATOMIC = frozenset({*SCALARS, FunctionType, ModuleType, EnumType, type, propert
 
 
 class _Variable(NamedTuple):
-    """A place that can hold shared state. `users` is empty unless only these functions can see it."""
+    """A place that can hold shared state.
+
+    `description` identifies it in messages, as in "Raft.votes", and `name` is its name in the source code.
+    `users` lists the only functions that can see it, and is empty if all can.
+    """
 
     description: str
     name: str
@@ -37,97 +41,139 @@ class SharedState:
 
     def __init__(self, namespace: Mapping[str, Any]) -> None:
         self._namespace = namespace
-        self._before = _Scan(namespace)
+        self._last_scan = _Scan(namespace)
 
     def modified(self) -> str:
         """Describe a variable that has changed since the last call, or return "" if none has."""
-        if self._before.is_current():
+        if self._last_scan.is_current():
             return ""
-        before, now = self._before, _Scan(self._namespace)
-        self._before = now
-        names = [name for name, function in now.cached.items() if function.take_modified()]
+        before = self._last_scan
+        now = _Scan(self._namespace)
+        self._last_scan = now
+
+        # This comes before any return, because it also sets each function's baseline for the next call.
+        modified_results = [name for name, function in now.cached.items() if function.take_modified()]
         for description, variable in now.variables.items():
-            if now.states[description] != before.states.get(description):
-                users = list(variable.users) or now.functions
-                if not (description in before.states and is_memo(variable.value, variable.name, users)):
-                    return description
-        return next(iter([*names, *sorted(before.states.keys() - now.states.keys())]), "")
+            if description not in before.snapshots:
+                return description
+            if now.snapshots[description] != before.snapshots[description] and not now.is_cache(variable):
+                return description
+        if modified_results:
+            return modified_results[0]
+        deleted = before.snapshots.keys() - now.snapshots.keys()
+        return min(deleted, default="")
 
 
 class _Scan:
     """All the variables of a program at one moment, with a snapshot of each."""
 
     def __init__(self, namespace: Mapping[str, Any]) -> None:
-        self.functions: list[FunctionType] = []
-        self.cached: dict[str, CachedFunction] = {}
-        self._tables: list[Mapping[str, Any]] = [namespace.get(FILES, {})]
-        main, *others = namespaces_of(namespace)
-        self._seen = {id(names) for names in (main, *others)}
-        modules = [("", main), *((file_of(names).removesuffix("py"), names) for names in others)]
-        found = (one for prefix, names in modules for one in self._members(prefix, names))
-        self.variables = {one.description: one for one in found}
-        values = {name: one.value for name, one in self.variables.items()}
-        self._compound = {name: value for name, value in values.items() if type(value) not in _ATOMIC}
-        self.states = {
-            name: snapshot(one) if name in self._compound else [one] for name, one in values.items()
+        # The search for variables fills these four in.
+        self.functions: list[FunctionType] = []  # the learner's functions
+        self.cached: dict[str, CachedFunction] = {}  # those under ``lru_cache``
+        self._tables: list[Mapping[str, Any]] = [namespace.get(FILES, {})]  # the dicts that hold variables
+        self._visited_ids: set[int] = set()
+        self.variables = {
+            variable.description: variable for variable in self._variables_in_program(namespace)
         }
-        cells = [cell for function in self.functions for cell in function.__closure__ or ()]
-        self._tables += filter(None, (function.__kwdefaults__ for function in self.functions))
-        views = (view for table in self._tables for view in (table.keys(), table.values()))
-        self._references = References([*self.functions, *cells], views)
+
+        self.snapshots: dict[str, list[Any]] = {}
+        self._compound: dict[str, Any] = {}  # the values that can change without an assignment
+        for description, variable in self.variables.items():
+            if type(variable.value) in _ATOMIC:
+                self.snapshots[description] = [variable.value]
+            else:
+                self.snapshots[description] = snapshot(variable.value)
+                self._compound[description] = variable.value
+        self._references = self._record_references()
+
+    def _record_references(self) -> References:
+        """Record which object each variable refers to, so that an assignment is cheap to detect."""
+        cells: list[CellType] = []
+        for function in self.functions:
+            cells.extend(function.__closure__ or ())
+            if function.__kwdefaults__:
+                self._tables.append(function.__kwdefaults__)
+        views: list[Iterable[Any]] = []
+        for table in self._tables:
+            views += [table.keys(), table.values()]
+        return References([*self.functions, *cells], views)
+
+    def is_cache(self, variable: _Variable) -> bool:
+        """Whether the variable only memoizes a pure function."""
+        return is_memo(variable.value, variable.name, variable.users or self.functions)
 
     def is_current(self) -> bool:
         """Whether it is certain that nothing has changed, so that no new scan is needed."""
         return (
             not self.cached
             and self._references.are_unchanged()
-            and all(snapshot(value) == self.states[name] for name, value in self._compound.items())
+            and all(snapshot(value) == self.snapshots[name] for name, value in self._compound.items())
         )
 
-    def _members(self, prefix: str, names: Mapping[str, Any]) -> Iterator[_Variable]:
+    def _variables_in_program(self, namespace: Mapping[str, Any]) -> Iterator[_Variable]:
+        main_module, *other_modules = namespaces_of(namespace)
+        self._visited_ids.update(id(module) for module in (main_module, *other_modules))
+        yield from self._variables_in_namespace("", main_module)
+        for module in other_modules:
+            prefix = file_of(module).removesuffix("py")  # "log.py" gives "log."
+            yield from self._variables_in_namespace(prefix, module)
+
+    def _variables_in_namespace(self, prefix: str, names: Mapping[str, Any]) -> Iterator[_Variable]:
+        """Yield the attributes of a module, class or function, and the variables inside their values."""
         self._tables.append(names)
         for name, value in list(names.items()):
             if not (name.startswith("__") and name.endswith("__")):  # Python adds some of these itself
                 yield _Variable(prefix + name, name, value)
-                yield from self._inside(prefix + name, value)
+                yield from self._variables_inside(prefix + name, value)
             elif type(value) is FunctionType and name != "__annotate_func__":  # such as a helper's __init__
-                yield from self._inside(prefix + name, value)
+                yield from self._variables_inside(prefix + name, value)
 
-    def _inside(self, name: str, value: Any) -> Iterator[_Variable]:
+    def _variables_inside(self, name: str, value: Any) -> Iterator[_Variable]:
         """Yield the variables that belong to a class, a function or the module of the given code."""
-        if type(value) in SCALARS or id(value) in self._seen:
+        if type(value) in SCALARS or id(value) in self._visited_ids:
             return
-        self._seen.add(id(value))
+        self._visited_ids.add(id(value))
         if isinstance(value, type):
             if is_in_program(value) and not issubclass(value, Enum):
-                yield from self._members(f"{name}.", vars(value))
+                yield from self._variables_in_namespace(f"{name}.", vars(value))
         elif isinstance(value, ModuleType):
             if value.__name__.startswith("labkit_given"):
-                self._tables.append(vars(value))
-                names = (one for one in vars(value).items() if not one[0].startswith("__"))
-                yield from (_Variable(f"{name}.{key}", key, one) for key, one in names)
+                yield from self._variables_in_given_code(name, value)
         elif type(value) is not FunctionType or is_learners(value.__globals__):
-            yield from self._in_function(name, value)
+            yield from self._variables_in_function(name, value)
 
-    def _in_function(self, name: str, value: Any) -> Iterator[_Variable]:
-        inner = getattr(value, "__func__", value) if isinstance(value, staticmethod | classmethod) else value
-        if isinstance(cached := getattr(inner, "__dict__", {}).get("__wrapped__"), CachedFunction):
-            self.cached[f"a cached result of {name}"] = cached
+    def _variables_in_given_code(self, module_name: str, module: ModuleType) -> Iterator[_Variable]:
+        """Yield the globals of the code that the lab provides, without looking inside them."""
+        self._tables.append(vars(module))
+        for name, value in vars(module).items():
+            if not name.startswith("__"):
+                yield _Variable(f"{module_name}.{name}", name, value)
+
+    def _variables_in_function(self, name: str, value: Any) -> Iterator[_Variable]:
+        """Yield the variables of each of the learner's functions that `value` is or wraps."""
+        inner = value.__func__ if isinstance(value, staticmethod | classmethod) else value
+        wrapped = getattr(inner, "__dict__", {}).get("__wrapped__")
+        if isinstance(wrapped, CachedFunction):
+            self.cached[f"a cached result of {name}"] = wrapped
+
         for function in functions_in(value.func if isinstance(value, partial) else value):
             if is_learners(function.__globals__) and function not in self.functions:
                 self.functions.append(function)
-                yield from self._members(f"{name}.", vars(function))
-                for variable in _kept_by(name, function):
+                yield from self._variables_in_namespace(f"{name}.", vars(function))
+                for variable in _defaults_and_closure(name, function):
                     yield variable
-                    yield from self._inside(variable.description, variable.value)
+                    yield from self._variables_inside(variable.description, variable.value)
 
 
-def _kept_by(name: str, function: FunctionType) -> Iterator[_Variable]:
+def _defaults_and_closure(name: str, function: FunctionType) -> Iterator[_Variable]:
     """Yield the values that a function keeps between calls: default arguments and closure variables."""
-    code, defaults = function.__code__, function.__defaults__ or ()
+    code = function.__code__
     arguments = code.co_varnames[: code.co_argcount]
-    given = dict(zip(reversed(arguments), reversed(defaults), strict=False)) | (function.__kwdefaults__ or {})
-    for argument, value in given.items():
+    # Positional defaults belong to the last arguments.
+    defaults = dict(zip(reversed(arguments), reversed(function.__defaults__ or ()), strict=False))
+    defaults.update(function.__kwdefaults__ or {})
+    for argument, value in defaults.items():
         yield _Variable(f"the default argument {argument} of {name}", argument, value, (function,))
     for variable, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
         with suppress(ValueError):  # the cell is empty

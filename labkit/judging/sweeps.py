@@ -9,13 +9,16 @@ the fault, an *ending* requires progress from the state that the run is in.
 
 A sweep knows only what nodes send and save, so it fits every design. A phase must not require anything, and
 must limit its waits, because an earlier fault may keep it from its goal.
+
+A ``Case`` is one choice of fault, target and phase. Some cases need several runs, one for each *kind* of step
+or message (see ``sweep_runs``). A run's number encodes both: the case's index times KINDS_MAX, plus the kind.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import chain, permutations, product
+from itertools import permutations, product
 
 from labkit.judging.driver import Driver
 from labkit.judging.series import Series
@@ -25,20 +28,26 @@ from labkit.runs.network import Stream
 from labkit.runs.runtime import Runtime
 
 KINDS_MAX = 23
-"""A case is repeated for at most this many kinds of step or message. A prime divides them among shares."""
+"""A case is repeated for at most this many kinds of step or message.
+
+It is prime, so that the runs' numbers spread evenly over parallel tasks.
+"""
 PAUSE_MS = 600_000
+AFTER_PAUSE_MS = 250
+LOST_LINK_CHANCE = 0.4
+"""The probability that a combination adds a failing link to a case, instead of another case's fault."""
 
 
 def long_pause(driver: Driver) -> None:
     """A phase in which every node pauses for ten minutes, so that records with a time limit expire."""
     run = driver.run
-    awake = [id for id in driver.members(None) if not run.is_paused(id)]
-    for id in awake:
-        run.pause(id)
+    awake = [node_id for node_id in driver.members(None) if not run.is_paused(node_id)]
+    for node_id in awake:
+        run.pause(node_id)
     driver.wait(PAUSE_MS)
-    for id in awake:
-        run.resume(id)
-    driver.wait(250)
+    for node_id in awake:
+        run.resume(node_id)
+    driver.wait(AFTER_PAUSE_MS)
 
 
 @dataclass
@@ -58,8 +67,8 @@ class Sweep(Series):
     glitch_ms: float = 100
     first_phase: int = 0
     cases: tuple[Case, ...] = ()
-    _finished: set[int] = field(default_factory=set, init=False)
-    _current: SweepRun | None = field(default=None, init=False)
+    _finished_cases: set[int] = field(default_factory=set, init=False)
+    _current_run: SweepRun | None = field(default=None, init=False)
 
     # -- the cases ------------------------------------------------------------------------------
 
@@ -67,76 +76,91 @@ class Sweep(Series):
         """After each phase, deliver late copies of what a target has been sent so far, in both orders."""
         newest_first = self._everywhere(SweepRun.deliver_newest_first, self.endings[0])
         oldest_first = self._everywhere(SweepRun.deliver_oldest_first, self.endings[-1])
-        return self._with([*newest_first, *oldest_first])
+        return self._with_cases([*newest_first, *oldest_first])
 
     def late_kinds(self) -> Sweep:
         """Like ``late_messages``, but with one class of message in each run, so that none masks another."""
-        return self._with(self._everywhere(SweepRun.deliver_newest_first, self.endings[0], each="class"))
+        return self._with_cases(
+            self._everywhere(SweepRun.deliver_newest_first, self.endings[0], each="class")
+        )
 
     def late_at_steps(self) -> Sweep:
         """Like ``late_messages``, but after each kind of step of the target."""
-        return self._with(self._everywhere(SweepRun.deliver_newest_first, self.endings[0], each="step"))
+        return self._with_cases(self._everywhere(SweepRun.deliver_newest_first, self.endings[0], each="step"))
 
     def restarts(self, *, every_ending: bool = True) -> Sweep:
         """Restart a target after each kind of step, and before each save in it."""
         endings = self.endings if every_ending else self.endings[:1]
-        return self._with(chain(*(self._everywhere(SweepRun.restart, one, "crash point") for one in endings)))
+        cases = []
+        for ending in endings:
+            cases += self._everywhere(SweepRun.restart, ending, each="crash point")
+        return self._with_cases(cases)
 
     def late_after_restarts(self) -> Sweep:
         """After each phase, restart a target and deliver late copies to it, and also the other way round."""
-        faults = SweepRun.restart_and_deliver, SweepRun.deliver_and_restart
-        return self._with(chain(*(self._everywhere(fault, self.endings[0]) for fault in faults)))
+        restart_first = self._everywhere(SweepRun.restart_and_deliver, self.endings[0])
+        deliver_first = self._everywhere(SweepRun.deliver_and_restart, self.endings[0])
+        return self._with_cases([*restart_first, *deliver_first])
 
     def one_late_after_restarts(self) -> Sweep:
         """After each phase, restart a target and deliver one late copy to it, of each kind in turn."""
-        return self._with(self._everywhere(SweepRun.restart_and_deliver, self.endings[0], each="message"))
+        return self._with_cases(
+            self._everywhere(SweepRun.restart_and_deliver, self.endings[0], each="message")
+        )
 
     def glitches(self) -> Sweep:
         """Cut a target off briefly after each kind of step, so that what it has just sent is lost."""
-        return self._with(self._everywhere(self._glitch, self.endings[-1], each="step"))
+        return self._with_cases(self._everywhere(self._glitch, self.endings[-1], each="step"))
 
     def held_links(self) -> Sweep:
         """Let nothing through one link for a phase, and deliver its messages in order after the next one."""
         cases = []
-        for phase, link in product(self._swept, permutations(self.targets, 2)):
+        for phase, link in product(self._swept_phases, permutations(self.targets, 2)):
             ending = self.endings[phase % len(self.endings)]
-            case = Case(SweepRun.deliver_oldest_first, link[1], self._after(phase), ending)
+            _, receiver = link
+            case = Case(SweepRun.deliver_oldest_first, receiver, self._next_phase(phase), ending)
             cases.append(replace(case, lost=(link,), lost_in=range(phase, phase + 1)))
-        return self._with(cases)
+        return self._with_cases(cases)
 
     def outages(self) -> Sweep:
         """Isolate a target after each phase, for many timeouts. The others go through the next phase."""
         cases = []
-        for phase, target, ending in product(self._swept, self.targets, self.endings):
-            case = Case(self._outage, target, self._after(phase), ending)
+        for phase, target, ending in product(self._swept_phases, self.targets, self.endings):
+            case = Case(self._outage, target, self._next_phase(phase), ending)
             cases.append(replace(case, lost=self._links_of(target), lost_in=range(phase + 1, phase + 2)))
-        return self._with(cases)
+        return self._with_cases(cases)
 
     def combinations(self, count: int) -> Sweep:
         """Add `count` of the cases so far, each after another one's fault or with a link that fails."""
         random = Stream(count, "combinations")  # the same for every seed, so that the grader runs them too
-        simple = [case for case in self.cases if not case.lost]
-        links: list[tuple[tuple[str, str], ...]] = [(link,) for link in permutations(self.targets, 2)]
-        links += map(self._links_of, self.targets)
+        simple_cases = [case for case in self.cases if not case.lost]
+        # Either one link fails, or all the links of one target do.
+        link_sets: list[tuple[tuple[str, str], ...]] = [(link,) for link in permutations(self.targets, 2)]
+        link_sets += [self._links_of(target) for target in self.targets]
 
-        def variation(case: Case) -> Case:
-            phase, case = max(0, case.phase - random.between(1, 2)), replace(case, only=random.below(4))
-            if random.chance(0.4):
-                return replace(case, lost=random.choice(links), lost_in=range(phase, phase + 2))
-            return replace(case, first=replace(random.choice(simple), phase=phase, only=random.below(3)))
+        def with_earlier_fault(case: Case) -> Case:
+            earlier_phase = max(0, case.phase - random.between(1, 2))
+            case = replace(case, only=random.below(4))  # a single run, for one of the first few kinds
+            if random.chance(LOST_LINK_CHANCE):
+                return replace(
+                    case, lost=random.choice(link_sets), lost_in=range(earlier_phase, earlier_phase + 2)
+                )
+            earlier_case = replace(random.choice(simple_cases), phase=earlier_phase, only=random.below(3))
+            return replace(case, first=earlier_case)
 
-        later = [case for case in simple if case.phase]
-        return self._with(variation(random.choice(later)) for _ in range(count))
+        after_first_phase = [case for case in simple_cases if case.phase]
+        return self._with_cases(with_earlier_fault(random.choice(after_first_phase)) for _ in range(count))
 
     @property
-    def _swept(self) -> range:
+    def _swept_phases(self) -> range:
         return range(self.first_phase, len(self.phases))
 
     def _everywhere(self, fault: Callable[[SweepRun], None], ending: Ending, each: str = "") -> list[Case]:
-        places = product(self._swept, self.targets)
+        """Return a case with this fault for each phase and each target."""
+        places = product(self._swept_phases, self.targets)
         return [Case(fault, target, phase, ending, each) for phase, target in places]
 
-    def _after(self, phase: int) -> int:
+    def _next_phase(self, phase: int) -> int:
         return min(phase + 1, len(self.phases) - 1)
 
     def _links_of(self, target: str) -> tuple[tuple[str, str], ...]:
@@ -148,7 +172,7 @@ class Sweep(Series):
     def _outage(self, run: SweepRun) -> None:
         run.isolate(self._links_of(run.case.target), self.outage_ms)
 
-    def _with(self, cases: Iterable[Case]) -> Sweep:
+    def _with_cases(self, cases: Iterable[Case]) -> Sweep:
         return replace(self, cases=(*self.cases, *cases))
 
     # -- running them ---------------------------------------------------------------------------
@@ -156,27 +180,30 @@ class Sweep(Series):
     def numbers(self) -> Iterator[int]:
         """Yield a number for each run. The grader runs them all; a small budget runs a random sample."""
         current = trial()
-        share = 1.0 if current.budget == "hidden" else BUDGETS[current.budget]
+        sampled_fraction = 1.0 if current.budget == "hidden" else BUDGETS[current.budget]
         random = Stream(current.seed, f"{current.check.name}/{current.experiments}")
-        self._finished.clear()
-        for place, case in enumerate(self.cases):
-            for kind in range(KINDS_MAX if case.each and case.only is None else 1):
-                if place not in self._finished and random.chance(share):
-                    yield place * KINDS_MAX + kind
+        self._finished_cases.clear()
+        for case_index, case in enumerate(self.cases):
+            tries_every_kind = case.each and case.only is None
+            for kind in range(KINDS_MAX if tries_every_kind else 1):
+                # Between two yields, ``run`` may find that the case has no further kinds.
+                if case_index not in self._finished_cases and random.chance(sampled_fraction):
+                    yield case_index * KINDS_MAX + kind
 
     def run(self, driver: Driver, number: int) -> None:
         """Run the case with this number."""
-        place, kind = divmod(number, KINDS_MAX)
-        case = self.cases[place]
+        case_index, kind = divmod(number, KINDS_MAX)
+        case = self.cases[case_index]
         driver.random = Stream(number, "sweep")  # a case is the same under every seed
-        self._current = run = SweepRun(driver, case, kind if case.only is None else case.only)
+        run = SweepRun(driver, case, kind if case.only is None else case.only)
+        self._current_run = run
         run.disturb(self.phases)
         if run.is_last_kind:
-            self._finished.add(place)
+            self._finished_cases.add(case_index)
         case.ending(driver, case.target)
 
     def context(self, run: Runtime) -> str:
         """Name the late messages and the restarts of a failed run, except those of its phases."""
-        if self._current is None or self._current.run is not run:  # an untimed run, which shrinks a failure
-            return suspects(run, 0)
-        return suspects(run, self._current.fault_row or 0)
+        if self._current_run is None or self._current_run.run is not run:
+            return suspects(run, 0)  # an untimed run, which shrinks a failure
+        return suspects(run, self._current_run.fault_row or 0)

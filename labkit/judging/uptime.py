@@ -10,7 +10,9 @@ from collections import defaultdict
 from collections.abc import Collection, Container
 from typing import Any
 
+from labkit.nodes.events import Row
 from labkit.nodes.message import NodeId
+from labkit.nodes.trace import TIME
 from labkit.runs.simulation import Simulation
 
 
@@ -43,39 +45,48 @@ class Uptime:
         self._read_messages(run, start, healthy_delay_ms * 1000, exempt)
 
     def _read_faults(self, run: Simulation, start: int) -> None:
+        """Follow the faults from the beginning of the run, and record those in force from row `start` on."""
         stopped: set[NodeId] = set()
         cuts: Collection[tuple[NodeId, NodeId]] = ()
         clocks: dict[NodeId, tuple[int, int]] = {}
 
-        def record() -> None:
+        def record_current_faults() -> None:
             self.stopped.update(stopped)
             self.faulty.update(cuts)
-            self.inaccurate.update(id for id, (_, drift_ppm) in clocks.items() if drift_ppm)
+            self.inaccurate.update(node_id for node_id, (_, drift_ppm) in clocks.items() if drift_ppm)
 
-        for row, (_, kind, node, *_) in enumerate(run.trace.rows[: self._end]):
-            if row >= start:
-                record()
+        for index, (_, kind, node, *_) in enumerate(run.trace.rows[: self._end]):
+            if index >= start:
+                record_current_faults()
             if kind in ("crash", "pause"):
                 stopped.add(node)
             elif kind in ("start", "resume"):
                 stopped.discard(node)
-            elif kind == "net" and row in run.fault_details:
-                cuts, clocks = run.fault_details[row]
-        record()
+            elif kind == "net" and index in run.fault_details:
+                cuts, clocks = run.fault_details[index]
+        record_current_faults()
 
     def _read_messages(self, run: Simulation, start: int, limit_us: float, exempt: Container[Any]) -> None:
         """Match sends with deliveries. This also finds the messages that a scenario drops or holds back."""
         rows = run.trace.rows[start : self._end]
-        end_us = run.trace.rows[self._end][0] if self._end < len(run.trace) else run.now_us
-        arrivals: dict[int, list[int]] = defaultdict(list)
-        for time_us, kind, _, _, _, number in rows:
-            if kind == "deliver":
-                arrivals[number].append(time_us)
-        for time_us, kind, source, destination, message, number in rows:
+        end_us = run.trace.rows[self._end][TIME] if self._end < len(run.trace) else run.now_us
+        arrivals = _arrival_times(rows)
+        for sent_us, kind, source, destination, message, message_id in rows:
             if kind != "send" or (source, destination, message) in exempt:
                 continue
-            if arrivals[number]:
+            if arrivals[message_id]:
                 self.used.add((source, destination))
-            times = arrivals[number] or [end_us]  # a message that is still in flight can be late already
-            if len(times) > 1 or times[0] > time_us + limit_us:
+            times = arrivals[message_id] or [end_us]  # a message that is still in flight can be late already
+            is_duplicated = len(times) > 1
+            is_late = times[0] > sent_us + limit_us
+            if is_duplicated or is_late:
                 self.faulty.add((source, destination))
+
+
+def _arrival_times(rows: Collection[Row]) -> defaultdict[int, list[int]]:
+    """Map each message's id to the times at which it was delivered."""
+    arrivals = defaultdict(list)
+    for time_us, kind, _, _, _, message_id in rows:
+        if kind == "deliver":
+            arrivals[message_id].append(time_us)
+    return arrivals

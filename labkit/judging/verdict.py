@@ -37,6 +37,10 @@ from labkit.state.mismatch import mismatch
 from labkit.state.text import cut_message
 
 Status = Literal["passed", "failed", "unwritten", "waits", "not exercised", "unknown"]
+"""A check is "unwritten" if its own exercise has no answer, and "waits" if it needs another that has none.
+
+It is "not exercised" if the situation that it tests never arose, and "unknown" if it could not decide.
+"""
 
 BUDGETS = {"soak": 0.02, "small": 0.25, "public": 1.0, "hidden": 0.5}
 """The factor by which each budget scales a check's number of runs. Budgets are never measured in time.
@@ -69,10 +73,14 @@ class CheckViolation(AssertionError):
         if len(what) > WHAT_MAX:
             what = cut_message(what, WHAT_MAX // 2)
         super().__init__(what)
+        # ``expect`` explains `about` and `safety`.
         self.about: tuple[Any, ...] = ()
         self.safety = False
         self.remarks: tuple[str, ...] = ()
-        self.what, self.counterexample, self.look_at, self.rule = what, counterexample, look_at, rule
+        self.what = what
+        self.counterexample = counterexample
+        self.look_at = look_at
+        self.rule = rule
 
 
 @dataclass(frozen=True)
@@ -182,9 +190,9 @@ class Trial:
     taken: list[Taken] = field(default_factory=list)
     evidence: list[str] = field(default_factory=list)
     goals: Counter[tuple[str, bool]] = field(default_factory=Counter)  # keyed by (goal, was reached)
-    experiments: int = 0
-    drawn: bool = False
-    minimizes: bool = True
+    experiments: int = 0  # the number of batches of runs begun so far
+    drawn: bool = False  # whether the check has read ``seed``
+    minimizes: bool = True  # whether a failing timed run is minimized
     explains: bool = True  # False if only the status matters: a failure then has no counterexample
     program: Program | None = None
     replayed: Replayed | None = None
@@ -212,6 +220,9 @@ class Trial:
 
 
 _trial: ContextVar[Trial] = ContextVar("trial")
+
+
+# -- writing a check ----------------------------------------------------------------------------
 
 
 def checks(
@@ -261,7 +272,8 @@ def expect(
     """
     if not condition:
         violation = CheckViolation(what, look_at=look_at, rule=rule)
-        violation.about, violation.safety = tuple(about), safety
+        violation.about = tuple(about)
+        violation.safety = safety
         raise violation
 
 
@@ -289,15 +301,15 @@ def monitored(condition: Callable[[], object], items: Iterable[Any]) -> Iterator
 
     If `condition` is false after the loop, the reported steps end with the iteration that made it false.
     """
-    steps = None
+    steps_at_failure = None
     for item in items:
         yield item
         if condition():
-            steps = None
-        elif steps is None:
-            steps = len(trial().taken)
-    if steps is not None:
-        trial().end_steps_at(steps)
+            steps_at_failure = None
+        elif steps_at_failure is None:
+            steps_at_failure = len(trial().taken)
+    if steps_at_failure is not None:
+        trial().end_steps_at(steps_at_failure)
 
 
 def failure_of(violation: Violation, example: Counterexample | None = None) -> CheckViolation:
@@ -316,6 +328,9 @@ def seeded_random(*names: object) -> random.Random:
     return random.Random("/".join([current.seed, current.check.name, *map(str, names)]))
 
 
+# -- running a check ----------------------------------------------------------------------------
+
+
 def run_check(
     check: Check,
     program: Program,
@@ -326,17 +341,24 @@ def run_check(
     minimize: bool = True,
 ) -> Verdict:
     """Run a check and return its verdict, even if the program raises. `minimize` shrinks timed runs."""
-    seed = base_seed_of(replaying) if seed == "public" else seed
+    if seed == "public":
+        seed = base_seed_of(replaying)
     return run_trial(Trial(check, seed, budget, replaying, minimizes=minimize), program)
 
 
 def run_trial(current: Trial, program: Program) -> Verdict:
     """Like ``run_check``, for a caller that inspects the trial afterwards."""
-    current.base_seed = "public" if current.check.fixed_seed else current.base_seed
-    current.program, sample = program, printing.Sample()
+    if current.check.fixed_seed:
+        current.base_seed = "public"
+    current.program = program
+
+    sample = printing.Sample()  # collects the first lines that handlers print
     token = printing.sample.set(sample)
     try:
-        verdict = (_inspected if isinstance(program, LocalProgram) else _verdict)(current, program)
+        if isinstance(program, LocalProgram):
+            verdict = _run_with_inspector(current, program)
+        else:
+            verdict = _run_and_classify(current, program)
     finally:
         printing.sample.reset(token)
     return replace(verdict, printed=sample.lines()) if sample.steps else verdict
@@ -346,16 +368,16 @@ _inspectors: WeakKeyDictionary[LocalProgram, Inspector] = WeakKeyDictionary()
 
 
 @breakpoints.managed()  # the inspector takes the warning about a breakpoint
-def _inspected(trial: Trial, program: Any) -> Verdict:
+def _run_with_inspector(trial: Trial, program: LocalProgram) -> Verdict:
     """Run a check on nodes in this process. Collect their output, and look for misuse of Python."""
     if program not in _inspectors:
         _inspectors[program] = Inspector(program.namespace)
-    nodes = program.nodes
+    nodes_before = program.nodes
     nondeterminism.observed.clear()  # a simulation outside of any check may have left entries
     with output_by_step(), recording_deprecations():
-        verdict = _verdict(trial, program)
+        verdict = _run_and_classify(trial, program)
     has_failed = not verdict.passed and trial.explains  # the analysis of the source only explains a failure
-    causes = _inspectors[program].causes(ran_nodes=program.nodes > nodes, has_failed=has_failed)
+    causes = _inspectors[program].causes(ran_nodes=program.nodes > nodes_before, has_failed=has_failed)
     return explained(verdict, causes)
 
 
@@ -363,8 +385,9 @@ def explained(verdict: Verdict, causes: Mapping[Cause, str]) -> Verdict:
     """Return the verdict with the causes that an ``Inspector`` found."""
     if not causes or verdict.status in ("unwritten", "waits"):
         return verdict
-    if fatal := next((cause for cause in ALWAYS_FAIL if cause in causes), None):
-        return failed_because(verdict, fatal, causes[fatal])
+    for fatal in ALWAYS_FAIL:
+        if fatal in causes:
+            return failed_because(verdict, fatal, causes[fatal])
     verdict = replace(verdict, causes={**verdict.causes, **causes})
     if cause := main_cause(verdict):
         return replace(verdict, what=f"{causes[cause]}\nThis may be why the check failed: {verdict.what}")
@@ -376,9 +399,11 @@ def main_cause(verdict: Verdict) -> Cause | None:
     if verdict.status not in ("failed", "not exercised"):
         return None
     for cause in (Cause.NOT_LOADED, *ALWAYS_FAIL, *EXPLAIN):
-        # The clock does not explain an exception or a handler that does not return.
-        if cause in verdict.causes and not (cause is Cause.WALL_CLOCK and origin(verdict.what)):
-            return cause
+        if cause not in verdict.causes:
+            continue
+        if cause is Cause.WALL_CLOCK and origin(verdict.what):
+            continue  # the clock does not explain an exception or a handler that does not return
+        return cause
     return None
 
 
@@ -389,7 +414,8 @@ def failed_because(verdict: Verdict, cause: Cause, what: str) -> Verdict:
     )
 
 
-def _verdict(trial: Trial, program: Program) -> Verdict:
+def _run_and_classify(trial: Trial, program: Program) -> Verdict:
+    """Call the check's function, and turn the way in which it ends into a verdict."""
     check = trial.check
     with _activated(trial):
         try:
@@ -451,7 +477,8 @@ def _passed(trial: Trial) -> Verdict:
 @contextmanager
 def _activated(trial: Trial) -> Iterator[Trial]:
     """Make `trial` current, and seed ``random`` so that a program that wrongly uses it is repeatable."""
-    token, random_state = _trial.set(trial), random.getstate()
+    token = _trial.set(trial)
+    random_state = random.getstate()
     random.seed(f"{trial.base_seed}/{trial.check.name}")
     try:
         yield trial
@@ -461,11 +488,14 @@ def _activated(trial: Trial) -> Iterator[Trial]:
 
 
 def _counterexample(trial: Trial, violation: CheckViolation) -> Counterexample | None:
+    """Return the violation's counterexample, labelled with its check, or one from a unit test's steps."""
     title = (violation.rule or trial.check).title
-    if (found := violation.counterexample) is not None:
-        setup = {"name": trial.check.name, **found.setup}  # lets replay find the check
-        rule = title if found.rule == trial.check.title else found.rule
-        return replace(found, check=trial.check.exercise, rule=rule, setup=setup)
+    example = violation.counterexample
+    if example is not None:
+        setup = {"name": trial.check.name, **example.setup}  # lets replay find the check
+        rule = title if example.rule == trial.check.title else example.rule
+        return replace(example, check=trial.check.exercise, rule=rule, setup=setup)
+
     steps = last_case(trial.taken) if trial.explains else []
     if not steps:
         return None
@@ -493,7 +523,3 @@ def _unwritten(check: Check, awaited: str) -> Verdict:
 # Released names.
 Broken = CheckViolation
 dice = seeded_random
-
-
-# Released names.
-NoLongerBroken = NoLongerFails

@@ -27,8 +27,12 @@ HAS_SIGALRM = sys.platform != "win32"
 CPU_S = 2.0
 """The CPU time limit for one call, in seconds. Correct answers take a few milliseconds."""
 
-LOOK_S, SOON_S = 0.5, 0.002
-"""Two durations in seconds: the sampling period, and the delay before retrying a postponed interrupt."""
+LOOK_S = 0.5
+"""The sampling period, in seconds."""
+
+SOON_S = 0.002
+"""The delay before retrying a postponed interrupt, in seconds."""
+
 SLEEPS = 4
 """A blocked call uses no CPU time, so it is interrupted after SLEEPS samples have found it blocked."""
 
@@ -61,47 +65,63 @@ class _Watch:
     """Samples the running call at every alarm, and interrupts it if it is stuck."""
 
     def __init__(self) -> None:
-        self._call: FrameType | None = None
-        self._since, self._last, self._waits = 0.0, 0.0, 0
-        self._raised_in: FrameType | None = None
-        self._blocked: tuple[FrameType | None, int] = None, 0
+        self._call: FrameType | None = None  # the call into the learner's code that the last sample found
+        self._first_sample_cpu_s = 0.0
+        self._last_sample_cpu_s = 0.0
+        self._blocked_samples = 0
+        self._interrupted_call: FrameType | None = None
+        # Only the thread of a ``ThreadAlarm`` uses these two.
+        self._waiting_frame: FrameType | None = None
+        self._waiting_samples = 0
         self.alarm = (
-            SignalAlarm(self.look, LOOK_S) if HAS_SIGALRM else ThreadAlarm(self.look, LOOK_S, self._is_stuck)
+            SignalAlarm(self.on_alarm, LOOK_S)
+            if HAS_SIGALRM
+            else ThreadAlarm(self.on_alarm, LOOK_S, self._is_stuck)
         )
 
     def _is_stuck(self, frame: FrameType) -> bool:
         """Record that the main thread is waiting in `frame`, and return whether it has waited too long.
 
-        If so, ``ThreadAlarm`` wakes the thread, and the next call of ``look`` raises NeverReturned.
+        If so, ``ThreadAlarm`` wakes the thread, and the next call of ``on_alarm`` raises NeverReturned.
         """
         call = _call_of(frame)
-        samples = self._blocked[1] + 1 if frame is self._blocked[0] else 1
-        self._blocked = frame, samples
-        if call is None or samples <= SLEEPS:
+        if frame is not self._waiting_frame:
+            self._waiting_frame = frame
+            self._waiting_samples = 0
+        self._waiting_samples += 1
+        if call is None or self._waiting_samples <= SLEEPS:
             return False
-        # Make ``look`` treat the call as blocked, regardless of the CPU time that it has used.
-        self._call, self._since, self._waits = call, math.inf, SLEEPS
+        # Make ``on_alarm`` treat the call as blocked, regardless of the CPU time that it has used.
+        self._call = call
+        self._first_sample_cpu_s = math.inf
+        self._blocked_samples = SLEEPS
         return True
 
-    def look(self, _signal: int, frame: FrameType | None) -> None:
+    def on_alarm(self, _signal: int, frame: FrameType | None) -> None:
         """Handle an alarm: raise NeverReturned if the running call is blocked or over its CPU time limit."""
         call = _call_of(frame)
-        now = time.thread_time()
-        last, self._last = self._last, now
+        cpu_s = time.thread_time()
+        was_idle = cpu_s - self._last_sample_cpu_s < IDLE_S
+        self._last_sample_cpu_s = cpu_s
         if call is None or call is not self._call:
-            self._call, self._since, self._waits = call, now, 0
+            self._call = call
+            self._first_sample_cpu_s = cpu_s
+            self._blocked_samples = 0
             return
-        sleeps = frame is not None and "sleep" in frame.f_code.co_names
-        if now - self._since <= CPU_S:
-            self._waits += sleeps or now - last < IDLE_S
-            if self._waits < SLEEPS:
+
+        if cpu_s - self._first_sample_cpu_s <= CPU_S:
+            calls_sleep = frame is not None and "sleep" in frame.f_code.co_names
+            if calls_sleep or was_idle:
+                self._blocked_samples += 1
+            if self._blocked_samples < SLEEPS:
                 return
         elif _is_library(frame):  # retry soon: this may be a callback whose exceptions Python ignores
             self.alarm.ring_in(SOON_S)
             return
-        if self._raised_in is call:
+
+        if self._interrupted_call is call:
             _raise_on_next_line(frame, call)
-        self._raised_in = call
+        self._interrupted_call = call
         raise NeverReturned
 
 
@@ -126,7 +146,8 @@ def _raise_on_next_line(frame: FrameType | None, call: FrameType) -> None:
         return trace
 
     while frame is not None and frame is not call:
-        frame.f_trace, frame = trace, frame.f_back
+        frame.f_trace = trace
+        frame = frame.f_back
     sys.settrace(lambda *_: None)  # enables the f_trace hooks; Python stops tracing when a hook raises
 
 
@@ -167,5 +188,5 @@ def _location(interrupt: KeyboardInterrupt) -> tuple[str, str]:
     if trace is None or trace.tb_next is None:
         return "", ""
     whose = f"{running.node.id}'s " if running.node else ""
-    lines = handle.explain(interrupt.with_traceback(trace)).partition("\n")[2]
+    _headline, _, lines = handle.explain(interrupt.with_traceback(trace)).partition("\n")
     return whose + trace.tb_next.tb_frame.f_code.co_name, lines

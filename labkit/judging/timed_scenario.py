@@ -1,0 +1,146 @@
+"""A check's scenario in the simulator: run it, judge the run, and repeat it with omissions.
+
+A failure's *cause* is a value that is equal for two runs that fail in the same way. For a failed assertion,
+it is the call stack. For any other violation, it is the rule's name and the origin of its exception, if any.
+"""
+
+from __future__ import annotations
+
+import random
+import traceback
+from collections.abc import Callable, Sequence
+from contextlib import closing, suppress
+from dataclasses import dataclass
+from pathlib import PurePath
+from types import CodeType, FrameType
+from typing import Any
+
+from labkit.judging.goals import GoalMissed
+from labkit.judging.minimize import Outcome
+from labkit.judging.verdict import CheckViolation, Trial
+from labkit.nodes import printing, stops
+from labkit.nodes.facts import STORM, Violation
+from labkit.nodes.handle import explain, origin
+from labkit.nodes.legacy_text import read_exception
+from labkit.nodes.program import Program
+from labkit.runs.explorer import Experiment
+from labkit.runs.network import Link
+from labkit.runs.scripted import Omission, ScriptedSimulation
+from labkit.runs.simulation import Simulation
+
+Play = Callable[[Simulation], None]
+"""A scenario: a function that advances a simulation, injects faults, and makes assertions with ``expect``."""
+
+
+@dataclass(frozen=True)
+class TimedScenario:
+    """Everything that is needed to repeat a timed run.
+
+    ``current`` is the state of the running check, and ``experiment`` has the program, system, seed and judge.
+    ``reducible`` is true if a correct program passes ``play`` with any subset of its faults.
+    """
+
+    current: Trial
+    experiment: Experiment
+    play: Play
+    link: Link | None
+    reducible: bool
+    random_state: tuple[Any, ...]
+    """The state of the ``random`` module before the run, in case a handler uses it."""
+
+    def attempt(
+        self,
+        omitted: Sequence[Omission],
+        program: Program | None = None,
+        stop: tuple[int, Violation] | None = None,
+    ) -> Outcome:
+        """Repeat the run without the `omitted` faults and operations. ``ScriptedSimulation`` explains `stop`.
+
+        If the scenario raises an unexpected exception, the outcome's ``cause`` is None.
+        """
+        experiment = self.experiment
+        random.setstate(self.random_state)
+        run = ScriptedSimulation(
+            program or experiment.program,
+            experiment.system,
+            seed=experiment.seed,
+            link=self.link,
+            derive=experiment.derive,
+            omitted=omitted,
+            stop=stop,
+        )
+        token = printing.sample.set(None)  # only the first run's printed output is reported
+        try:
+            with closing(run), stops.ignored():
+                violation, cause = self.judge(run)
+        except Exception as error:
+            violation = Violation(self.current.check.title, str(error))
+            cause = None
+        finally:
+            printing.sample.reset(token)
+        return Outcome(run, violation, cause, tuple(omitted))
+
+    def judge(self, run: Simulation) -> tuple[Violation | None, object]:
+        """Run the scenario and return (violation, cause). Both values are None if the run passes."""
+        try:
+            self.play(run)
+        except GoalMissed:  # the run is incomplete, so only safety violations count
+            if not self._is_unsafe(run):
+                return None, None
+        except Exception as error:
+            if run.violation is None:  # an earlier invariant violation takes precedence over this error
+                assertion_type = AssertionError if self.current.is_own_test else CheckViolation
+                if not isinstance(error, assertion_type):
+                    raise
+                return self._violation(error), _call_stack(error)
+
+        violation = self._hidden_by_storm(run) or self.experiment.verdict(run)
+        if not violation:
+            return None, None
+        return violation, (violation.rule, origin(violation.what))
+
+    def _is_unsafe(self, run: Simulation) -> bool:
+        """Whether the run violated an invariant, or the judge finds a safety violation in it."""
+        violation = self.experiment.verdict(run)
+        return bool(violation and (run.violation or violation.safety))
+
+    def _hidden_by_storm(self, run: Simulation) -> Violation | None:
+        """If a message storm ended the run, return a safety violation that the judge finds in it."""
+        if run.violation and run.violation.rule == STORM and self.experiment.judge:
+            with suppress(Exception):  # a judge may expect a complete run
+                violation = self.experiment.judge(run)
+                return violation if violation and violation.safety else None
+        return None
+
+    def _violation(self, error: AssertionError) -> Violation:
+        """Convert a failed assertion. In a learner's own test, the message also shows the failing line."""
+        message = assertion_text(error) if self.current.is_own_test else str(error)
+        if not isinstance(error, CheckViolation):
+            return Violation(self.current.check.title, message)
+        return Violation(
+            (error.rule or self.current.check).title,
+            message,
+            about=error.about,
+            remarks=error.remarks,
+            safety=error.safety,
+            look_at=error.look_at,
+            stated=error.rule,
+        )
+
+
+def assertion_text(error: AssertionError) -> str:
+    """Return the message of a failed assertion, followed by its traceback without the kit's frames."""
+    frames = explain(error).removeprefix(f"{type(error).__name__}: {error}")
+    for file, _ in read_exception(frames).frames:
+        frames = frames.replace(file, PurePath(file).name)
+    return (str(error) or "an assertion failed") + frames
+
+
+def _call_stack(error: AssertionError) -> list[tuple[CodeType, int]]:
+    """Return (function, line) for the calls that led to a failed assertion, except those in the simulator."""
+    frames = traceback.walk_tb(error.__traceback__)
+    return [(frame.f_code, line) for frame, line in frames if not _is_simulator(frame)]
+
+
+def _is_simulator(frame: FrameType) -> bool:
+    return str(frame.f_globals.get("__name__")).startswith("labkit.runs.")
