@@ -85,12 +85,22 @@ def _check_pram(relation: ReadsFrom) -> None:
 def _without_other_reads(relation: ReadsFrom, observer: list[Operation]) -> ReadsFrom:
     """Remove the reads of all sessions but `observer`, since under PRAM they do not constrain its view."""
     sessions = []
+    latest_remaining: dict[int, Operation] = {}  # by id: the operation itself, or the last write before it
     for session in relation.sessions:
-        if session is observer:
-            sessions.append(session)
-        else:
-            sessions.append([op for op in session if op.f not in READS])
-    return replace(relation, sessions=sessions)
+        remaining = []
+        for op in session:
+            if session is observer or op.f not in READS:
+                remaining.append(op)
+            if remaining:
+                latest_remaining[op.id] = remaining[-1]
+        sessions.append(remaining)
+
+    # An indeterminate write that followed a removed read still follows the writes before that read.
+    previous = {}
+    for write_id, op in relation.previous.items():
+        if op.id in latest_remaining:
+            previous[write_id] = latest_remaining[op.id]
+    return replace(relation, sessions=sessions, previous=previous)
 
 
 def _saturate(order: Order, reads: Sequence[Operation], relation: ReadsFrom) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable
 from dataclasses import replace
+from itertools import product
 from random import Random
 from typing import Any
 
@@ -39,6 +40,25 @@ def test_verdicts_agree_with_the_definition(
         history = reference_consistency.small_sessions(random)
         truth = holds(history)
         assert check(history).verdict == ("ok" if truth else "violation"), history.to_lines()
+
+
+@pytest.mark.parametrize(
+    ("check", "holds"),
+    [pytest.param(*level[1:], id=level[0]) for level in reference_consistency.LEVELS],
+)
+def test_an_unanswered_write_follows_all_earlier_operations_of_its_process(check, holds):
+    beginnings = [
+        [("p", "write", "x", 1), ("p", "read", "x", 1)],
+        [("p", "write", "x", 1), ("p", "read", "y", None), ("p", "read", "x", 1)],
+        [("p", "write", "x", 1), ("p", "write", "y", 3), ("p", "read", "y", 3)],
+        [("r", "write", "x", 1), ("p", "read", "x", 1)],
+    ]
+    for beginning, reader, results in product(beginnings, "pq", product([None, 1, 2], repeat=2)):
+        history = history_of(*beginning)
+        history.info(history.invoke("p", "write", "x", 2).id)
+        for result in results:
+            history.ok(history.invoke(reader, "read", "x").id, result)
+        assert check(history).verdict == ("ok" if holds(history) else "violation"), history.to_lines()
 
 
 def test_verdicts_on_repeated_values_agree_with_the_definition() -> None:
