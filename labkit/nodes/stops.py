@@ -35,7 +35,3 @@ def ignored() -> Iterator[None]:
     finally:
         _exercises.clear()
         _exercises.update(before)
-
-
-# Released names.
-exercise_in = read_stub
