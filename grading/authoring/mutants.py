@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import ast
 import copy
+import math
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from enum import StrEnum, auto
@@ -21,6 +22,7 @@ from typing import NamedTuple
 
 from grading.content.course import CourseLab
 from grading.untrusted.judge import LabJudge, judging
+from grading.untrusted.limits import Limits
 from labkit.judging.verdict import BUDGETS
 from labkit.loading.bundle import Bundle, Section
 
@@ -127,7 +129,8 @@ def survivors(lab: CourseLab, exercise: str, host: str, budget: str) -> Iterator
         budgets.append(CONFIRMATION_BUDGET)
 
     names = {check.name for check in lab.checks if exercise in lab.exercises_of(check.exercise)}
-    with judging(lab, host) as judge:
+    # All mutants share this judge. Past a total limit, the remaining ones would seem rejected.
+    with judging(lab, host, Limits(submission_s=math.inf)) as judge:
         for mutant in mutants(lab.exercises[exercise].solved):
             answer = Section(f"exercise {exercise}", mutant.text)
             program = lab.program([*lab.submitted(), answer], [exercise])
