@@ -22,6 +22,7 @@ from labkit.nodes.program import Program
 from labkit.nodes.source_files import label_of
 
 HANDLER_METHODS = ("start", "deliver", "fire", "invoke")
+INSTRUCTION_BYTES = 2
 _Located = ast.stmt | ast.expr | ast.pattern
 Position = tuple[int, int]
 """A line and a column."""
@@ -30,7 +31,10 @@ Span = tuple[int | None, ...]
 
 
 class Condition(NamedTuple):
-    """A condition that was evaluated. `is_in_apply` is true if a given log was applying an entry."""
+    """A condition that was evaluated.
+
+    `is_in_apply` is true if the replicated log that the lab supplies was calling the student's ``apply``.
+    """
 
     file: str
     line: int
@@ -40,17 +44,22 @@ class Condition(NamedTuple):
 
 
 class _Branch(NamedTuple):
+    """An ``if`` or a guarded ``case``. It begins where `head` begins, and runs `body` if `test` is true."""
+
     head: _Located
     test: ast.expr
     body: Sequence[ast.stmt]
 
 
 class Traced:
-    """Wraps a program. After a run, ``conditions`` has those of each step in `numbers`, as they ended."""
+    """Wraps a program to trace the steps (handler calls) in `numbers`, which count from 1.
+
+    After a run, ``conditions`` lists each such step's conditions, in the order in which they were decided.
+    """
 
     def __init__(self, program: Program, numbers: Iterable[int]) -> None:
         self._program = program
-        self._steps = 0
+        self._step_count = 0
         self.classes = program.classes
         self.conditions: Mapping[int, list[Condition]] = {number: [] for number in numbers}
 
@@ -60,17 +69,17 @@ class Traced:
         """Return the node's handle, wrapped so that its handler calls are counted."""
         return _TracedHandle(self._program.handle(role, id, peers, system, seed), self)
 
-    def call(self, function: str, *given: Any) -> Any:
+    def call(self, function: str, *arguments: Any) -> Any:
         """Call the named top-level function of the program, without tracing it."""
-        return self._program.call(function, *given)
+        return self._program.call(function, *arguments)
 
     def step(self, handler: Callable[..., list[Effect]], *arguments: Any) -> list[Effect]:
         """Run a handler, and trace it if its step was asked for."""
-        self._steps += 1
-        if self._steps not in self.conditions:
+        self._step_count += 1
+        if self._step_count not in self.conditions:
             return handler(*arguments)
         previous = sys.gettrace()
-        sys.settrace(partial(_trace_call, self.conditions[self._steps]))
+        sys.settrace(partial(_trace_call, self.conditions[self._step_count]))
         try:
             return handler(*arguments)
         finally:
@@ -78,6 +87,8 @@ class Traced:
 
 
 class _TracedHandle:
+    """Passes a node's handler calls through ``Traced.step``, and all other calls straight to its handle."""
+
     def __init__(self, handle: Any, program: Traced) -> None:
         self._handle = handle
         self._program = program
@@ -87,19 +98,26 @@ class _TracedHandle:
         return partial(self._program.step, member) if name in HANDLER_METHODS else member
 
 
-def _trace_call(found: list[Condition], frame: FrameType, _event: str, _argument: Any) -> Any:
+def _trace_call(
+    conditions: list[Condition], frame: FrameType, _event: str, _argument: object
+) -> _FrameTracer | None:
+    """The function for ``sys.settrace``: return a tracer for a call of the student's code."""
     is_expression = frame.f_code.co_name.startswith("<")  # a lambda or a comprehension has no statements
     if is_expression or not _is_students(frame):
         return None
-    tracer = _FrameTracer(frame, found)
+    tracer = _FrameTracer(frame, conditions)
     frame.f_trace = tracer  # Python 3.13 reports instructions only if this is set first
     frame.f_trace_opcodes = True
     return tracer
 
 
 def _is_students(frame: FrameType) -> bool:
+    """Whether the frame runs the student's code, as opposed to a library or the lab's given code."""
     label = label_of(frame.f_code.co_filename)
-    return not (label.startswith(NOT_THEIRS) or is_given(PurePath(label).name.partition(".py")[0]))
+    if label.startswith(NOT_THEIRS):
+        return False
+    module, _, _ = PurePath(label).name.partition(".py")
+    return not is_given(module)
 
 
 def _is_in_apply(frame: FrameType) -> bool:
@@ -113,15 +131,16 @@ def _is_in_apply(frame: FrameType) -> bool:
 class _FrameTracer:
     """Follows one call, instruction by instruction, because ``if done: return`` is a single line."""
 
-    def __init__(self, frame: FrameType, found: list[Condition]) -> None:
+    def __init__(self, frame: FrameType, conditions: list[Condition]) -> None:
         code = frame.f_code
-        self._found = found
+        self._conditions = conditions
         self._positions = list(code.co_positions())
         self._statements = _if_statements("".join(linecache.getlines(code.co_filename)))
         self._testing: _Branch | None = None
+        """The statement whose condition is being evaluated."""
 
     def __call__(self, frame: FrameType, event: str, _argument: Any) -> _FrameTracer:
-        span = self._positions[frame.f_lasti // 2]
+        span = self._positions[frame.f_lasti // INSTRUCTION_BYTES]
         line, _, column, _ = span
         if event == "exception":
             self._testing = None
@@ -133,6 +152,7 @@ class _FrameTracer:
         return self
 
     def _reach(self, frame: FrameType, position: Position) -> None:
+        """If `position` is outside the current condition, that condition has been decided: record it."""
         statement = self._testing
         if statement and not _is_between(position, statement.head, statement.test):
             self._finish(frame, is_true=_is_between(position, statement.body[0], statement.body[-1]))
@@ -141,12 +161,16 @@ class _FrameTracer:
         if statement := self._testing:
             file = PurePath(label_of(frame.f_code.co_filename)).name
             text = ast.unparse(statement.test)
-            self._found.append(Condition(file, statement.test.lineno, text, is_true, _is_in_apply(frame)))
+            self._conditions.append(
+                Condition(file, statement.test.lineno, text, is_true, _is_in_apply(frame))
+            )
         self._testing = None
 
 
 def _is_between(position: Position, first: _Located, last: _Located) -> bool:
-    return (first.lineno, first.col_offset) <= position < (last.end_lineno or 0, last.end_col_offset or 0)
+    start = (first.lineno, first.col_offset)
+    end = (last.end_lineno or 0, last.end_col_offset or 0)
+    return start <= position < end
 
 
 @lru_cache(maxsize=16)

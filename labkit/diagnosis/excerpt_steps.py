@@ -1,4 +1,8 @@
-"""Describe a step of an ``Excerpt`` for the report: its effects, its state changes, and its faults."""
+"""Describe a step of an ``Excerpt`` for the report: its effects, its state changes, and its faults.
+
+An excerpt holds the few steps (handler calls) that explain a failed run. Its *subject values* are the values
+that the failure is about. *Entries* occur only if the program runs on a replicated log that the lab supplies.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +26,8 @@ from labkit.state.values import Text
 EFFECTS_SHOWN = 4
 LOSSES_SHOWN = 2
 ENTRY_NOTES_SHOWN = 2
+NOTE_VALUE_MAX = 40
+"""The number of characters for an entry or a list of nodes in a note."""
 
 
 def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
@@ -68,14 +74,14 @@ def _changes(step: RunStep, excerpt: Excerpt) -> StateChanges | None:
     if not step.previous:
         return first_state(step.state)
     subjects = excerpt.subjects
-    holders = subjects.held_in(step.before) | subjects.held_in(step.after)
+    subject_attributes = subjects.held_in(step.before) | subjects.held_in(step.after)
 
     def is_private_to_client(change: diff.Change) -> bool:
         return step.node not in excerpt.servers and str(change.path[0]).startswith("_")
 
     def relevance(change: Change) -> tuple[bool, bool]:
         path, _, _ = change
-        return attribute_of(path) not in holders, path in excerpt.counters
+        return attribute_of(path) not in subject_attributes, path in excerpt.counters
 
     state = state_changes(
         step.state_before, step.state, subjects.values, is_private_to_client, received=step.call.message
@@ -98,7 +104,10 @@ def _notes(step: RunStep, excerpt: Excerpt) -> Iterator[str]:
 def timing_notes(step: RunStep, limit: int = ENTRY_NOTES_SHOWN) -> Iterator[str]:
     """Say whether a step's message, or one that led to its entries, was a duplicate or late."""
     if not step.applied:
-        yield from filter(None, [_timing(step)])
+        if timing := _timing(step):
+            yield timing
+        return
+
     notes = [_entry_note(applied, is_alone=len(step.applied) == 1) for applied in step.main_entries]
     notes = list(filter(None, notes))
     yield from notes[:limit]
@@ -114,6 +123,7 @@ def _timing(delivery: RunStep) -> str:
 
 
 def _entry_note(applied: Applied, *, is_alone: bool) -> str:
+    """Say whether an entry came late or twice. Name the entry, unless it is the only one of its step."""
     parts = []
     arrival = applied.submitted
     if arrival and (timing := _timing(arrival)):
@@ -123,15 +133,19 @@ def _entry_note(applied: Applied, *, is_alone: bool) -> str:
             f"REPEATED: {applied.earlier.node} applied an equal entry in step {applied.earlier.number}"
         )
     text = ", ".join(parts)
-    return text if is_alone or not text else f"{brief(applied.entry, 40)} {text}"
+    if is_alone or not text:
+        return text
+    return f"{brief(applied.entry, NOTE_VALUE_MAX)} {text}"
 
 
 def _losses(step: RunStep) -> Iterator[str]:
+    """Yield notes on the step's lost messages, grouped by their class."""
     receivers: dict[str, list[str]] = {}
     for drop in {drop.id: drop for drop in step.lost}.values():  # a duplicated message may be lost twice
         receivers.setdefault(type(drop.data).__name__, []).append(drop.node)
     classes = list(receivers)
     for name in classes[:LOSSES_SHOWN]:
-        yield f"LOST: its {name} to {listed(map(Text, sorted(set(receivers[name]))), 40)}"
+        nodes = [Text(node) for node in sorted(set(receivers[name]))]
+        yield f"LOST: its {name} to {listed(nodes, NOTE_VALUE_MAX)}"
     if others := sum(len(receivers[name]) for name in classes[LOSSES_SHOWN:]):
         yield f"LOST: {counted(others, 'other message')}"

@@ -1,10 +1,14 @@
-"""Format the faults of a failed simulation, with timestamps, for the failure report."""
+"""Format the faults of a failed simulation, with timestamps, for the failure report.
+
+A fault's *row* is its index in the trace. An *interception* is a rule that drops or delays selected messages.
+A *direct* cut is a partition that a scenario made through ``run.network``, so the trace has no event for it.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import islice
+from itertools import chain, islice
 
 from labkit.diagnosis.excerpt import Excerpt
 from labkit.nodes.facts import STORM
@@ -19,7 +23,14 @@ from labkit.state.text import listed
 from labkit.state.values import Text
 
 LINES_MAX = 6
+# The numbers of characters for a fault's description, and for its parts.
+DESCRIPTION_MAX = 170
+NETWORK_CHANGE_MAX = 90
+MESSAGE_MAX = 48
 AFFECTED_MAX = 50
+
+UNGROUPED_KINDS = (*MESSAGE_FAULTS, INTERCEPTION, "clock")
+"""Simultaneous faults of these kinds get separate lines, unless they affect the same event."""
 DAMAGE = {"wiped": " with disk loss", "lost": " with loss of unsynced saves", "torn": " with a torn write"}
 NO_FAULTS = "no crash, partition or lost message"
 FATES = {"loss": "lost", "duplication": "duplicated", "late": "delayed", "corruption": "corrupted"}
@@ -31,39 +42,65 @@ def fault_lines(run: ScriptedSimulation, excerpt: Excerpt) -> list[str]:
     If there are more than LINES_MAX groups, list those nearest to the steps that the report shows
     (`excerpt`), and give only a count of the other faults.
     """
-    groups: dict[tuple[object, ...], list[Injected]] = {}
-    for one in run.injected_of(FAULTS):
-        key = (one.row,) if one.kind in (*MESSAGE_FAULTS, INTERCEPTION, "clock") else (one.kind, one.time_us)
-        groups.setdefault(key, []).append(one)
-    direct = dict(_direct_cuts(run))
-    groups |= {("direct", one): [one] for one in direct}
-    nodes, rows = {"", *(step.node for step in excerpt.steps)}, [step.row for step in excerpt.steps] or [0]
+    direct_cuts = dict(_direct_cuts(run))
+    groups = _grouped(run.injected_of(FAULTS)) + [[fault] for fault in direct_cuts]
+    groups = _nearest_first(groups, run, excerpt, direct_cuts)
+    listed_count = LINES_MAX if len(groups) <= LINES_MAX else LINES_MAX - 1
+
+    lines = []
+    for group in sorted(groups[:listed_count], key=lambda group: group[0].row):
+        first = group[0]
+        if first in direct_cuts:
+            text = _described_direct(run, first, direct_cuts[first])
+        else:
+            text = _described(run, group)
+        lines.append(f"{milliseconds(first.time_us)}: {cut(text, DESCRIPTION_MAX)}")
+
+    if unlisted := groups[listed_count:]:
+        lines.append(_unlisted_line(chain.from_iterable(unlisted)))
+    return lines or [NO_FAULTS]
+
+
+def _grouped(faults: Iterable[Injected]) -> list[list[Injected]]:
+    """Group the faults that share a line."""
+    groups: dict[object, list[Injected]] = {}
+    for fault in faults:
+        key = fault.row if fault.kind in UNGROUPED_KINDS else (fault.kind, fault.time_us)
+        groups.setdefault(key, []).append(fault)
+    return list(groups.values())
+
+
+def _nearest_first(
+    groups: list[list[Injected]],
+    run: ScriptedSimulation,
+    excerpt: Excerpt,
+    direct_cuts: dict[Injected, frozenset[Ends]],
+) -> list[list[Injected]]:
+    """Sort groups of faults by their distance from the steps that the report shows."""
+    shown_nodes = {step.node for step in excerpt.steps} | {""}  # a network change has the node ""
+    shown_rows = [step.row for step in excerpt.steps] or [0]
 
     def distance(group: list[Injected]) -> tuple[bool, bool, int]:
         first = group[0]
-        if first in direct:
-            is_elsewhere = not any(nodes.issuperset(ends) for ends in direct[first])
+        if first in direct_cuts:
+            is_elsewhere = not any(shown_nodes.issuperset(link) for link in direct_cuts[first])
         else:
-            is_elsewhere = all(run.trace[one.row].node not in nodes for one in group)
+            is_elsewhere = all(run.trace[fault.row].node not in shown_nodes for fault in group)
         is_hidden = first.kind in MESSAGE_FAULTS and excerpt.step_at(first.row) not in excerpt.steps
         is_repair = first.kind == "clock" and run.trace[first.row].data.action == "normal clock"
-        return is_hidden or is_repair, is_elsewhere, min(abs(first.row - row) for row in rows)
+        rows_away = min(abs(first.row - row) for row in shown_rows)
+        return is_hidden or is_repair, is_elsewhere, rows_away
 
-    def line(group: list[Injected]) -> str:
-        first = group[0]
-        text = _described_direct(run, first, direct[first]) if first in direct else _described(run, group)
-        return f"{milliseconds(first.time_us)}: {cut(text, 170)}"
+    return sorted(groups, key=distance)
 
-    ranked = sorted(groups.values(), key=distance)
-    count = LINES_MAX - (len(ranked) > LINES_MAX)
-    shown = sorted(ranked[:count], key=lambda group: group[0].row)
-    lines = list(map(line, shown))
-    if others := Counter(one.kind for group in ranked[count:] for one in group):
-        # An INTERCEPTION fault is a rule that may affect many messages. Rename the key, so that the number
-        # of rules is not reported as "intercepted messages".
-        others["message rule"] = others.pop(INTERCEPTION, 0)
-        lines.append(f"not listed: {fault_counts(+others)}")
-    return lines or [NO_FAULTS]
+
+def _unlisted_line(faults: Iterable[Injected]) -> str:
+    counts = Counter(fault.kind for fault in faults)
+    if INTERCEPTION in counts:
+        # A rule may affect many messages. Rename the key, so that the number of rules is not reported as
+        # "intercepted messages".
+        counts["message rule"] = counts.pop(INTERCEPTION)
+    return f"not listed: {fault_counts(counts)}"
 
 
 def milliseconds(time_us: int | None) -> str:
@@ -71,35 +108,54 @@ def milliseconds(time_us: int | None) -> str:
     return f"{round((time_us or 0) / 1000, 1):g} ms"
 
 
+def _until(end_us: int | None) -> str:
+    return "" if end_us is None else f", until {milliseconds(end_us)}"
+
+
 def _described(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
-    kind, row = group[0].kind, group[0].row
-    event, later = run.trace[row], islice(run.trace.rows, row + 1, None)
-    if kind in MESSAGE_FAULTS:
-        times = [milliseconds(one[TIME]) for one in later if one[KIND] == "deliver" and one[ID] == event.id]
-        fates = " and ".join(dict.fromkeys(FATES[one.kind] for one in group))
-        arrivals = f" (arrives at {' and '.join(times)})" if times else ""
-        return f"{event.node} → {event.peer} {brief(event.data, 48)} is {fates}{arrivals}"
-    if kind == LATE_COPY:
-        return f"a late copy of {event.peer} → {event.node} {brief(event.data, 48)} arrives"
-    if kind in ("crash", "pause"):
-        alike: dict[str, list[str]] = {}
-        for one in group:
-            alike.setdefault(_outage(run, one), []).append(run.trace[one.row].node)
-        return "; ".join(f"{kind} of {', '.join(ids)}{how}" for how, ids in alike.items())
+    first = group[0]
+    if first.kind in MESSAGE_FAULTS:
+        return _message_fault(run, group)
+    if first.kind == LATE_COPY:
+        event = run.trace[first.row]
+        return f"a late copy of {event.peer} → {event.node} {brief(event.data, MESSAGE_MAX)} arrives"
+    if first.kind in ("crash", "pause"):
+        return _node_fault(run, group)
     return _network_fault(run, group)
+
+
+def _message_fault(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
+    """Describe the faults that affected one message, and say when it arrived."""
+    send = run.trace[group[0].row]
+    fates = " and ".join(dict.fromkeys(FATES[fault.kind] for fault in group))
+    text = f"{send.node} → {send.peer} {brief(send.data, MESSAGE_MAX)} is {fates}"
+
+    later_rows = islice(run.trace.rows, group[0].row + 1, None)
+    deliveries = (row for row in later_rows if row[KIND] == "deliver" and row[ID] == send.id)
+    times = " and ".join(milliseconds(row[TIME]) for row in deliveries)
+    return f"{text} (arrives at {times})" if times else text
+
+
+def _node_fault(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
+    """Describe simultaneous crashes or pauses. Nodes with the same outage are named together."""
+    nodes_by_outage: dict[str, list[str]] = {}
+    for fault in group:
+        nodes_by_outage.setdefault(_outage(run, fault), []).append(run.trace[fault.row].node)
+    kind = group[0].kind
+    return "; ".join(f"{kind} of {', '.join(nodes)}{outage}" for outage, nodes in nodes_by_outage.items())
 
 
 def _network_fault(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
     kind = group[0].kind
     row = group[0].row
-    texts = cut(", ".join(run.trace[one.row].data for one in group), 90)
+    text = cut(", ".join(run.trace[fault.row].data for fault in group), NETWORK_CHANGE_MAX)
     if kind == "clock":
-        return texts
-    end_us = _lift_time(run, row) if kind == INTERCEPTION else _heal_time(run, group)
-    until = "" if end_us is None else f", until {milliseconds(end_us)}"
+        return text
     if kind == INTERCEPTION:
-        return f"{texts}{_affected(run.rules_at[row])}{until}"
-    return f"partition {texts}{until}" if kind == "partition" else f"{texts}{until}"
+        return text + _affected(run.rules_at[row]) + _until(_lift_time(run, row))
+    if kind == "partition":
+        text = f"partition {text}"
+    return text + _until(_heal_time(run, group))
 
 
 def _affected(rule: Rule) -> str:
@@ -121,8 +177,8 @@ def _direct_cuts(run: ScriptedSimulation) -> Iterator[tuple[Injected, frozenset[
 def _described_direct(run: ScriptedSimulation, fault: Injected, links: frozenset[Ends]) -> str:
     healed = (time for time, cuts in run.cuts_at.items() if time > fault.time_us and links.isdisjoint(cuts))
     end_us = next(healed, None)
-    until = "" if end_us is None else f", until {milliseconds(end_us)}"
-    return f"partition {cut(', '.join(_cuts(links)), 90)}{until}"
+    text = cut(", ".join(_cuts(links)), NETWORK_CHANGE_MAX)
+    return f"partition {text}{_until(end_us)}"
 
 
 def _cuts(links: Iterable[Ends]) -> Iterator[str]:
@@ -132,13 +188,15 @@ def _cuts(links: Iterable[Ends]) -> Iterator[str]:
     ['n2 | n1 n3', 'n1 ✗ n3']
     """
     links = set(links)
-    both_ways = {(a, b) for a, b in links if (b, a) in links}
+    both_ways = {(source, target) for source, target in links if (target, source) in links}
     one_way = sorted(links - both_ways)
     while both_ways:
-        node = Counter(a for a, _ in sorted(both_ways)).most_common(1)[0][0]
-        yield f"{node} | {' '.join(sorted(b for a, b in both_ways if a == node))}"
+        cut_counts = Counter(source for source, _ in sorted(both_ways))
+        node, _ = cut_counts.most_common(1)[0]
+        peers = sorted(target for source, target in both_ways if source == node)
+        yield f"{node} | {' '.join(peers)}"
         both_ways = {ends for ends in both_ways if node not in ends}
-    yield from (f"{a} ✗ {b}" for a, b in one_way)
+    yield from (f"{source} ✗ {target}" for source, target in one_way)
 
 
 def _network_changes(run: ScriptedSimulation, first_row: int) -> Iterator[tuple[int, Event]]:
@@ -151,7 +209,7 @@ def _lift_time(run: ScriptedSimulation, row: int) -> int | None:
     """Return the time at which the message rule that was added at `row` is lifted, or None."""
     rule = run.trace[row].data
     changes = (event for _, event in _network_changes(run, row))
-    return next((e.time_us for e in changes if e.data.rule == rule), None)
+    return next((change.time_us for change in changes if change.data.rule == rule), None)
 
 
 def _heal_time(run: ScriptedSimulation, group: Sequence[Injected]) -> int | None:
@@ -161,7 +219,8 @@ def _heal_time(run: ScriptedSimulation, group: Sequence[Injected]) -> int | None
     for row, event in _network_changes(run, min(rows)):
         if row in rows:
             remaining.append(event.data)
-        remaining = [rest for fault in remaining if (rest := fault.after(event.data)) is not None]
+        after_change = (fault.after(event.data) for fault in remaining)
+        remaining = [fault for fault in after_change if fault is not None]
         if not remaining and row > max(rows):
             return event.time_us
     return None
@@ -169,17 +228,20 @@ def _heal_time(run: ScriptedSimulation, group: Sequence[Injected]) -> int | None
 
 def _outage(run: ScriptedSimulation, fault: Injected) -> str:
     """Describe a crash or pause: how the node failed, and when it recovered."""
-    event, ending = run.trace[fault.row], "start" if fault.kind == "crash" else "resume"
-    later = islice(run.trace.rows, fault.row + 1, None)
-    time_us = next((one[TIME] for one in later if one[KIND] == ending and one[NODE] == event.node), None)
+    event = run.trace[fault.row]
+    recovery_kind = "start" if fault.kind == "crash" else "resume"
+    later_rows = islice(run.trace.rows, fault.row + 1, None)
+    recoveries = (row[TIME] for row in later_rows if row[KIND] == recovery_kind and row[NODE] == event.node)
+    recovery_us = next(recoveries, None)
+
     if event.kind in ("crash", "pause"):
-        how = DAMAGE.get(run.fault_details.get(fault.row, ""), "")
+        circumstances = DAMAGE.get(run.fault_details.get(fault.row, ""), "")
     else:
-        how = f" while handling {_input(event)}"
-    if time_us is not None:
-        return f"{how}, until {milliseconds(time_us)}"
+        circumstances = f" while handling {_input(event)}"
+    if recovery_us is not None:
+        return circumstances + _until(recovery_us)
     is_cut_short = run.violation and run.violation.rule == STORM  # the report omits the rest of a storm
-    return how if is_cut_short else f"{how}, permanently"
+    return circumstances if is_cut_short else f"{circumstances}, permanently"
 
 
 def _input(event: Event) -> str:

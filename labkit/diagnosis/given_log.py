@@ -1,4 +1,9 @@
-"""Rewrite a run's steps in terms of the student's protocol, if it runs on a given log."""
+"""Rewrite a run's steps (handler calls) in terms of the student's protocol, if it runs on a given log.
+
+A *given log* is a replicated log that the lab supplies. The student's code *submits* entries to it, and each
+replica of the same *group* later *applies* them. The log's own messages, timers and state are its
+*background*. They would bury the student's part of the run, so a report hides them.
+"""
 
 from __future__ import annotations
 
@@ -23,17 +28,24 @@ def hide_given_log(steps: Sequence[RunStep], background: Background) -> None:
     entries = _Entries(background)
     for step in steps:
         entries.add_saves(step)
-        step.input, step.effects, step.hidden_effects = background.foreground(step.event, step.effects)
-        step.skipped = background.foreground(step.input, step.skipped).effects
-        step.lost = [drop for drop in step.lost if not background.owns(drop)]
-        step.deliveries = [later for later in step.deliveries if not background.owns(later.event)]
-        step.timeouts = [later for later in step.timeouts if not background.owns(later.event)]
-        attributes = _without_log(step.after, background, DEPTH_MAX)
-        step.state = step.state._replace(attributes=attributes)
-        if background.owns(step.event):
-            step.is_duplicate = step.is_late = False
-            step.is_background = not step.effects and step.keeps_state
+        _hide_background(step, background)
         entries.link(step)
+
+
+def _hide_background(step: RunStep, background: Background) -> None:
+    step.input, step.effects, step.hidden_effects = background.foreground(step.event, step.effects)
+    step.skipped = background.foreground(step.input, step.skipped).effects
+    step.lost = [drop for drop in step.lost if not background.owns(drop)]
+    step.deliveries = [later for later in step.deliveries if not background.owns(later.event)]
+    step.timeouts = [later for later in step.timeouts if not background.owns(later.event)]
+
+    attributes = _without_log(step.after, background, DEPTH_MAX)
+    step.state = step.state._replace(attributes=attributes)
+
+    if background.owns(step.event):
+        step.is_duplicate = False
+        step.is_late = False
+        step.is_background = not step.effects and step.keeps_state
 
 
 class _Entries:
@@ -43,9 +55,12 @@ class _Entries:
         self._background = background
         self._storage: dict[NodeId, dict[str, Any]] = defaultdict(dict)
         self._submitters: dict[tuple[str, int, Any], RunStep] = {}
+        """Maps (group, log index, entry) to the step that submitted the entry."""
         self._first_applied: dict[tuple[str, Any], tuple[int, RunStep]] = {}
+        """Maps (group, entry) to the log index and the step at which the entry first took effect."""
 
     def add_saves(self, step: RunStep) -> None:
+        """Track the node's storage, which shows the log's last index, and note a saved snapshot on `step`."""
         for effect in step.effects:
             if effect.kind != "save":
                 continue
@@ -54,30 +69,39 @@ class _Entries:
                 step.snapshot = effect._replace(data={"snapshot": getattr(saved, "state", saved)})
 
     def link(self, step: RunStep) -> None:
+        """Record the entries that `step` submits, and link those that it applies to their submissions."""
         group, last_index = self._background.position(step.node, self._storage[step.node])
         submitted = [effect.data for effect in step.effects if effect.kind == "submit"]
-        for index, entry in enumerate(submitted, last_index - len(submitted) + 1):
+        first_index = last_index - len(submitted) + 1
+        for index, entry in enumerate(submitted, first_index):
             self._submitters[group, index, entry] = step
+
         applications = [effect for effect in step.effects if effect.kind == "apply"]
-        for application, keeps_state in zip(applications, self._keep_state(step), strict=False):
+        for application, keeps_state in zip(
+            applications, self._whether_entries_keep_state(step), strict=False
+        ):
             self._link_application(step, group, application, keeps_state)
 
-    def _keep_state(self, step: RunStep) -> Iterator[bool]:
+    def _whether_entries_keep_state(self, step: RunStep) -> Iterator[bool]:
         """Yield, for each entry that a step applies, whether it is known to change no state."""
         before = step.before
         for state in step.entry_states:
             after = _without_log(state.attributes, self._background, DEPTH_MAX)
             yield not changed_keys(before, after)
             before = after
+        # Without a state for each entry, only the effect of the whole step is known.
         yield from repeat(bool(step.before) and step.keeps_state)
 
     def _link_application(self, step: RunStep, group: str, application: Event, keeps_state: bool) -> None:
         (entry,) = application.data
+        index = application.id
         if not keeps_state:  # the retry of a rejected entry is no repetition
-            self._first_applied.setdefault((group, entry), (application.id, step))
-        index, first = self._first_applied.get((group, entry), (application.id, step))
-        submitter = self._submitters.get((group, application.id, entry))
-        step.applied.append(Applied(entry, submitter, first if index < application.id else None, keeps_state))
+            self._first_applied.setdefault((group, entry), (index, step))
+        first_index, first_step = self._first_applied.get((group, entry), (index, step))
+        earlier = first_step if first_index < index else None
+
+        submitter = self._submitters.get((group, index, entry))
+        step.applied.append(Applied(entry, submitter, earlier, keeps_state))
         if submitter is None:
             return
         step.cause = submitter

@@ -1,4 +1,8 @@
-"""Find the inputs that keep arriving at a server, and change nothing there."""
+"""Find the inputs that keep arriving at a server, and change nothing there. They may explain a stall.
+
+An *input* is a message, a timer or an applied log entry, and a *step* is the handler call for it. To show why
+an input is ignored, a report quotes the last *conditions* (the tests of ``if`` statements) in its handler.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +22,8 @@ Evaluated = Mapping[int, Sequence[Condition]]
 
 REPEATS_MIN = 3
 CONDITION_MAX = 110
+"""The number of characters that are quoted of a condition."""
+STATELESS_EFFECTS = ("apply", "send", "set_timer", "cancel_timer")
 SHORT = Wording(message=partial(readable, limit=80), value=partial(readable, limit=40))
 
 
@@ -47,7 +53,7 @@ class Ignored:
     @property
     def is_answered(self) -> bool:
         """Whether the server sends something each time."""
-        return bool(_sent(self.last))
+        return bool(_sent_classes(self.last))
 
     def last_conditions(self, evaluated: Evaluated) -> list[Condition]:
         """Return the last condition of the `last` step, after one that may tell more.
@@ -58,11 +64,14 @@ class Ignored:
         latest: dict[tuple[str, int], Condition] = {}  # in a loop, only the last outcome counts
         for condition in reversed(_conditions(self.last, evaluated)):
             latest.setdefault((condition.file, condition.line), condition)
-        own = list(latest.values())
-        usual = _conditions(self.accepted, evaluated) if self.accepted else []
-        opposite = [found for found in own if found._replace(is_true=not found.is_true) in usual]
-        other = opposite[:1] or own[1:2]
-        return list(dict.fromkeys(other + own[:1]))
+        newest_first = list(latest.values())
+        last = newest_first[:1]
+        second_to_last = newest_first[1:2]
+
+        when_accepted = _conditions(self.accepted, evaluated) if self.accepted else []
+        opposite = [condition for condition in newest_first if _negated(condition) in when_accepted]
+        other = opposite[:1] or second_to_last
+        return list(dict.fromkeys(other + last))
 
     def lines(self, evaluated: Evaluated, *, is_backup: bool) -> list[str]:
         """Describe the input, and below it the last conditions."""
@@ -81,7 +90,7 @@ def ignored_in(steps: Sequence[RunStep], since_us: int) -> list[Ignored]:
     groups: dict[tuple[Any, str], list[RunStep]] = defaultdict(list)
     for step in filter(changes_nothing, steps):
         timeless_input = step.input._replace(time_us=None, id=0)
-        groups[timeless_input, _result(step)].append(step)
+        groups[timeless_input, _describe_result(step)].append(step)
     return [
         Ignored(group, result, steps)
         for (_, result), group in groups.items()
@@ -92,32 +101,40 @@ def ignored_in(steps: Sequence[RunStep], since_us: int) -> list[Ignored]:
 def _accepted(steps: Sequence[RunStep], ignoring: RunStep) -> RunStep | None:
     for step in reversed(steps):
         if step.input.kind == ignoring.input.kind and step.trigger == ignoring.trigger:
-            sends_more = not set(_sent(step)) <= set(_sent(ignoring))
+            sends_more = not set(_sent_classes(step)) <= set(_sent_classes(ignoring))
             if len(step.applied) <= 1 and (sends_more or not changes_nothing(step)):
                 return step
     return None
 
 
 def _conditions(step: RunStep, evaluated: Evaluated) -> list[Condition]:
-    every = evaluated.get(step.number, ())
-    return [condition for condition in every if condition.is_in_apply or not step.applied]
+    """Return a step's conditions. If it applies a log entry, only those inside ``apply`` count."""
+    conditions = evaluated.get(step.number, ())
+    return [condition for condition in conditions if condition.is_in_apply or not step.applied]
 
 
-def _sent(step: RunStep) -> list[str]:
+def _negated(condition: Condition) -> Condition:
+    return condition._replace(is_true=not condition.is_true)
+
+
+def _sent_classes(step: RunStep) -> list[str]:
     return list(dict.fromkeys(type(effect.data).__name__ for effect in step.effects if effect.kind == "send"))
 
 
 def changes_nothing(step: RunStep) -> bool:
     """Whether a step handles one input, and at most sends messages, sets timers or counts a tick."""
-    is_whole = step.cut is None and step.input.kind != "start" and len(step.applied) <= 1
-    kinds = {effect.kind for effect in step.effects}
-    if step.is_background or not is_whole or not kinds <= {"apply", "send", "set_timer", "cancel_timer"}:
+    if step.is_background or step.crashes:
+        return False
+    if step.input.kind == "start" or len(step.applied) > 1:
+        return False
+    if any(effect.kind not in STATELESS_EFFECTS for effect in step.effects):
         return False
     return step.keeps_state or (step.input.kind == "timer" and step.changes_only_numbers)
 
 
-def _result(step: RunStep) -> str:
+def _describe_result(step: RunStep) -> str:
     if step.keeps_state and all(effect.kind == "apply" for effect in step.effects):
         return NO_EFFECT
     state = "no state" if step.keeps_state else "only numbers"
-    return f"sends {', '.join(_sent(step)) or 'nothing'}, changes {state}"
+    messages = ", ".join(_sent_classes(step)) or "nothing"
+    return f"sends {messages}, changes {state}"

@@ -1,4 +1,7 @@
-"""Choose the few steps that a report shows first: the symptom, and its likeliest causes."""
+"""Choose the *key steps*, the few handler calls that a failure report shows first.
+
+They are the *symptom*, which is the step in which the failure became visible, and its likeliest causes.
+"""
 
 from __future__ import annotations
 
@@ -19,14 +22,19 @@ def key_steps(symptom: RunStep | None, suspicion: Suspicion, others: Sequence[Ru
     """Return the key steps, most relevant first. A stall has no `symptom`. `others` fill the free places."""
     chosen = [symptom] if symptom else []
 
+    def is_informative(step: RunStep) -> bool:
+        """Skip ticks, and steps that repeat a chosen one on another replica."""
+        return not step.only_counts and not any(map(step.is_replica_of, chosen))
+
     def add(steps: Iterable[RunStep], count: int) -> None:
-        new = (step for step in steps if not (step.only_counts or any(map(step.is_replica_of, chosen))))
-        for step in islice(new, min(count, KEY_STEPS_MAX - len(chosen))):
+        room = KEY_STEPS_MAX - len(chosen)
+        for step in islice(filter(is_informative, steps), min(count, room)):
             chosen.append(step)  # one by one, because the ranking looks at the steps chosen so far
 
     suspicious = suspicion.ranked(chosen)
     if symptom:
-        add(islice(filter(_loses_appended_text, suspicion.steps), 1), 1)
+        first_lost_append = islice(filter(_loses_appended_text, suspicion.steps), 1)
+        add(first_lost_append, 1)
         add(suspicious, 1)
         add(_creator(symptom), 1)
         add(suspicious, 1)
@@ -44,7 +52,7 @@ def _loses_appended_text(step: RunStep) -> bool:
 
 
 def _is_reverted(change: Change) -> bool:
-    if not type(change.old) is type(change.new) is str:
+    if type(change.old) is not str or type(change.new) is not str:
         return False
     begins_alike = change.new.startswith(change.old[:SHARED_MIN])
     return begins_alike and not change.new.startswith(change.old)
@@ -54,7 +62,7 @@ def _creator(step: RunStep) -> Iterator[RunStep]:
     """Yield the node's latest step that created a value that `step` changes, as a state transfer does."""
     paths = [change.path for change in differences(step.state_before, step.state)]
     earlier = step.previous
-    while earlier and earlier.previous:
+    while earlier and not earlier.is_first_boot:
         if any(_creates(earlier, path) for path in paths):
             yield earlier
             return
@@ -66,6 +74,7 @@ def _creates(step: RunStep, path: Path) -> bool:
 
 
 def _last_lossy_restart(steps: Sequence[RunStep]) -> list[RunStep]:
+    """Return the last restart that did not restore the node's state, in a list of at most one."""
     return [step for step in steps if step.is_restart and not step.keeps_state][-1:]
 
 

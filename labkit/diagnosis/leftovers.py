@@ -24,15 +24,17 @@ ENTRIES_MAX = 200
 STALE_FACTOR = 4
 """An entry is left over once it has stayed this many times as long as the median entry that was removed."""
 SHOWN_MAX = 110
+"""The number of characters that are shown of a value."""
 
 Table = tuple[str, ...]
+"""Identifies a table by the node's class and the attribute names that lead to it, with "" for each key."""
 
 
 class Entry(NamedTuple):
     """A dict's item, a member of a set or a list, or the value of an attribute.
 
-    `table` has the node's class and the attribute names that lead to it, with "" for each key.
-    `name` is its path as the student would write it.
+    `name` is the table's path as the student would write it. A member has only a `key`, and an attribute has
+    only a `value`; the other field is MISSING.
     """
 
     table: Table
@@ -90,15 +92,19 @@ def leftovers_in(steps: Sequence[RunStep], end_us: int) -> list[Leftover]:
 
 
 class _Tables:
+    """Tracks the servers' entries from step to step, and how long the removed entries had stayed."""
+
     def __init__(self) -> None:
         self._held: dict[NodeId, dict[Any, Leftover]] = defaultdict(dict)
         self._lifetimes_us: dict[Table, list[int]] = defaultdict(list)
         self._emptied: set[Table] = set()
 
     def update(self, step: RunStep) -> None:
+        """Record the entries that `step` adds, changes and removes."""
         before = self._held[step.node]
         after = {}
-        for entry in _in_object(step.after, (getattr(step.after, "class_name", ""),), ""):
+        node_class = getattr(step.after, "class_name", "")
+        for entry in _object_entries(step.after, table=(node_class,), prefix=""):
             held = before.get(entry.identity) or Leftover(entry, step, step)
             is_same = is_unchanged(held.entry.value, entry.value)
             after[entry.identity] = held if is_same else Leftover(entry, held.added, step)
@@ -113,44 +119,60 @@ class _Tables:
                 self._emptied.add(gone.entry.table)
 
     def leftovers(self, end_us: int) -> Iterator[Leftover]:
-        every = list(chain.from_iterable(held.values() for held in self._held.values()))
-        left = Counter(held.entry.table for held in every)
-        for held in every:
-            table = held.entry.table
-            lifetimes = self._lifetimes_us[table]
-            is_stale = end_us - held.added.time_us > STALE_FACTOR * median(lifetimes or [0])
-            is_constant = held.added.input.kind == "start" and held.entry.key is MISSING and not lifetimes
-            if is_stale and held.added.previous and not is_constant:
-                yield held._replace(is_unusual=table in self._emptied and 2 * len(lifetimes) >= left[table])
+        """Yield the entries that have stayed too long by the end of the run."""
+        remaining = list(chain.from_iterable(held.values() for held in self._held.values()))
+        remaining_counts = Counter(held.entry.table for held in remaining)
+        for held in remaining:
+            if self._is_stale(held, end_us) and not self._is_initial(held):
+                table = held.entry.table
+                removed_count = len(self._lifetimes_us[table])
+                is_often_removed = 2 * removed_count >= remaining_counts[table]
+                yield held._replace(is_unusual=table in self._emptied and is_often_removed)
+
+    def _is_stale(self, held: Leftover, end_us: int) -> bool:
+        usual_lifetime_us = median(self._lifetimes_us[held.entry.table] or [0])
+        return end_us - held.added.time_us > STALE_FACTOR * usual_lifetime_us
+
+    def _is_initial(self, held: Leftover) -> bool:
+        """Whether the entry dates from the first boot, or is a constant that a restart set."""
+        if held.added.is_first_boot:
+            return True
+        is_attribute = held.entry.key is MISSING
+        was_ever_cleared = bool(self._lifetimes_us[held.entry.table])
+        return held.added.input.kind == "start" and is_attribute and not was_ever_cleared
 
 
-def _in_object(fields: Mapping[str, Any], table: Table, prefix: str) -> Iterator[Entry]:
+def _object_entries(fields: Mapping[str, Any], table: Table, prefix: str) -> Iterator[Entry]:
     for field, value in public(fields).items():
         path = (*table, field)
         is_container = isinstance(value, dict | set | list) and not isinstance(value, Instance)
         if not is_container and _is_in_use(value):
             yield Entry(path, prefix + field, MISSING, value)
-        yield from _within(value, path, prefix + field)
+        yield from _nested_entries(value, path, prefix + field)
 
 
 def _is_in_use(value: Any) -> bool:
-    return not (value is None or value is False or (isinstance(value, tuple | frozenset) and not value))
+    if isinstance(value, tuple | frozenset):
+        return bool(value)
+    return value is not None and value is not False
 
 
-def _within(value: Any, table: Table, name: str) -> Iterator[Entry]:
+def _nested_entries(value: Any, table: Table, name: str) -> Iterator[Entry]:
+    """Yield the entries of a container or an object, and of those that are nested in it."""
     if len(table) > DEPTH_MAX or not isinstance(value, dict | set | list) or len(value) > ENTRIES_MAX:
         return
     if isinstance(value, Instance):
-        is_given = bool(value.private)
-        yield from () if is_given else _in_object(value, table, f"{name}.")
+        is_from_given_code = bool(value.private)
+        if not is_from_given_code:
+            yield from _object_entries(value, table, f"{name}.")
         return
-    yield from _items(value, table, name)
+    yield from _direct_entries(value, table, name)
     for key, item in entries(value).items():
         if isinstance(item, dict | set | list):
-            yield from _within(item, (*table, ""), name + subscript(value, key))
+            yield from _nested_entries(item, (*table, ""), name + subscript(value, key))
 
 
-def _items(value: Any, table: Table, name: str) -> list[Entry]:
+def _direct_entries(value: Any, table: Table, name: str) -> list[Entry]:
     if isinstance(value, dict):
         return [Entry(table, name, key, item) for key, item in value.items()]
     members = ordered(value) if isinstance(value, set) else value

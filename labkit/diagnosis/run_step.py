@@ -1,11 +1,17 @@
-"""``RunStep``: a handler call in a timed run, with its causal links and the node's state."""
+"""``RunStep``: a handler call in a timed run, with its causal links and the node's state.
+
+Some labs supply a replicated log, the *given log*, on which the student builds a protocol: it *submits*
+entries, and every replica of the group *applies* them. The log's own messages, timers and state are its
+*background*, which reports hide.
+"""
 
 from __future__ import annotations
 
 import re
+from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from itertools import zip_longest
+from itertools import chain, zip_longest
 from typing import Any, NamedTuple
 
 from labkit.nodes.counterexample import Step
@@ -17,57 +23,71 @@ from labkit.state.diff import changed_keys, differences
 from labkit.state.values import fields_of
 
 State = Mapping[str, Any]
+"""A node's attributes, by name."""
+ENVELOPE_PARTS_MAX = 4
+"""How many of a value's first fields are searched for nested messages."""
 
 
 class Applied(NamedTuple):
-    """An `entry` that a given log applies. Its group applied an equal one at another index in `earlier`."""
+    """An `entry` that a given log applies."""
 
     entry: Any
     submitted: RunStep | None
+    """The step that submitted the entry, if known."""
     earlier: RunStep | None
+    """The step in which the same group applied an equal entry at a lower index, if there is one."""
     keeps_state: bool = False
     """Whether the entry is known to have left the state as it was."""
 
 
 @dataclass(eq=False, slots=True)
 class RunStep:
-    """One handler call. `number` counts from 1, and `row` is its index in the trace.
-
-    `cause` is the step that sent the message or set the timer that triggered this step, and `previous` is the
-    same node's preceding step. `intended` lists all effects (sends, saves, ...) that the handler returned; if
-    the node crashed in this step, only the first `cut` effects were applied. `state` is the node's
-    state after the step, or is empty unless it `has_state`. `deliveries` and `timeouts` are the
-    steps that this step caused. `lost` lists the drop events of messages that were sent in this step and
-    never arrived. `only_counts` marks a periodic timer that does nothing but change numbers, as a tick does.
-    """
+    """One handler call."""
 
     number: int
+    """The position among the run's steps, counted from 1."""
     row: int
+    """The index of `event` in the trace."""
     event: Event
     intended: list[Effect]
+    """All effects (sends, saves, ...) that the handler returned, even those that a crash prevented."""
     state: Snapshot
+    """The node's state after the step. It is empty unless the step `has_state`."""
     cause: RunStep | None = None
+    """The step that sent the message, or set the timer, that triggered this step."""
     previous: RunStep | None = None
+    """The same node's preceding step."""
     effects: list[Event] = field(default_factory=list)
+    """The effects that took place."""
     deliveries: list[RunStep] = field(default_factory=list)
+    """The steps that received this step's messages."""
     timeouts: list[RunStep] = field(default_factory=list)
+    """The steps in which this step's timers fired."""
     lost: list[Event] = field(default_factory=list)
+    """The drop events of the messages that were sent in this step and never arrived."""
     is_duplicate: bool = False
     only_counts: bool = False
+    """Whether this is a *tick*: a periodic timer that does nothing but change numbers."""
     cut: int | None = None
+    """If the node crashed in this step, the number of effects that took place."""
     leaders_before: tuple[NodeId, ...] = ()
     leaders_after: tuple[NodeId, ...] = ()
     has_state: bool = False
     is_late: bool = False
     skipped: Sequence[Event] = ()
+    """The effects that a crash prevented."""
+
     # On a given log, the fields above leave out its background, and an entry's submission is the cause of its
     # application.
     input: Event = field(init=False)
     """The `event` or, if the step applies entries, an "apply" event."""
     applied: list[Applied] = field(default_factory=list)
     entry_states: Sequence[Snapshot] = ()
+    """The node's state after each applied entry, if it was recorded."""
     hidden_effects: int = 0
+    """The number of effects that belong to the background."""
     is_background: bool = False
+    """Whether the step consists of nothing but background."""
     snapshot: Event | None = None
     """The save of the student's state, if the log takes or adopts a snapshot."""
 
@@ -152,6 +172,16 @@ class RunStep:
         return all({type(change.old), type(change.new)} <= {int, float} for change in changes)
 
     @property
+    def crashes(self) -> bool:
+        """Whether the node crashed in this step."""
+        return self.cut is not None
+
+    @property
+    def is_first_boot(self) -> bool:
+        """Whether this is its node's first step."""
+        return self.previous is None
+
+    @property
     def is_restart(self) -> bool:
         """Whether this step restarts the node after a crash."""
         return self.event.kind == "start" and self.event.id > 1
@@ -186,23 +216,48 @@ class RunStep:
 
         An earlier step is included only if it changed state, sent a message that was lost, or was a restart.
         """
-        reached, seen = [self], {self}
+        reached = [self]
+        seen = {self}
         for step in reached:
-            if step is self or (step.previous and (step.changes_state or step.lost or step.is_restart)):
+            if step is self or _is_notable(step):
                 yield step
+
             previous = step.previous
-            while previous and previous not in seen and not (previous.changes_state or previous.is_restart):
+            while previous and previous not in seen and not _begins_new_state(previous):
                 seen.add(previous)
                 previous = previous.previous
+
             for earlier in (step.cause, previous):
                 if earlier and earlier not in seen:
                     seen.add(earlier)
                     reached.append(earlier)
 
 
+def _begins_new_state(step: RunStep) -> bool:
+    return step.changes_state or step.is_restart
+
+
+def _is_notable(step: RunStep) -> bool:
+    if step.is_first_boot:
+        return False
+    return _begins_new_state(step) or bool(step.lost)
+
+
+def in_order(steps: Iterable[RunStep]) -> list[RunStep]:
+    """Sort steps into the order in which they ran."""
+    return sorted(steps, key=lambda step: step.number)
+
+
+def step_at_row(steps: Sequence[RunStep], row: int) -> RunStep:
+    """Return the last of a run's `steps` that began at or before index `row` of the trace."""
+    count = bisect_right(steps, row, key=lambda step: step.row)
+    return steps[max(0, count - 1)]
+
+
 def interleaved(lists: Iterable[Iterable[RunStep]]) -> Iterator[RunStep]:
     """Yield the first step of each list, then the second step of each list, and so on."""
-    return (step for row in zip_longest(*lists) for step in row if step is not None)
+    padded = chain.from_iterable(zip_longest(*lists))
+    return (step for step in padded if step is not None)
 
 
 def shape_of(value: Any) -> str:
@@ -217,7 +272,8 @@ def shape_of(value: Any) -> str:
     else:
         parts = list(value) if isinstance(value, tuple) else [value]
         name = _tag(value)
-    return " ".join([name, *(type(part).__name__ for part in parts[:4] if is_message(part))])
+    contents = [type(part).__name__ for part in parts[:ENVELOPE_PARTS_MAX] if is_message(part)]
+    return " ".join([name, *contents])
 
 
 def _tag(value: Any) -> str:

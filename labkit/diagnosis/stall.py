@@ -1,5 +1,9 @@
 """Choose the evidence on a run that stopped making progress: what was left over, and what is ignored.
 
+- A *leftover* is an entry that stays in a server's dict, set or list, such as a lock (see ``leftovers``).
+- An *ignored* input is a message, timer or log entry that recurs and changes nothing (see ``ignored``).
+- A *backup* is a server that does not lead its group, if the lab supplies a replicated log (a *given log*).
+
 These are observations, not causes. A correct program also keeps some entries, and ignores some inputs.
 """
 
@@ -44,16 +48,21 @@ class Stall:
 
         self._run = run
         self._last_timeouts = _last_timeouts(steps)
-        self._clients = {operation.client for operation in stuck}
-        self._keys = _keys_of(stuck)
-        self._routine = _ignored_before(steps, began_us)
+        self._stuck_clients = {operation.client for operation in stuck}
+        self._stuck_keys = _keys_of(stuck)
+        self._routine_triggers = _ignored_before(steps, began_us)
+
         # A given log's backups hold the same entries as their leader, and rightly ignore most inputs.
         self._backups = _backups(steps, middle_us)
-        self._watched = set(filter(run.is_up, servers)) - self._backups
-        self._delivered = _messages_to(self._watched, steps, middle_us)
+        self._active_servers = set(filter(run.is_up, servers)) - self._backups
+        """The servers that should be making progress."""
+        self._delivered_to_active = _messages_to(self._active_servers, steps, middle_us)
+
         self._leftovers = self._lasting(leftovers_in(steps, run.now_us), middle_us)
         self._holders = {leftover.node for leftover in self._leftovers if leftover.is_unusual}
-        self._involved = self._holders | self._watched.intersection(excerpt.subjects.nodes)
+        """The servers that hold an entry of a kind that the program usually removes."""
+        self._involved = self._holders | self._active_servers.intersection(excerpt.subjects.nodes)
+        """Those servers, and the active ones that the failure names."""
         self.ignored = self._best_ignored(ignored_in(steps, middle_us))
 
     @property
@@ -79,7 +88,7 @@ class Stall:
 
     def _timer_lines(self) -> Iterator[str]:
         """Name the timers that stopped at one server but still run at another, and the servers with none."""
-        pending = {node: self._run.timers(node) for node in self._watched}
+        pending = {node: self._run.timers(node) for node in self._active_servers}
         running = set(chain.from_iterable(pending.values()))
         for step in self._last_timeouts:
             timer = step.input.data
@@ -90,46 +99,51 @@ class Stall:
         if idle := sorted(node for node in self._involved if not pending[node]):
             yield f"is set at {', '.join(idle)}"
 
-    def _lasting(self, every: Sequence[Leftover], since_us: int) -> list[Leftover]:
-        return [held for held in every if held.node in self._watched and held.added.time_us < since_us]
+    def _lasting(self, leftovers: Sequence[Leftover], since_us: int) -> list[Leftover]:
+        return [
+            held for held in leftovers if held.node in self._active_servers and held.added.time_us < since_us
+        ]
 
-    def _best_ignored(self, every: Sequence[Ignored]) -> list[Ignored]:
+    def _best_ignored(self, candidates: Sequence[Ignored]) -> list[Ignored]:
         """Return one input of each kind. Each server's timer counts as a kind of its own."""
         best: dict[tuple[str, str], Ignored] = {}
-        for ignored in sorted(filter(self._may_matter, every), key=self._interest, reverse=True):
+        for ignored in sorted(filter(self._may_matter, candidates), key=self._interest, reverse=True):
             step = ignored.last
             owner = step.node if step.input.kind == "timer" else ""
             best.setdefault((owner, step.trigger), ignored)
         return list(best.values())[:IGNORED_SHOWN]
 
     def _may_matter(self, ignored: Ignored) -> bool:
+        """Whether an ignored input could have to do with the stall."""
         step = ignored.last
-        if step.node not in self._watched:
+        if step.node not in self._active_servers:
             return self._never_reaches_leader(step)
         if step.input.kind == "timer":
-            return step.node in self._holders or (step.node in self._involved and bool(self._clients))
+            return step.node in self._holders or (step.node in self._involved and bool(self._stuck_clients))
         if ignored.is_answered:  # a refusal, unless nobody is waiting
             return self._is_about_stuck(ignored) or step.node in self._holders
-        is_new = step.trigger not in self._routine
+        is_new = step.trigger not in self._routine_triggers
         return is_new or step.node in self._involved or self._is_about_stuck(ignored)
 
     def _never_reaches_leader(self, step: RunStep) -> bool:
         is_message_to_backup = step.input.kind == "deliver" and step.node in self._backups
-        return is_message_to_backup and step.input.data not in self._delivered
+        return is_message_to_backup and step.input.data not in self._delivered_to_active
 
     def _interest(self, ignored: Ignored) -> int:
+        """Score an ignored input. Those with the highest scores are shown."""
         step = ignored.last
         weights = [
             (3, self._is_about_stuck(ignored)),
-            (2, step.trigger not in self._routine),
+            (2, step.trigger not in self._routine_triggers),
             (3, step.node in self._involved or step.node in self._backups),
             (1, ignored.result == NO_EFFECT),
         ]
         return sum(weight for weight, applies in weights if applies)
 
     def _is_about_stuck(self, ignored: Ignored) -> bool:
-        input = ignored.last.input
-        return _mentions((input.peer, input.data), self._clients | self._keys)
+        """Whether the input mentions the client or a key of a stuck operation."""
+        event = ignored.last.input
+        return _mentions((event.peer, event.data), self._stuck_clients | self._stuck_keys)
 
     def _best_leftovers(self, tested: Collection[str]) -> list[Leftover]:
         """Return one entry of each of the most telling tables. `tested` has the names in the conditions."""
@@ -142,6 +156,7 @@ class Stall:
         return list(best.values())[:LEFTOVERS_SHOWN]
 
     def _is_telling(self, leftover: Leftover, tested: Collection[str]) -> bool:
+        """Whether a leftover is worth showing. If none is unusual, an unchanged one with a stuck key is."""
         entry = leftover.entry
         is_flag = entry.value is True and entry.key is MISSING
         if is_flag and entry.attribute not in tested:  # such as "ready", which is true in a healthy server
@@ -151,9 +166,10 @@ class Stall:
         return self._has_stuck_key(leftover) and leftover.added is leftover.changed
 
     def _has_stuck_key(self, leftover: Leftover) -> bool:
-        return _mentions((leftover.entry.key, leftover.entry.value), self._keys)
+        return _mentions((leftover.entry.key, leftover.entry.value), self._stuck_keys)
 
     def _weight(self, leftover: Leftover, tested: Collection[str]) -> int:
+        """Score a leftover. Those with the highest scores are shown, and deep nesting counts against it."""
         entry = leftover.entry
         weights = [(2, entry.attribute in tested), (1, self._has_stuck_key(leftover))]
         return sum(weight for weight, applies in weights if applies) - len(entry.table)
@@ -163,8 +179,11 @@ def _keys_of(operations: Sequence[Operation]) -> set[str]:
     """Return the operations' keys. A transaction has a key in the second place of each of its steps."""
     keys = set(strings_in(tuple(operation.key for operation in operations)))
     for operation in operations:
-        parts = operation.value if isinstance(operation.value, tuple) else ()
-        keys.update(strings_in(tuple(part[1:2] for part in parts if isinstance(part, tuple))))
+        if not isinstance(operation.value, tuple):
+            continue
+        for part in operation.value:
+            if isinstance(part, tuple) and len(part) > 1:
+                keys.update(strings_in(part[1]))
     return keys
 
 
@@ -180,7 +199,8 @@ def _ignored_before(steps: Sequence[RunStep], time_us: int) -> set[str]:
 
 def _last_timeouts(steps: Sequence[RunStep]) -> list[RunStep]:
     timeouts = (step for step in steps if step.input.kind == "timer" and not step.is_background)
-    return list({(step.node, step.input.data): step for step in timeouts}.values())
+    last_firings = {(step.node, step.input.data): step for step in timeouts}
+    return list(last_firings.values())
 
 
 def _ends_period(timeout: RunStep) -> bool:
@@ -202,5 +222,6 @@ def _backups(steps: Sequence[RunStep], since_us: int) -> set[str]:
     """Return the servers whose given log receives messages after `since_us`, but sends no heartbeats."""
     background = [step for step in steps if step.is_background and step.time_us >= since_us]
     receivers = {step.node for step in background if step.event.kind == "deliver"}
+    # One effect only sets the timer again, so any further ones are heartbeats.
     senders = {step.node for step in background if step.event.kind == "timer" and step.hidden_effects > 1}
     return receivers - senders

@@ -1,5 +1,8 @@
 """Record the steps of a timed run, with their causal links and the node's state after each step.
 
+A *step* is one handler call, and a *handle* is the object through which a runtime calls a node's handlers.
+A *given log* is a replicated log that the lab supplies (see ``given_log``).
+
 Runs are deterministic, so states are recorded only when a failed run is repeated.
 """
 
@@ -32,11 +35,15 @@ class Watched:
     """Wraps a program to record each handler call's effects and, if `with_states`, the node's attributes."""
 
     def __init__(self, program: Program, *, with_states: bool) -> None:
-        self._program, self.classes, self.with_states = program, program.classes, with_states
+        self._program = program
+        self.classes = program.classes
+        self.with_states = with_states
         self.calls: list[tuple[list[Effect], Snapshot]] = []
+        """The effects of each handler call, and the node's state after it."""
         self.entry_states: dict[int, list[Snapshot]] = {}
         """For nodes in this process, the state after each entry of a given log, by index in ``calls``."""
         self.final: dict[NodeId, Snapshot] = {}
+        """Each node's latest recorded state."""
 
     def handle(
         self, role: str, id: NodeId, peers: Iterable[NodeId], system: Iterable[NodeId], seed: str
@@ -44,14 +51,18 @@ class Watched:
         """Return the node's handle, wrapped so that its handler calls are recorded."""
         return _Recorder(self._program.handle(role, id, peers, system, seed), id, self)
 
-    def call(self, function: str, *given: Any) -> Any:
+    def call(self, function: str, *arguments: Any) -> Any:
         """Call the named top-level function of the program, without recording it."""
-        return self._program.call(function, *given)
+        return self._program.call(function, *arguments)
 
 
 class _Recorder:
-    def __init__(self, handle: Handle, id: NodeId, watched: Watched) -> None:
-        self._handle, self._id, self._watched = handle, id, watched
+    """A node's handle that records each handler call in a ``Watched`` program."""
+
+    def __init__(self, handle: Handle, node: NodeId, watched: Watched) -> None:
+        self._handle = handle
+        self._node = node
+        self._watched = watched
         self._has_started = False
 
     def start(self, storage: Mapping[str, Any], incarnation: int, now_us: int | None) -> list[Effect]:
@@ -69,16 +80,17 @@ class _Recorder:
 
     def close(self) -> None:
         if self._has_started and not self._watched.with_states:
-            self._watched.final[self._id] = snapshot_of(self._handle)
+            self._watched.final[self._node] = snapshot_of(self._handle)
         self._handle.close()
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._handle, name)  # methods that only inspect the node are not recorded
 
     def _record_entry(self, report: object) -> None:
+        """Take a snapshot inside a handler, when a given log reports that it has applied an entry."""
         watched = self._watched
         if watched.with_states and hasattr(report, ATTRIBUTE):
-            state = snapshot_of(self._handle, watched.final.get(self._id))
+            state = snapshot_of(self._handle, watched.final.get(self._node))
             watched.entry_states.setdefault(len(watched.calls), []).append(state)
 
     def _record(self, handler: Callable[..., list[Effect]], *arguments: Any) -> list[Effect]:
@@ -87,9 +99,11 @@ class _Recorder:
             effects = handler(*arguments)
         finally:
             report_observer.reset(token)
-        state, final = Snapshot(), self._watched.final
+
+        state = Snapshot()
         if self._watched.with_states:
-            state = final[self._id] = snapshot_of(self._handle, final.get(self._id))
+            state = snapshot_of(self._handle, self._watched.final.get(self._node))
+            self._watched.final[self._node] = state
         self._watched.calls.append((effects, state))
         return effects
 
@@ -113,12 +127,12 @@ def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
 def linked_steps(trace: Trace, count: int | None = None) -> list[RunStep]:
     """Return the first `count` handler calls of a simulation with their causes and losses, but no states."""
     calls = [call for call in steps_in(trace) if call.runs_handler][:count]
-    unknown = Snapshot()
+    unknown_state = Snapshot()
     links = _Links()
     steps = []
     for number, call in enumerate(calls, 1):
         effects = [event for event in call.effects if event.kind in EFFECTS and event.kind != "print"]
-        step = RunStep(number, call.row, call.event, [], unknown, effects=effects, cut=call.cut)
+        step = RunStep(number, call.row, call.event, [], unknown_state, effects=effects, cut=call.cut)
         links.add(step)
         steps.append(step)
     for drop in trace.of_kind("drop"):
@@ -151,7 +165,8 @@ class _Links:
             if effect.kind == "send":
                 self._senders[effect.id] = step
             elif effect.kind == "set_timer":
-                self._timer_setters[event.node, effect.data[0]] = step
+                timer_name = effect.data[0]
+                self._timer_setters[event.node, timer_name] = step
 
     def add_loss(self, drop: Event) -> None:
         """Note a lost message, unless a copy of it arrived."""
@@ -174,19 +189,28 @@ def _mark_late(steps: list[RunStep]) -> None:
 
 
 def _only_counts(step: RunStep) -> bool:
-    if step.event.kind != "timer" or step.cut is not None or len(step.effects) != 1:
+    """Whether the step is a tick: a timer that sets itself again, and otherwise only changes numbers."""
+    if step.event.kind != "timer" or step.crashes or len(step.effects) != 1:
         return False
-    repeats = step.effects[0].kind == "set_timer" and step.effects[0].data[0] == step.event.data
-    return repeats and step.changes_only_numbers
+    (effect,) = step.effects
+    sets_itself = effect.kind == "set_timer" and effect.data[0] == step.event.data
+    return sets_itself and step.changes_only_numbers
 
 
 def _add_leaders(steps: list[RunStep], trace: Trace) -> None:
-    by_row = {step.row: step for step in steps}
+    """Note on each step which running nodes declare themselves leaders, before and after it."""
+    steps_by_row = {step.row: step for step in steps}
     leaders: tuple[NodeId, ...] = ()
     for row, (_, kind, node, *_) in enumerate(trace.rows):
-        step, before = by_row.get(row), leaders
-        if step or kind == "crash":
-            others = tuple(id for id in leaders if id != node)
-            leaders = (*others, node) if step and step.state.display.leads else others
-        if step:
-            step.leaders_before, step.leaders_after = before, leaders
+        if step := steps_by_row.get(row):
+            step.leaders_before = leaders
+            leaders = _without(leaders, node)
+            if step.state.display.leads:
+                leaders = (*leaders, node)
+            step.leaders_after = leaders
+        elif kind == "crash":
+            leaders = _without(leaders, node)
+
+
+def _without(nodes: tuple[NodeId, ...], removed: NodeId) -> tuple[NodeId, ...]:
+    return tuple(node for node in nodes if node != removed)

@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import islice, takewhile
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from labkit.diagnosis.step_recorder import RunStep, linked_steps
 from labkit.nodes.facts import Violation
@@ -21,10 +21,14 @@ from labkit.state.values import fields_of
 
 LAST_STEPS = 300
 """The number of steps at the end of the run whose causes are examined."""
-CAUSES_MAX, REPEATS_MIN = 30, 3
+CAUSES_MAX = 30
+REPEATS_MIN = 3
 """A kind of step is in the cycle if it occurs REPEATS_MIN times among a step's last CAUSES_MAX causes."""
 ROUND_MAX = 6
 """The maximum number of steps that are shown of one round."""
+
+_StepKind = tuple[str, type]
+"""The kind of a step's event, and the class of its message or timer."""
 
 
 class Storm(NamedTuple):
@@ -43,7 +47,7 @@ class Storm(NamedTuple):
         first = self.round[0]
         summary = (
             f"a message storm: the run was stopped after {events:,} events, at {end_ms:,.0f} ms. This cycle "
-            f"began at step {first.number}, at {(first.event.time_us or 0) / 1000:,.0f} ms, and such steps "
+            f"began at step {first.number}, at {first.time_us / 1000:,.0f} ms, and such steps "
             f"are {self.share:.0%} of all later ones:"
         )
         steps = [replace(step.call, cut=None) for step in self.round]
@@ -54,31 +58,42 @@ class Storm(NamedTuple):
 def storm_in(trace: Trace) -> Storm | None:
     """Return the cycle that dominates the end of `trace`, or None if no chain of causes repeats itself."""
     steps = linked_steps(trace)
-    last = steps[-LAST_STEPS:]
-    votes = Counter(filter(None, map(_recurring_kinds, last)))
+    votes = Counter(kinds for kinds in map(_recurring_kinds, steps[-LAST_STEPS:]) if kinds)
     if not votes:
         return None
-    kinds = votes.most_common(1)[0][0]
+    cycle_kinds, _ = votes.most_common(1)[0]
+
+    chain = _longest_chain(steps, cycle_kinds)
+    if not chain:
+        return None
+
+    first_round = _first_round(chain)
+    later_steps = steps[first_round[0].number - 1 :]
+    cycle_count = sum(_kind(step) in cycle_kinds for step in later_steps)
+    return Storm(first_round, share=cycle_count / len(later_steps))
+
+
+def _longest_chain(steps: Sequence[RunStep], kinds: frozenset[_StepKind]) -> list[RunStep]:
+    """Return the longest chain of causes that has only these `kinds` and reaches the end of the run."""
     lengths: dict[RunStep | None, int] = {None: 0}
     for step in steps:
         lengths[step] = lengths[step.cause] + 1 if _kind(step) in kinds else 0
-    end = max(last, key=lengths.__getitem__)
-    chain = list(islice(end.causes(), lengths[end]))[::-1]
-    if not chain:
-        return None
-    first_round = _first_round(chain)
-    later = steps[first_round[0].number - 1 :]
-    return Storm(first_round, sum(_kind(step) in kinds for step in later) / len(later))
+
+    end = max(steps[-LAST_STEPS:], key=lambda step: lengths[step])
+    chain = list(islice(end.causes(), lengths[end]))
+    chain.reverse()
+    return chain
 
 
-def _kind(step: RunStep) -> tuple[str, type]:
+def _kind(step: RunStep) -> _StepKind:
     return step.event.kind, type(step.event.data)
 
 
-def _recurring_kinds(step: RunStep) -> frozenset[Any]:
+def _recurring_kinds(step: RunStep) -> frozenset[_StepKind]:
     """Return the kinds that recur among a step's causes. Timers count only if messages alone do not recur."""
     causes = list(islice(step.causes(), CAUSES_MAX))
-    for chain in takewhile(lambda one: one.event.kind == "deliver", causes), causes:
+    deliveries = takewhile(lambda cause: cause.event.kind == "deliver", causes)
+    for chain in (deliveries, causes):
         counts = Counter(map(_kind, chain))
         if kinds := frozenset(kind for kind, count in counts.items() if count >= REPEATS_MIN):
             return kinds
@@ -90,22 +105,36 @@ def _first_round(chain: Sequence[RunStep]) -> Sequence[RunStep]:
 
     Fields that still differ between the last two rounds, such as a request id, are ignored.
     """
-    kinds = [_kind(step) for step in chain]
-    tail = kinds[-CAUSES_MAX:]
-    size = next((n for n in range(1, ROUND_MAX) if tail[n:] == tail[:-n]), ROUND_MAX)
-    last_rounds = zip(chain[-2 * size : -size], chain[-size:], strict=False)
-    ignored = {name for one, other in last_rounds for name in _differing_fields(one, other)}
+    size = _round_size(chain)
+    ignored_fields = set()
+    for step, repetition in zip(chain[-2 * size : -size], chain[-size:], strict=False):
+        ignored_fields |= _differing_fields(step, repetition)
+
+    def is_repeated(step: RunStep, repetition: RunStep) -> bool:
+        return _kind(step) == _kind(repetition) and _differing_fields(step, repetition) <= ignored_fields
+
     for start in range(len(chain) - 2 * size + 1):
-        pairs = zip(chain[start : start + size], chain[start + size : start + 2 * size], strict=True)
-        if all(
-            _kind(one) == _kind(other) and _differing_fields(one, other) <= ignored for one, other in pairs
-        ):
-            return chain[start : start + size]
+        this_round = chain[start : start + size]
+        next_round = chain[start + size : start + 2 * size]
+        if all(map(is_repeated, this_round, next_round)):
+            return this_round
     return chain[:size]
 
 
-def _differing_fields(one: RunStep, other: RunStep) -> set[tuple[Any, str]]:
-    if _kind(one) != _kind(other) or not is_message(one.event.data):
+def _round_size(chain: Sequence[RunStep]) -> int:
+    """Return the shortest period with which the kinds of step repeat at the end of `chain`."""
+    kinds = [_kind(step) for step in chain[-CAUSES_MAX:]]
+    for size in range(1, ROUND_MAX):
+        if kinds[size:] == kinds[:-size]:
+            return size
+    return ROUND_MAX
+
+
+def _differing_fields(step: RunStep, other: RunStep) -> set[tuple[_StepKind, str]]:
+    """If two steps receive messages of the same class, return the fields in which those differ."""
+    kind = _kind(step)
+    if kind != _kind(other) or not is_message(step.event.data):
         return set()
-    others = fields_of(other.event.data)
-    return {(_kind(one), name) for name, value in fields_of(one.event.data).items() if value != others[name]}
+    other_fields = fields_of(other.event.data)
+    fields = fields_of(step.event.data)
+    return {(kind, name) for name, value in fields.items() if value != other_fields[name]}

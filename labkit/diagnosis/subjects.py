@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -20,11 +20,20 @@ from labkit.state.conflicts import Mark
 from labkit.state.text import readable
 
 NOTHING: frozenset[Any] = frozenset()
+"""The result of a search that finds no value."""
 COLLECTIONS = (dict, list, tuple, set, frozenset)
 WORD_MAX = 16
 """Strings up to this length match only as whole words, so that "c1-1" does not match "c1-12"."""
 STORED_MAX = 400
 """A value under a key is compared by a text of at most this length."""
+SUBSTRING_MIN = 3
+"""A shorter string is not searched for inside other strings."""
+SAMPLED_ROWS = 2_000
+"""How much of a trace is read to guess which message fields hold request numbers."""
+NEVER_MATCHES = "(?!)"
+
+_SearchCache = dict[int, tuple[Any, frozenset[Any]]]
+"""Maps ``id(value)`` to the value and the result of searching it. Holding the value keeps its id unique."""
 
 
 class Subjects:
@@ -35,27 +44,29 @@ class Subjects:
     """
 
     def __init__(self, run: Runtime, violation: Violation) -> None:
-        ids, about = run.trace.nodes, [one for one in violation.about if not isinstance(one, Mark)]
-        self.nodes = [one for one in about if isinstance(one, str) and one in ids]
-        self.nodes = self.nodes or _mentioned(ids, violation.what)
+        self.what = violation.what
+        """The failure message."""
+        self.is_safety = violation.safety
+        self.nodes = _subject_nodes(violation, run.trace.nodes)
         self.marked_rows = [mark.row for mark in violation.marks]
-        self.is_safety, self.what = violation.safety, violation.what
-        self.operations = [one for one in about if isinstance(one, Operation)]
-        values = (
-            [one for one in about if not isinstance(one, Operation)] if about else _quoted(violation.what)
-        )
-        self.values = [one for one in values if one not in ids and one is not None]
+        """The trace indexes at which the conflicting values were set, where known."""
+        self.operations = [subject for subject in violation.about if isinstance(subject, Operation)]
+        self.values = _subject_values(violation, run.trace.nodes)
+
         self._wanted = frozenset(self.values)
-        self._texts = {one: naming([one]) for one in self.values if isinstance(one, str) and len(one) > 2}
-        self._counters = _request_counters(run)
-        self._known: dict[int, tuple[Any, frozenset[Any]]] = {}
+        strings = [value for value in self.values if isinstance(value, str)]
+        self._word_patterns = {word: naming([word]) for word in strings if len(word) >= SUBSTRING_MIN}
+        self._request_counters = _request_counters(run)
+        self._cache: _SearchCache = {}
 
     def keep(self, values: Iterable[Any]) -> None:
         """Restrict the subject values to `values`."""
         self._wanted = frozenset(values)
-        self.values = [one for one in self.values if one in self._wanted]
-        self._texts = {one: pattern for one, pattern in self._texts.items() if one in self._wanted}
-        self._known.clear()
+        self.values = [value for value in self.values if value in self._wanted]
+        self._word_patterns = {
+            word: pattern for word, pattern in self._word_patterns.items() if word in self._wanted
+        }
+        self._cache.clear()
 
     def within(self, value: Any) -> frozenset[Any]:
         """Return the subject values that occur anywhere in `value`."""
@@ -63,47 +74,80 @@ class Subjects:
         if not self._wanted or kind in (bool, float):
             return NOTHING
         if kind is str:
-            parts = ((one, pattern) for one, pattern in self._texts.items() if one in value)
-            found = (one for one, pattern in parts if len(one) > WORD_MAX or pattern.search(value))
-            return frozenset((value,) if value in self._wanted else found)
+            return self._within_string(value)
         if kind in (int, bytes):
             return self._wanted.intersection((value,))
-        if id(value) not in self._known:
-            self._known[id(value)] = value, self._search(value)  # holding the value keeps its id unique
-        return self._known[id(value)][1]
+
+        if id(value) not in self._cache:
+            self._cache[id(value)] = value, self._search(value)
+        _, matches = self._cache[id(value)]
+        return matches
 
     def held_in(self, state: Mapping[str, Any]) -> dict[str, frozenset[Any]]:
         """Map each attribute name to the subject values that the attribute contains.
 
         Integer attributes are skipped, because they are usually unrelated counters.
         """
-        found = ((name, self.within(value)) for name, value in state.items() if type(value) is not int)
-        return {name: values for name, values in found if values}
+        matches = ((name, self.within(value)) for name, value in state.items() if type(value) is not int)
+        return {name: values for name, values in matches if values}
+
+    def _within_string(self, text: str) -> frozenset[str]:
+        if text in self._wanted:
+            return frozenset((text,))
+        matches = []
+        for word, whole_word in self._word_patterns.items():
+            if word in text and (len(word) > WORD_MAX or whole_word.search(text)):
+                matches.append(word)
+        return frozenset(matches)
 
     def _search(self, value: Any) -> frozenset[Any]:
-        if is_message(value):
-            parts: Any = [
-                getattr(value, name) for name in value.__message_fields__ if name not in self._counters
-            ]
-        elif isinstance(value, dict):
-            parts = [*value, *value.values()]
-        elif isinstance(value, COLLECTIONS):
-            parts = value
-        elif isinstance(value, Operation):
-            parts = [value.key, value.value]
-        else:
-            return NOTHING
-        if type(value) is tuple and any(type(one) is tuple and one == value for one in self.values):
+        if type(value) is tuple and self._is_subject_tuple(value):
             return frozenset((value,))
-        if set(map(type, parts)) <= {int}:
+        parts = self._parts_of(value)
+        has_only_integers = set(map(type, parts)) <= {int}
+        if has_only_integers:
             return self._wanted.intersection(parts)
         return NOTHING.union(*map(self.within, parts))
 
+    def _is_subject_tuple(self, value: tuple[Any, ...]) -> bool:
+        """Compare by equality, because `value` may be unhashable."""
+        return any(type(subject) is tuple and subject == value for subject in self.values)
 
-def _mentioned(ids: Iterable[str], what: str) -> list[str]:
-    """Return the node ids that occur in the message `what` as whole words, in order of occurrence."""
-    matches = (re.search(rf"(?<![\w@]){re.escape(id)}(?![\w@]|[.:/-]\w)", what) for id in ids)
-    return [id for _, id in sorted((found.start(), found[0]) for found in matches if found)]
+    def _parts_of(self, value: Any) -> Collection[Any]:
+        if is_message(value):
+            fields = [name for name in value.__message_fields__ if name not in self._request_counters]
+            return [getattr(value, name) for name in fields]
+        if isinstance(value, dict):
+            return [*value, *value.values()]
+        if isinstance(value, COLLECTIONS):
+            return value
+        if isinstance(value, Operation):
+            return [value.key, value.value]
+        return ()
+
+
+def _subject_nodes(violation: Violation, nodes: Collection[str]) -> list[str]:
+    named = [subject for subject in violation.about if isinstance(subject, str) and subject in nodes]
+    return named or _mentioned_nodes(nodes, violation.what)
+
+
+def _subject_values(violation: Violation, nodes: Collection[str]) -> list[Any]:
+    subjects = [subject for subject in violation.about if not isinstance(subject, Mark)]
+    if subjects:
+        values = [subject for subject in subjects if not isinstance(subject, Operation)]
+    else:
+        values = _quoted(violation.what)
+    return [value for value in values if value not in nodes and value is not None]
+
+
+def _mentioned_nodes(nodes: Iterable[str], message: str) -> list[str]:
+    """Return the node ids that occur in `message` as whole words, in order of occurrence."""
+    occurrences = []
+    for node in nodes:
+        whole_word = rf"(?<![\w@]){re.escape(node)}(?![\w@]|[.:/-]\w)"  # not "get@n1" or "c1-2"
+        if match := re.search(whole_word, message):
+            occurrences.append((match.start(), match[0]))
+    return [node for _, node in sorted(occurrences)]
 
 
 class Mentions:
@@ -114,20 +158,24 @@ class Mentions:
     """
 
     def __init__(self, subjects: Subjects) -> None:
-        given = [(operation.key, operation.value) for operation in subjects.operations]
-        words = set(strings_in((*given, *subjects.values, *_quoted(subjects.what)))) - {""}
-        self._words = frozenset(words)
-        any_word = "|".join(map(re.escape, sorted(words, key=lambda word: (-len(word), word)))) or "(?!)"
+        arguments = [(operation.key, operation.value) for operation in subjects.operations]
+        values = (*arguments, *subjects.values, *_quoted(subjects.what))
+        self._words = frozenset(strings_in(values)) - {""}
+
+        longest_first = sorted(self._words, key=lambda word: (-len(word), word))
+        any_word = "|".join(map(re.escape, longest_first)) or NEVER_MATCHES
+        # Match whole words only. Anything may follow a word that ends in a separator, such as "a;".
         self._pattern = re.compile(rf"(?<!\w)({any_word})(?:(?<=\W)|(?!\w))")
-        self._known: dict[int, tuple[Any, frozenset[Any]]] = {}
+        self._cache: _SearchCache = {}
 
     def within(self, value: Any) -> frozenset[Any]:
         """Return the mentions in `value`, as words, or as (key, the value under that key)."""
         if not isinstance(value, (str, *COLLECTIONS)) and not is_message(value):
             return NOTHING
-        if id(value) not in self._known:
-            self._known[id(value)] = value, self._search(value)  # holding the value keeps its id unique
-        return self._known[id(value)][1]
+        if id(value) not in self._cache:
+            self._cache[id(value)] = value, self._search(value)
+        _, mentions = self._cache[id(value)]
+        return mentions
 
     def _search(self, value: Any) -> frozenset[Any]:
         if isinstance(value, str):
@@ -137,9 +185,14 @@ class Mentions:
             return NOTHING.union(stored, *map(self.within, value), *map(self.within, value.values()))
         if is_message(value):
             value = [getattr(value, name) for name in value.__message_fields__]
-        elif type(value) is tuple and len(value) == 2 and type(value[0]) is str and value[0] in self._words:
-            return frozenset(((value[0], readable(value[1], STORED_MAX)),))
+        elif self._is_key_and_value(value):
+            key, item = value
+            return frozenset([(key, readable(item, STORED_MAX))])
         return NOTHING.union(*map(self.within, value))
+
+    def _is_key_and_value(self, value: Any) -> bool:
+        is_pair = type(value) is tuple and len(value) == 2
+        return is_pair and type(value[0]) is str and value[0] in self._words
 
 
 def strings_in(value: Any) -> Iterator[str]:
@@ -151,22 +204,26 @@ def strings_in(value: Any) -> Iterator[str]:
             yield from strings_in(part)
 
 
-def _quoted(what: str) -> list[Any]:
+def _quoted(message: str) -> list[Any]:
+    """Return the strings and tuples that a failure message quotes."""
     values: list[Any] = []
-    for name in names_in(what):
+    for name in names_in(message):
         if not name.startswith("("):
             values.append(name)
             continue
         with suppress(ValueError, SyntaxError, TypeError, RecursionError, MemoryError):
-            if type(value := ast.literal_eval(name)) in (tuple, str):
-                values += {value}
+            value = ast.literal_eval(name)
+            if type(value) in (tuple, str):
+                hash(value)  # raises TypeError for a tuple that a set could not hold
+                values.append(value)
     return values
 
 
 def _request_counters(run: Runtime) -> frozenset[str]:
     """Guess the fields that hold request numbers, so that request 39 is not mistaken for the key 39."""
-    clients, names = set(run.system.client_ids), set[str]()
-    for _, kind, node, _, data, _ in run.trace.rows[:2_000]:
+    clients = set(run.system.client_ids)
+    names = set[str]()
+    for _, kind, node, _, data, _ in run.trace.rows[:SAMPLED_ROWS]:
         if kind == "send" and node in clients and is_message(data):
             names.update(name for name in data.__message_fields__ if type(getattr(data, name)) is int)
     return frozenset(names - {"key", "value"})

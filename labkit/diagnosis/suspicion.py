@@ -33,20 +33,26 @@ NOT_IDEMPOTENT = 3.0  # a duplicate changes the state again
 INTERRUPTED = 1.0  # it is a restart, or a crash cuts it short
 RECENT = 3.0  # in full for the last step, and not at all for the first
 # These are subtracted for each step that is already chosen and has the same form, changes or trigger.
-SAME_FORM, SAME_CHANGES, SAME_TRIGGER = 2.0, 0.7, 0.4
+SAME_FORM = 2.0
+SAME_CHANGES = 0.7
+SAME_TRIGGER = 0.4
 INHERITED = 0.5
 """The share by which a step catches up with the score of its cause, or of a step that it caused."""
 GAIN_MIN = 0.0
 """A step with a lower score is routine, or repeats the steps already chosen."""
-CANDIDATES_MAX, CANDIDATES_PER_FORM = 400, 3
+CANDIDATES_MAX = 400
+CANDIDATES_PER_FORM = 3
 
 
 class Form(NamedTuple):
     """The kind of action in a step, without the values involved."""
 
     trigger: str
+    """The kind of input, such as a message's class."""
     changed: frozenset[str]
+    """The names of the changed attributes."""
     effects: frozenset[str]
+    """The kinds of effect."""
     has_losses: bool
 
 
@@ -61,17 +67,18 @@ class Suspicion:
         subjects: Subjects,
         horizon: RunStep,
     ) -> None:
-        self.steps = [
-            step
-            for step in steps[: horizon.number]
-            if step.previous and step.node in servers and not (step.is_background or step.only_submits)
-        ]
-        self._suspects, self._horizon = suspects or servers, horizon
-        self._mentions, self._words = Mentions(subjects), frozenset(re.findall(r"\w+", subjects.what))
+        server_steps = (step for step in steps[: horizon.number] if step.node in servers)
+        self.steps = [step for step in server_steps if _may_be_cause(step)]
+        self._suspects = suspects or servers
+        self._horizon = horizon
+        self._mentions = Mentions(subjects)
+        self._failure_words = frozenset(re.findall(r"\w+", subjects.what))
         self._forms = {step: _form(step) for step in self.steps}
-        self._counts = Counter(self._forms.values())
-        self._last_changes, self._last_receipts = self._find_last_changes(), self._find_last_receipts()
-        self._last_saves, self._recency = self._find_last_saves(), self._find_recency()
+        self._form_counts = Counter(self._forms.values())
+        self._last_changes = self._find_last_changes()
+        self._last_receipts = self._find_last_receipts()
+        self._last_saves = self._find_last_saves()
+        self._recency = self._find_recency()
 
     def ranked(self, chosen: Sequence[RunStep]) -> Iterator[RunStep]:
         """Yield steps that are unlike those in `chosen`, most suspicious first. `chosen` may grow."""
@@ -88,35 +95,41 @@ class Suspicion:
 
     def final_loop(self) -> Iterator[RunStep]:
         """Yield the steps that repeat in the last quarter of the run, and the timers that stopped before."""
-        start_us = (self._horizon.event.time_us or 0) * 3 // 4
-        tail = [s for s in self.steps if (s.event.time_us or 0) >= start_us and self._closeness(s)]
+        start_us = self._horizon.time_us * 3 // 4
+        tail = [step for step in self.steps if step.time_us >= start_us and self._closeness(step) > 0]
         timeouts = [step for step in tail if step.input.kind == "timer" and step.node in self._suspects]
         return interleaved([self._retries(tail), self._stopped_timers(start_us), self._repeated(timeouts)])
 
     def _retries(self, tail: Sequence[RunStep]) -> list[RunStep]:
         """Return a step of each form that repeats in `tail`. Routine began early, so it comes last."""
         counts = Counter(self._forms[step] for step in tail)
-        first = {self._forms[step]: step.number for step in reversed(self.steps)}
-        latest = {self._forms[step]: step for step in sorted(tail, key=self._closeness)}
-        return [latest[form] for form in sorted(latest, key=lambda form: -first[form]) if counts[form] > 1]
+        first_seen = {self._forms[step]: step.number for step in reversed(self.steps)}
+        # For each form, keep the latest of the steps that are closest to a suspect.
+        examples = {self._forms[step]: step for step in sorted(tail, key=self._closeness)}
+        newest_first = sorted(examples, key=lambda form: -first_seen[form])
+        return [examples[form] for form in newest_first if counts[form] > 1]
 
     def _stopped_timers(self, before_us: int) -> list[RunStep]:
         """Return the steps in which a timer fired for the last time at its node, and had no effects."""
-        last = {self._source(step): step for step in self.steps if step.input.kind == "timer"}
-        idle = [step for step in last.values() if not step.effects and (step.event.time_us or 0) < before_us]
-        return list({self._forms[step].trigger: step for step in sorted(idle, key=self._closeness)}.values())
+        last_firings = {
+            self._node_and_trigger(step): step for step in self.steps if step.input.kind == "timer"
+        }
+        idle = [step for step in last_firings.values() if not step.effects and step.time_us < before_us]
+        closest_by_timer = {self._forms[step].trigger: step for step in sorted(idle, key=self._closeness)}
+        return list(closest_by_timer.values())
 
     def _repeated(self, steps: Sequence[RunStep]) -> list[RunStep]:
         """Return the last step for each node and trigger, most frequent first."""
-        latest = {self._source(step): step for step in steps}
-        return [latest[source] for source, _ in Counter(map(self._source, steps)).most_common()]
+        latest = {self._node_and_trigger(step): step for step in steps}
+        return [latest[source] for source, _ in Counter(map(self._node_and_trigger, steps)).most_common()]
 
-    def _source(self, step: RunStep) -> tuple[str, str]:
+    def _node_and_trigger(self, step: RunStep) -> tuple[str, str]:
         return step.node, self._forms[step].trigger
 
     def _best_of_each_form(self, scores: dict[RunStep, float]) -> list[RunStep]:
         """Return the few best steps of each form, so that routine does not crowd out the other forms."""
-        taken, best = Counter[Form](), []
+        taken = Counter[Form]()
+        best = []
         for step in sorted(scores, key=lambda step: -scores[step]):
             taken[self._forms[step]] += 1
             if taken[self._forms[step]] <= CANDIDATES_PER_FORM:
@@ -125,30 +138,34 @@ class Suspicion:
 
     def _score(self, step: RunStep) -> float:
         form = self._forms[step]
-        return (
-            self._closeness(step)
-            + CHANGES_SUBJECT * self._changes_subject(step)
-            + CARRIES_SUBJECT * bool(self._mentions.within(step.input.data))
-            + NAMED_MESSAGE * bool(self._words & {form.trigger, *form.effects})
-            + LAST_CHANGE * (step in self._last_changes)
-            + LAST_SAVE * (step in self._last_saves)
-            + LAST_RECEIPT * (step in self._last_receipts)
-            + UNTIMELY * (self._is_untimely(step) and bool(form.changed or form.effects))
-            + NOT_IDEMPOTENT * (_is_repeated(step) and bool(form.changed))
-            + INTERRUPTED * (step.cut is not None or step.is_restart)
-            + RECENT * self._recency[step]
-            - math.log(self._counts[form])
-        )
+        rules = [
+            (CHANGES_SUBJECT, self._changes_subject(step)),
+            (CARRIES_SUBJECT, bool(self._mentions.within(step.input.data))),
+            (NAMED_MESSAGE, bool(self._failure_words & {form.trigger, *form.effects})),
+            (LAST_CHANGE, step in self._last_changes),
+            (LAST_SAVE, step in self._last_saves),
+            (LAST_RECEIPT, step in self._last_receipts),
+            (UNTIMELY, self._is_untimely(step) and bool(form.changed or form.effects)),
+            (NOT_IDEMPOTENT, _is_repeated(step) and bool(form.changed)),
+            (INTERRUPTED, step.crashes or step.is_restart),
+        ]
+        score = self._closeness(step) + sum(weight for weight, applies in rules if applies)
+        return score + RECENT * self._recency[step] - math.log(self._form_counts[form])
 
     def _closeness(self, step: RunStep) -> float:
+        """Return the weight for how directly the step involves a suspect."""
         if step.node in self._suspects:
             return ON_SUSPECT
-        return WITH_SUSPECT * any(arrival.event.peer in self._suspects for arrival in step.arrivals)
+        if any(arrival.event.peer in self._suspects for arrival in step.arrivals):
+            return WITH_SUSPECT
+        return 0.0
 
     def _changes_subject(self, step: RunStep) -> bool:
         """Whether the step changed what its node stores about the failing keys and values."""
-        within, before = self._mentions.within, step.before
-        return any(within(before.get(name)) != within(step.after[name]) for name in self._forms[step].changed)
+        return any(
+            self._mentions.within(step.before.get(name)) != self._mentions.within(step.after[name])
+            for name in self._forms[step].changed
+        )
 
     def _is_untimely(self, step: RunStep) -> bool:
         """Whether the step handles a message that was duplicated, delayed or held back."""
@@ -156,34 +173,46 @@ class Suspicion:
 
     def _find_recency(self) -> dict[RunStep, float]:
         """Place each step between 0 and 1, on a scale on which routine steps take up almost no room."""
-        totals = list(accumulate(1 / self._counts[form] for form in self._forms.values()))
+        totals = list(accumulate(1 / self._form_counts[form] for form in self._forms.values()))
         return {step: total / totals[-1] for step, total in zip(self.steps, totals, strict=True)}
 
     def _find_last_changes(self) -> set[RunStep]:
         """Return the steps that last changed each attribute of each server."""
-        last = {(step.node, name): step for step, form in self._forms.items() for name in form.changed}
-        return set(last.values())
+        last_changes = {}
+        for step, form in self._forms.items():
+            for attribute in form.changed:
+                last_changes[step.node, attribute] = step
+        return set(last_changes.values())
 
     def _find_last_saves(self) -> set[RunStep]:
         """Return the steps that saved the fields from which each server last restarted."""
-        restarts = {step.node: step.number for step in self.steps if step.is_restart}
-        earlier = (step for step in self.steps if step.number < restarts.get(step.node, 0))
-        return set({(step.node, name): step for step in earlier for name in _saved_by(step)}.values())
+        last_restarts = {step.node: step.number for step in self.steps if step.is_restart}
+        last_saves = {}
+        for step in self.steps:
+            if step.number < last_restarts.get(step.node, 0):
+                for field in _saved_by(step):
+                    last_saves[step.node, field] = step
+        return set(last_saves.values())
 
     def _find_last_receipts(self) -> set[RunStep]:
         """Return the steps in which each server last received each class of message."""
-        return set(
-            {
-                self._source(step): step for step in self.steps if step.input.kind in ("deliver", "apply")
-            }.values()
-        )
+        receipts = (step for step in self.steps if step.input.kind in ("deliver", "apply"))
+        last_receipts = {self._node_and_trigger(step): step for step in receipts}
+        return set(last_receipts.values())
+
+
+def _may_be_cause(step: RunStep) -> bool:
+    """Rule out a node's first boot, and the steps that only drive a replicated log that the lab supplies."""
+    return not (step.is_first_boot or step.is_background or step.only_submits)
 
 
 def _spread(scores: dict[RunStep, float]) -> dict[RunStep, float]:
     """Raise the scores at both ends of a message, so that a transfer is shown with its delivery."""
     spread = {}
     for step, score in scores.items():
-        linked = [step.cause if step.event.kind == "deliver" else None, *step.deliveries]
+        linked = list(step.deliveries)
+        if step.event.kind == "deliver" and step.cause:
+            linked.append(step.cause)
         best = max((scores[other] for other in linked if other in scores), default=score)
         spread[step] = score + INHERITED * max(0, best - score)
     return spread
@@ -199,15 +228,20 @@ def _form(step: RunStep) -> Form:
 
 
 def _is_repeated(step: RunStep) -> bool:
+    """Whether the step handles a message, or applies a log entry, for the second time."""
     is_duplicate = any(arrival.is_duplicate for arrival in step.arrivals)
     return is_duplicate or any(applied.earlier for applied in step.main_entries)
 
 
 def _redundancy(form: Form, chosen: Sequence[Form]) -> float:
+    """Return the penalty for resembling the steps that are already chosen."""
     same_changes = sum(other.changed == form.changed for other in chosen)
     same_trigger = sum(other.trigger == form.trigger for other in chosen)
     return SAME_FORM * chosen.count(form) + SAME_CHANGES * same_changes + SAME_TRIGGER * same_trigger
 
 
-def _saved_by(step: RunStep) -> list[str]:
-    return [name for effect in step.effects if effect.kind == "save" for name in effect.data]
+def _saved_by(step: RunStep) -> Iterator[str]:
+    """Yield the names of the fields that the step writes to storage."""
+    for effect in step.effects:
+        if effect.kind == "save":
+            yield from effect.data

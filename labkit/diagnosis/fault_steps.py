@@ -1,0 +1,84 @@
+"""Find the steps (handler calls) that the faults of a failed run affected directly.
+
+Only those matter that involve a *subject value*: a value that the failure is about, such as a lost write.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Iterator, Sequence
+from itertools import islice
+
+from labkit.diagnosis.run_step import RunStep, step_at_row
+from labkit.diagnosis.subject_moves import SubjectMoves
+from labkit.runs.scripted import FAULTS, MESSAGE_FAULTS, Injected, ScriptedSimulation
+
+FEW_FAULTS = 4
+"""The steps around a fault get priority only if the run has at most this many faults.
+
+In a run with more faults, any single fault is probably irrelevant.
+"""
+STEPS_PER_FAULT = 2
+
+
+class FaultSteps:
+    """The steps around a run's faults. Of several simultaneous faults, only the last one counts."""
+
+    def __init__(self, run: ScriptedSimulation, steps: Sequence[RunStep], moves: SubjectMoves) -> None:
+        self._trace = run.trace
+        self._steps = steps
+        self._moves = moves
+
+        faults_by_time = {fault.time_us: fault for fault in run.injected_of(FAULTS)}
+        self._faults = list(faults_by_time.values()) if len(faults_by_time) <= FEW_FAULTS else []
+
+        affected = self._around(self._faults[-1]) if self._faults else []
+        self.around_last = affected if any(map(moves.is_relevant, affected)) else []
+        """The steps around the last fault, unless they have nothing to do with the subject values."""
+
+    @property
+    def at_last(self) -> RunStep | None:
+        """The step that best shows the last fault."""
+        return self.around_last[0] if self.around_last else None
+
+    def around_all(self) -> Iterator[RunStep]:
+        """Yield the relevant steps around the last fault, and then those around each fault."""
+        steps = list(self.around_last)
+        for fault in self._faults:
+            steps += self._around(fault)[:STEPS_PER_FAULT]
+        return filter(self._moves.is_relevant, steps)
+
+    def _around(self, fault: Injected) -> list[RunStep]:
+        """Return the steps that a fault affected directly, most relevant first."""
+        if fault.kind in MESSAGE_FAULTS:
+            return self._around_message(fault)
+
+        position = bisect_right(self._steps, fault.row, key=lambda step: step.row)
+        earlier = self._steps[:position]
+        later = self._steps[position:]
+        if fault.kind == "crash":
+            return _around_crash(self._trace[fault.row].node, earlier, later)
+        if fault.kind == "partition":
+            losses = [step for step in later if step.lost]
+            subject_losses = [step for step in losses if self._moves.carried_by(step.lost)]
+            return subject_losses[:1] or losses[:1]
+        return []
+
+    def _around_message(self, fault: Injected) -> list[RunStep]:
+        """Return a message's arrivals, its sending and, if it was late, the steps that overtook it."""
+        sender = step_at_row(self._steps, fault.row)
+        message_id = self._trace[fault.row].id
+        arrivals = [step for step in sender.deliveries if step.event.id == message_id]
+
+        steps = [*reversed(arrivals), sender]
+        if fault.kind == "late":
+            steps += [arrival.previous for arrival in arrivals if arrival.previous]
+        return steps
+
+
+def _around_crash(node: str, earlier: Sequence[RunStep], later: Sequence[RunStep]) -> list[RunStep]:
+    """Return the node's last change of state among the `earlier` steps, and its restart."""
+    before_crash = (step for step in reversed(earlier) if step.node == node)
+    changes = (step for step in before_crash if step.changes_state or step.crashes)
+    after_crash = (step for step in later if step.node == node)
+    return [*islice(changes, 1), *islice(after_crash, 1)]

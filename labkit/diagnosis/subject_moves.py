@@ -1,0 +1,146 @@
+"""Follow the values that a failure is about through the steps (handler calls) of a run.
+
+Such a *subject value* may be a lost write, for example (see ``subjects``). It *moves* when it enters or
+leaves a server's attribute, or when a client submits or receives it.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice
+
+from labkit.diagnosis.run_step import RunStep, interleaved
+from labkit.diagnosis.subjects import NOTHING, Subjects
+from labkit.nodes.trace import Event
+from labkit.runs.scripted import ScriptedSimulation
+
+FREQUENT_FACTOR = 3
+"""A value that moves more than this many times as often as the rarest one does not point to the failure."""
+CLIENT_EVENTS = ("invoke", "ok")
+MESSAGE_EVENTS = ("deliver", "send")
+
+
+class SubjectMoves:
+    """The ``steps`` that move a subject value. Values that move too often are removed from `subjects`."""
+
+    def __init__(
+        self,
+        run: ScriptedSimulation,
+        all_steps: Sequence[RunStep],
+        servers: frozenset[str],
+        subjects: Subjects,
+    ) -> None:
+        self._run = run
+        self._all_steps = all_steps
+        self._servers = servers
+        self._subjects = subjects
+        self.steps = self._find_moves()
+
+    def _find_moves(self) -> list[RunStep]:
+        if not self._subjects.values:
+            return []
+
+        has_states = any(step.after for step in self._all_steps)
+        moved_values = {}
+        move_counts = Counter[object]()
+        for step in self._all_steps:
+            if values := self._moved_by(step, has_states):
+                moved_values[step] = values
+                move_counts.update(values)
+
+        limit = FREQUENT_FACTOR * min(move_counts.values(), default=0)
+        rare_values = {value for value, count in move_counts.items() if count <= limit}
+        self._subjects.keep(rare_values)
+        return [step for step, values in moved_values.items() if values & rare_values]
+
+    def _moved_by(self, step: RunStep, has_states: bool) -> frozenset[object]:
+        """Return the values that `step` moves. If no states were recorded, messages count instead."""
+        if step.node not in self._servers or not has_states:
+            kinds = CLIENT_EVENTS if has_states else CLIENT_EVENTS + MESSAGE_EVENTS
+            return self.carried_by(event for event in (step.event, *step.effects) if event.kind in kinds)
+        if step.keeps_state:
+            return NOTHING
+
+        before = self._subjects.held_in(step.before)
+        after = self._subjects.held_in(step.after)
+        moved = NOTHING
+        for attribute in before | after:
+            moved |= before.get(attribute, NOTHING) ^ after.get(attribute, NOTHING)
+        return moved
+
+    def carried_by(self, events: Iterable[Event]) -> frozenset[object]:
+        """Return the subject values that occur in the data of `events`."""
+        return NOTHING.union(*(self._subjects.within(event.data) for event in events))
+
+    def dropped_by(self, step: RunStep) -> list[object]:
+        """Return the subject values that a server held before this step, and no longer holds."""
+        if step.node not in self._servers:
+            return []
+
+        subjects = self._subjects
+        before = NOTHING.union(*subjects.held_in(step.before).values())
+        after = NOTHING.union(*subjects.held_in(step.after).values())
+        dropped = before - after
+        if dropped and not step.is_restart:
+            final_storage = tuple(self._run.storage(step.node).items())
+            dropped -= subjects.within(final_storage)
+        return [value for value in subjects.values if value in dropped]
+
+    def is_relevant(self, step: RunStep) -> bool:
+        """Whether `step` involves a subject value. If no value moves, every step is relevant."""
+        if not self.steps or step in self.steps:
+            return True
+        return bool(self.carried_by([step.input, *step.effects]))
+
+    def by_relevance(self, last_fault: RunStep | None) -> Iterator[RunStep]:
+        """Yield the turning points in the history of the subject values, and then their other moves.
+
+        `last_fault` is a step that the run's last fault affected. A step may be yielded more than once.
+        """
+        moves = [step for step in self.steps if not step.is_first_boot] or self.steps
+        if not moves:
+            return
+        server_moves = [step for step in moves if step.node in self._servers]
+        drops = list(filter(self.dropped_by, server_moves))
+
+        yield from drops[-1:]
+        yield from server_moves[:1]
+        yield from self._crashes_among(server_moves)
+        yield from self._losses()[-1:]
+        if last_fault:
+            after_fault = [step for step in server_moves if step.number > last_fault.number]
+            yield from after_fault[:1]
+        yield from islice(self._other_receipts(server_moves), 1)
+        last_move = moves[-1]
+        if last_move.node not in self._servers and last_move.cause:
+            yield last_move.cause  # the step that gave the value to a client
+
+        yield from interleaved([reversed(server_moves), server_moves, drops])
+        yield from reversed(moves)
+
+    def _other_receipts(self, server_moves: Sequence[RunStep]) -> Iterator[RunStep]:
+        """Yield the steps in which a server receives a subject value and changes state, but moves none."""
+        for step in self._all_steps:
+            acts_on_value = step.changes_state and self.carried_by([step.input])
+            if acts_on_value and step.node in self._servers and step not in server_moves:
+                yield step
+
+    def _crashes_among(self, steps: Iterable[RunStep]) -> list[RunStep]:
+        """Return the last two crashes or restarts among `steps`, preferring nodes that the failure names."""
+        crashes = [step for step in steps if step.crashes or step.is_restart]
+        crashes.sort(key=lambda step: step.node in self._subjects.nodes)
+        chosen = crashes[-2:]
+
+        preceding = chosen[0].previous if chosen else None
+        if preceding and preceding.crashes:
+            chosen.insert(0, preceding)  # show the crash as well as the restart
+        return chosen
+
+    def _losses(self) -> list[RunStep]:
+        """Return the steps that sent a subject value in a lost message, to a named node if there are any."""
+        losses = [step for step in self._all_steps if step.lost and self.carried_by(step.lost)]
+        return list(filter(self._loses_message_to_named_node, losses)) or losses
+
+    def _loses_message_to_named_node(self, step: RunStep) -> bool:
+        return any(drop.node in self._subjects.nodes for drop in step.lost)
