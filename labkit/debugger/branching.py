@@ -1,12 +1,12 @@
 """List and execute the debugger's what-if actions, such as dropping a message or crashing a node.
 
-An action starts or extends a *branch*: an alternative continuation of the recorded run.
+An action starts or extends a *branch*: an alternative continuation of the recorded run. A ``Timeline``
+holds the steps so far, and a ``Stepper`` is the runtime that executes new ones.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from itertools import islice
 from typing import Any, NamedTuple, cast, get_args
 
 from labkit.debugger.stepper import Stepper
@@ -20,6 +20,9 @@ from labkit.runs.disk import Damage
 from labkit.state.text import text
 
 MAX_RUN_STEPS = 30_000
+REQUIRED_STATUSES = {"crash": ("up", "paused"), "restart": ("down",), "resume": ("paused",)}
+"""The statuses in which a node allows each action. For all other actions, it must be up."""
+HOW_TO_BRING_UP = {"down": "restart it first", "paused": "resume it first"}
 
 
 class Action(NamedTuple):
@@ -45,9 +48,10 @@ def timer_argument(name: Any) -> str:
 
 def possible_actions(timeline: Timeline, index: int) -> Iterator[Action]:
     """Yield the what-if actions that are possible after the step at `index`."""
-    if timeline.setup is None or (timeline.failed_at is not None and index >= timeline.failed_at):
+    has_failed = timeline.failed_at is not None and index >= timeline.failed_at
+    if timeline.setup is None or has_failed:
         return
-    states = {id: timeline.state(id, index) for id in timeline.nodes}
+    states = {node: timeline.state(node, index) for node in timeline.nodes}
     if any(state.status == "not started" for state in states.values()):
         return
     yield from _message_actions(timeline, index, states, is_fifo=timeline.setup.system.fifo)
@@ -62,28 +66,42 @@ def _message_actions(
     busy_links = set()
     for sent in timeline.in_flight(index):
         subject = _describe(sent)
-        if states[sent.peer or ""].status == "up" and not (is_fifo and (sent.node, sent.peer) in busy_links):
+        link = (sent.node, sent.peer)
+        is_behind_another = is_fifo and link in busy_links
+        if states[sent.peer or ""].status == "up" and not is_behind_another:
             yield Action("deliver", (sent.id,), subject)
-        busy_links.add((sent.node, sent.peer))
+        busy_links.add(link)
         yield Action("drop", (sent.id,), subject)
-    for lost in timeline.steps[index].events:
-        if lost.kind == "drop" and states[lost.node].status == "up" and not is_fifo:
-            yield Action("deliver", (lost.id,), f"{_describe(timeline.sends[lost.peer, lost.id][1])} (lost)")
+
+    # A message that was lost in the current step can be delivered after all.
+    for event in timeline.steps[index].events:
+        if event.kind == "drop" and states[event.node].status == "up" and not is_fifo:
+            sent = timeline.sends[event.peer, event.id].event
+            yield Action("deliver", (event.id,), f"{_describe(sent)} (lost)")
 
 
 def _node_actions(states: dict[NodeId, NodeState], servers: tuple[NodeId, ...]) -> Iterator[Action]:
-    for id, state in states.items():
-        for name, due_us in state.timers.items() if state.status == "up" else ():
-            due = "" if due_us is None else f", due at {due_us / 1000:,.1f} ms"
-            yield Action("fire", (id, timer_argument(name)), f"{id}'s timer {text(name)}{due}")
-        if state.next_call and state.status == "up":
-            f, *given = state.next_call
-            arguments = ", ".join(text(value, 40) for value in given if value is not None)
-            yield Action("invoke", (id,), f"{id}: {f}({arguments})")
-    for id in servers:
-        if states[id].status == "paused":
-            yield Action("resume", (id,), id)
-        yield Action("restart" if states[id].status == "down" else "crash", (id,), id)
+    for node, state in states.items():
+        if state.status == "up":
+            yield from _handler_actions(node, state)
+
+    for server in servers:
+        status = states[server].status
+        if status == "paused":
+            yield Action("resume", (server,), server)
+        yield Action("restart" if status == "down" else "crash", (server,), server)
+
+
+def _handler_actions(node: NodeId, state: NodeState) -> Iterator[Action]:
+    """Yield the actions that fire a running node's timers, or invoke its next operation."""
+    for name, due_us in state.timers.items():
+        due = "" if due_us is None else f", due at {due_us / 1000:,.1f} ms"
+        yield Action("fire", (node, timer_argument(name)), f"{node}'s timer {text(name)}{due}")
+
+    if state.next_call:
+        function, *values = state.next_call
+        arguments = ", ".join(text(value, limit=40) for value in values if value is not None)
+        yield Action("invoke", (node,), f"{node}: {function}({arguments})")
 
 
 def _describe(sent: Event) -> str:
@@ -111,10 +129,16 @@ def perform(stepper: Stepper, action: Action) -> list[Step]:
 def _run(stepper: Stepper, count: int) -> list[Step]:
     if type(count) is not int or not 1 <= count <= MAX_RUN_STEPS:
         raise DebuggerError(f"cannot run {count!r} steps; pass a whole number from 1 to {MAX_RUN_STEPS:,}")
-    steps = list(islice(iter(lambda: None if stepper.violation else stepper.take_next(), None), count))
+
+    steps: list[Step] = []
+    while len(steps) < count and not stepper.violation:
+        step = stepper.take_next()
+        if step is None:
+            break
+        steps.append(step)
     if not steps:
         raise DebuggerError("nothing can happen: no running node has a pending message, timer or operation")
-    return [step for step in steps if step is not None]
+    return steps
 
 
 def _move_message(stepper: Stepper, kind: str, number: int) -> Step:
@@ -123,35 +147,56 @@ def _move_message(stepper: Stepper, kind: str, number: int) -> Step:
         raise DebuggerError(f"no message #{number} has been sent yet; options() lists the messages in flight")
     if number not in stepper.in_flight and (kind == "drop" or stepper.system.fifo):
         raise DebuggerError(f"message #{number} is no longer in flight; go back to a step at which it is")
-    if kind == "deliver":
-        _expect_status(stepper, sent.peer or "", "up")
-        link = (other for other in stepper.in_flight.values() if other[2:4] == sent[2:4])
-        if stepper.system.fifo and (oldest := next(link)).id != number:
-            raise DebuggerError(f"this link is FIFO: deliver or drop message #{oldest.id} first")
-    return stepper.take("deliver" if kind == "deliver" else "drop", data=number)
+    if kind == "drop":
+        return stepper.take("drop", data=number)
+
+    _expect_status(stepper, sent.peer or "", "up")
+    if stepper.system.fifo:
+        _expect_oldest_on_link(stepper, sent)
+    return stepper.take("deliver", data=number)
+
+
+def _expect_oldest_on_link(stepper: Stepper, sent: Event) -> None:
+    link = (sent.node, sent.peer)
+    oldest = next(other for other in stepper.in_flight.values() if (other.node, other.peer) == link)
+    if oldest.id != sent.id:
+        raise DebuggerError(f"this link is FIFO: deliver or drop message #{oldest.id} first")
 
 
 def _act_on_node(stepper: Stepper, method: str, node: NodeId, argument: Any = None) -> list[Step]:
-    allowed = {"crash": ("up", "paused"), "restart": ("down",), "resume": ("paused",)}
-    _expect_status(stepper, node, *allowed.get(method, ("up",)))
-    state = stepper.states[node]
+    _expect_status(stepper, node, *REQUIRED_STATUSES.get(method, ("up",)))
     if method == "fire":
-        timers = {timer_argument(name): name for name in state.timers}
-        if argument not in timers:
-            pending = ", ".join(timers) or "none"
-            raise DebuggerError(f"{node} has no timer {argument!r} at this step; pending timers: {pending}")
-        return [stepper.take("timer", node, timers[argument])]
-    if method == "invoke" and state.next_call is None:
+        return [_fire(stepper, node, argument)]
+    if method == "restart":
+        return _restart(stepper, node)
+
+    if method == "invoke" and stepper.states[node].next_call is None:
         raise DebuggerError(
             f"{node} cannot invoke an operation: its previous one has not completed, or it has none left; "
             "options() lists the possible actions"
         )
     if method == "crash" and argument not in (None, *get_args(Damage)):
         raise DebuggerError(f"disk={argument!r} is not valid; use one of {', '.join(get_args(Damage))}")
-    if method == "restart":  # a FIFO link loses the messages sent to the node while it was down
-        lost = [n for n, sent in stepper.in_flight.items() if sent.peer == node and stepper.system.fifo]
-        return [*(stepper.take("drop", data=number) for number in lost), stepper.take("start", node)]
+
     return [stepper.take(cast(Kind, method), node, argument)]
+
+
+def _fire(stepper: Stepper, node: NodeId, timer: str) -> Step:
+    timers = {timer_argument(name): name for name in stepper.states[node].timers}
+    if timer not in timers:
+        pending = ", ".join(timers) or "none"
+        raise DebuggerError(f"{node} has no timer {timer!r} at this step; pending timers: {pending}")
+    return stepper.take("timer", node, timers[timer])
+
+
+def _restart(stepper: Stepper, node: NodeId) -> list[Step]:
+    steps = []
+    if stepper.system.fifo:  # a FIFO link loses the messages sent to the node while it was down
+        lost = [number for number, sent in stepper.in_flight.items() if sent.peer == node]
+        for number in lost:
+            steps.append(stepper.take("drop", data=number))
+    steps.append(stepper.take("start", node))
+    return steps
 
 
 def _expect_status(stepper: Stepper, node: NodeId, *allowed: str) -> None:
@@ -159,5 +204,7 @@ def _expect_status(stepper: Stepper, node: NodeId, *allowed: str) -> None:
         raise DebuggerError(f"there is no node {node!r}; the nodes are {', '.join(stepper.states)}")
     status = stepper.states[node].status
     if status not in allowed:
-        advice = {"down": "; restart it first", "paused": "; resume it first"}.get(status, "")
-        raise DebuggerError(f"{node} is {status} at this step{advice * ('up' in allowed)}")
+        message = f"{node} is {status} at this step"
+        if "up" in allowed and status in HOW_TO_BRING_UP:
+            message += f"; {HOW_TO_BRING_UP[status]}"
+        raise DebuggerError(message)

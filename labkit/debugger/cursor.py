@@ -24,6 +24,9 @@ Number = int | str
 
 T = TypeVar("T")
 MAX_LISTED = 40
+TARGET_PROPERTIES = {"fault": "is_fault", "loss": "is_loss", "print": "printed", "protocol": "is_protocol"}
+"""For each target of ``forward``, the property of ``Step`` that is true where the cursor stops."""
+TARGET_NAMES = {"loss": "lost message", "protocol": "step of your protocol"}
 
 
 class Lines(list[T]):
@@ -39,7 +42,8 @@ class Cursor:
     """A position in a run. It shows node state after the current step. Navigation methods return `self`."""
 
     def __init__(self, timeline: Timeline, position: int) -> None:
-        self.timeline, self.position = timeline, position
+        self.timeline = timeline
+        self.position = position
 
     # -- the whole run --------------------------------------------------------------------------
 
@@ -128,12 +132,12 @@ class Cursor:
 
     def replicas(self) -> dict[NodeId, Replica]:
         """Return the servers' state after the current step, for ``compare_replicas``."""
-        found = {}
-        for id in self.timeline.servers:
-            state = self.timeline.state(id, self.position)
-            before = self.step.before.snapshot if id == self.step.node else None
-            found[id] = Replica.of(state.snapshot, state.storage, state.status, before)
-        return found
+        replicas = {}
+        for server in self.timeline.servers:
+            state = self.timeline.state(server, self.position)
+            before = self.step.before.snapshot if server == self.step.node else None
+            replicas[server] = Replica.of(state.snapshot, state.storage, state.status, before)
+        return replicas
 
     @property
     def in_flight(self) -> list[Event]:
@@ -160,11 +164,14 @@ class Cursor:
 
         Raise DebuggerError if there is no such step. `name` describes the target in the error message.
         """
-        at = bisect_right(stops, self.position) if direction > 0 else bisect_left(stops, self.position) - 1
-        if not 0 <= at < len(stops):
+        if direction > 0:
+            stop_index = bisect_right(stops, self.position)
+        else:
+            stop_index = bisect_left(stops, self.position) - 1
+        if not 0 <= stop_index < len(stops):
             side = "after" if direction > 0 else "before"
             raise DebuggerError(f"there is no {name} {side} step {self.step.number}")
-        self.position = stops[at]
+        self.position = stops[stop_index]
         return self
 
     def to_send(self) -> Self:
@@ -174,7 +181,7 @@ class Cursor:
             raise DebuggerError(f"step {self.step.number} is not the delivery or loss of a message")
         if (event.peer, event.id) not in self.timeline.sends:
             raise DebuggerError("no recorded step sent this message")
-        self.position = self.timeline.sends[event.peer, event.id][0]
+        self.position = self.timeline.sends[event.peer, event.id].position
         return self
 
     def to_delivery(self, message: int) -> Self:
@@ -187,7 +194,8 @@ class Cursor:
         arrivals = self.timeline.arrivals.get((self.step.node, message))
         if not arrivals:
             raise DebuggerError(f"message #{message} is still in flight when the run ends")
-        self.position = next((index for index, e in arrivals if e.kind == "deliver"), arrivals[0][0])
+        deliveries = (arrival for arrival in arrivals if arrival.event.kind == "deliver")
+        self.position = next(deliveries, arrivals[0]).position
         return self
 
     def last_change(self, node: NodeId, field: str, *keys: Any, storage: bool = False) -> Self:
@@ -196,29 +204,34 @@ class Cursor:
         ``last_change("n1", "votes", "n2")`` tracks ``self.votes["n2"]``. With `storage`, `field` names a
         value in the node's storage instead. Repeat the call to go further back.
         """
-        name = f"change of {node}'s {field}{''.join(f'[{text(key)}]' for key in keys)}"
+        subscripts = "".join(f"[{text(key)}]" for key in keys)
+        name = f"change of {node}'s {field}{subscripts}"
         return self.move(self._changes(node, (field, *keys), storage), -1, name)
 
     def _changes(self, node: NodeId, path: tuple[Any, ...], storage: bool) -> list[int]:
-        found = self.timeline.changes_of(node, path, storage=storage)
-        if not found and not self.timeline.changes_of(node, path[:1], storage=storage):
+        """Return the indexes of the steps that changed the value at `path`. Raise if its field is unknown."""
+        indexes = self.timeline.changes_of(node, path, storage=storage)
+        if indexes or self.timeline.changes_of(node, path[:1], storage=storage):
+            return indexes
+
+        if storage:
+            kind = "saved value"
+            fields = list(self.storage(node))
+        else:
+            kind = "attribute"
             # Read the attributes from the timeline, because self.state() is empty for a crashed node.
-            last_seen = self.timeline.state(node, self.position).attributes
-            known = self.storage(node) if storage else last_seen or self.state(node)
-            kind = "saved value" if storage else "attribute"
-            raise DebuggerError(f"{node} has no {kind} {path[0]!r}; it has {', '.join(known) or 'none'}")
-        return found
+            fields = list(self.timeline.state(node, self.position).attributes or self.state(node))
+        names = ", ".join(fields) or "none"
+        raise DebuggerError(f"{node} has no {kind} {path[0]!r}; it has {names}")
 
     def _index(self, step: Number | Step | None) -> int:
         return self.position if step is None else self.timeline.index(_number(step))
 
     def name_of(self, to: str) -> str:
         """Describe the target of ``forward(to)`` for an error message, as in "lost message"."""
-        return (
-            f"step of {to}"
-            if to in self.timeline.nodes
-            else {"loss": "lost message", "protocol": "step of your protocol"}.get(to, to)
-        )
+        if to in self.timeline.nodes:
+            return f"step of {to}"
+        return TARGET_NAMES.get(to, to)
 
     def stops(self, to: str) -> Sequence[int]:
         """The indexes of the steps that ``forward(to)`` stops at."""
@@ -227,15 +240,12 @@ class Cursor:
             return self.timeline.of_node(to)
         if to == "step":
             return range(len(steps))
-        wanted = {"fault": "is_fault", "loss": "is_loss", "print": "printed", "protocol": "is_protocol"}.get(
-            to
-        )
-        if wanted is None:
+        if to not in TARGET_PROPERTIES:
             nodes = ", ".join(self.timeline.nodes)
             raise DebuggerError(
                 f'cannot move to {to!r}; use "step", "fault", "loss", "print" or one of {nodes}'
             )
-        return [index for index, step in enumerate(steps) if getattr(step, wanted)]
+        return [index for index, step in enumerate(steps) if getattr(step, TARGET_PROPERTIES[to])]
 
 
 def _number(step: Number | Step | Origin) -> Number:

@@ -1,4 +1,8 @@
-"""The space-time diagram of the steps around the debugger's position, one column per step."""
+"""The space-time diagram of the steps around the debugger's position.
+
+Each step (an event with its effects) has a column, and each node has a horizontal *lane*. The *window* is the
+range of steps that are drawn. Horizontal positions are step indexes, and may lie between two columns.
+"""
 
 from __future__ import annotations
 
@@ -14,9 +18,16 @@ from labkit.figures.theme import HIGHLIGHT
 from labkit.nodes.formatting import brief
 from labkit.nodes.trace import Event
 
-COLUMNS, MAX_LANES = 12, 9
+COLUMNS = 12
+MAX_LANES = 9
 EVENT_MARKS = {"timer": "t", "invoke": "i", "crash": "C", "save": "s", "error": "E"}
 EVENT_MARKS |= {"ok": "o", "fail": "x", "info": "u"}
+"""The letter that ``Moment.marks`` uses for each kind of event."""
+NO_LANE = -1
+NO_MOMENT = -1
+HALF_COLUMN = 0.5
+EDGE_OFFSET = 0.6
+"""Arrows and spans are clipped this far before the window's ``start`` and ``stop``."""
 
 
 class Diagram(Picture):
@@ -25,32 +36,39 @@ class Diagram(Picture):
     def __init__(self, timeline: Timeline, position: int) -> None:
         first = max(0, min(position - COLUMNS // 2, len(timeline.steps) - COLUMNS))
         self.window = range(first, min(first + COLUMNS, len(timeline.steps)))
-        self._steps, self._position = timeline.steps, position
+        self._steps = timeline.steps
+        self._position = position
         scene = _scene(timeline, self.window)
         super().__init__(scene, scene)
 
     def columns(self) -> list[tuple[int, float, float]]:
         """Return (step index, left edge, width) per column, measured in fractions of the diagram's width."""
         width = (self._x(1) - self._x(0)) / WIDTH
-        return [(index, self._x(index - 0.5) / WIDTH, width) for index in self.window]
+        return [(index, self._x(index - HALF_COLUMN) / WIDTH, width) for index in self.window]
 
     def _axis(self) -> list[str]:
-        left, width = self._x(self._position - 0.5), self._x(1) - self._x(0)
+        """Return the SVG elements of the step numbers, and of the band behind the current step."""
+        left = self._x(self._position - HALF_COLUMN)
+        width = self._x(1) - self._x(0)
         band = rect(left, TOP - 4, width, self.bottom - TOP + 22, HIGHLIGHT)
-        labels = [
-            text_at(self._x(i), self.bottom + 13, str(self._steps[i].number), "middle") for i in self.window
-        ]
-        return [band, text_at(8, self.bottom + 13, "step"), *labels]
+
+        baseline = self.bottom + 13
+        elements = [band, text_at(8, baseline, "step")]
+        for index in self.window:
+            elements.append(text_at(self._x(index), baseline, str(self._steps[index].number), "middle"))
+        return elements
 
 
 def _scene(timeline: Timeline, window: range) -> Scene:
     steps = timeline.steps[window.start : window.stop]
     nodes = tuple(timeline.nodes_near(steps, MAX_LANES))
-    lanes = {id: lane for lane, id in enumerate(nodes)}
+    lanes = {node: lane for lane, node in enumerate(nodes)}
     scene = Scene(f"Steps {steps[0].number} to {steps[-1].number}", "step", nodes or timeline.nodes[:1])
     for index, step in zip(window, steps, strict=True):
-        lane = -1 if step.event.kind == "drop" else lanes.get(step.node, -1)
-        marks = _marks(step) + "V" * (index == timeline.failed_at)
+        lane = NO_LANE if step.event.kind == "drop" else lanes.get(step.node, NO_LANE)
+        marks = _marks(step)
+        if index == timeline.failed_at:
+            marks += "V"  # a violation
         scene.moments.append(Moment(index, lane, step.event.kind, "", marks))
     scene.arrows += _arrows(timeline, window, lanes)
     scene.spans += _spans(timeline, window, lanes)
@@ -61,42 +79,62 @@ def _scene(timeline: Timeline, window: range) -> Scene:
 def _marks(step: Step) -> str:
     marks = "".join(EVENT_MARKS.get(event.kind, "") for event in step.events)
     if step.event.kind == "start":
-        return marks + "R" * (step.event.id > 1)
-    return marks + "d" * bool(step.changes)
+        if step.is_restart:
+            marks += "R"
+    elif step.changes:
+        marks += "d"  # a change of state
+    return marks
 
 
 def _arrows(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterator[Arrow]:
+    """Yield an arrow for each message that arrives or is lost in the window, or is sent but stays "open"."""
+
     def arrow(source: str | None, to: str | None, event: Event, sent: float, end: float, fate: str) -> Arrow:
-        ends = lanes.get(source or "", 0), lanes.get(to or "", 0)
-        return Arrow(-1, -1, *ends, sent, end, type(event.data).__name__, brief(event.data), fate)
+        return Arrow(
+            start=NO_MOMENT,
+            end=NO_MOMENT,
+            source=lanes.get(source or "", 0),
+            destination=lanes.get(to or "", 0),
+            sent=sent,
+            received=end,
+            type=type(event.data).__name__,
+            text=brief(event.data),
+            fate=fate,
+        )
 
     for index in window:
         for event in timeline.steps[index].events:
             if event.kind in ("deliver", "drop"):
-                sent = timeline.sends.get((event.peer, event.id), (index - 0.5,))[0]
+                send = timeline.sends.get((event.peer, event.id))
+                sent = send.position if send else index - HALF_COLUMN
                 fate = "arrived" if event.kind == "deliver" else "lost"
-                yield arrow(event.peer, event.node, event, max(sent, window.start - 0.6), index, fate)
+                yield arrow(event.peer, event.node, event, max(sent, window.start - EDGE_OFFSET), index, fate)
             elif event.kind == "send":
                 arrivals = timeline.arrivals.get((event.node, event.id))
-                if not arrivals or arrivals[0][0] >= window.stop:
+                if not arrivals or arrivals[0].position >= window.stop:
                     yield arrow(event.node, event.peer, event, index, index, "open")
 
 
 def _spans(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterator[Span]:
-    for id, lane in lanes.items():
-        statuses = _stretches(window, [timeline.state(id, index).status for index in window])
-        yield from (Span(kind, lane, a, b, "") for kind, a, b in statuses if kind in ("down", "paused"))
-    for label, start, end in _stretches(
-        window, ["links are cut" * bool(timeline.cuts(index)) for index in window]
-    ):
+    """Yield the intervals in which a node is down or paused, or links are cut."""
+    for node, lane in lanes.items():
+        statuses = [timeline.state(node, index).status for index in window]
+        for status, start, end in _stretches(window, statuses):
+            if status in ("down", "paused"):
+                yield Span(status, lane, start, end, "")
+
+    labels = ["links are cut" if timeline.cuts(index) else "" for index in window]
+    for label, start, end in _stretches(window, labels):
         if label:
-            yield Span("cut", -1, start, end, label)
+            yield Span("cut", NO_LANE, start, end, label)
 
 
 def _leaders(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterator[Span]:
-    for id, lane in lanes.items():
-        labels = [f"{id} leads" if timeline.state(id, index).leads else "" for index in window]
-        yield from (Span("leads", lane, a, b, label) for label, a, b in _stretches(window, labels) if label)
+    for node, lane in lanes.items():
+        labels = [f"{node} leads" if timeline.state(node, index).leads else "" for index in window]
+        for label, start, end in _stretches(window, labels):
+            if label:
+                yield Span("leads", lane, start, end, label)
 
 
 def _stretches(window: range, values: list[str]) -> Iterator[tuple[str, float, float]]:
@@ -104,5 +142,6 @@ def _stretches(window: range, values: list[str]) -> Iterator[tuple[str, float, f
     start = window.start
     for value, group in groupby(values):
         end = start + len(list(group))
-        yield value, start - 0.5 * (start == window.start), min(end, window.stop - 0.6)
+        overhang = HALF_COLUMN if start == window.start else 0.0
+        yield value, start - overhang, min(end, window.stop - EDGE_OFFSET)
         start = end

@@ -1,4 +1,8 @@
-"""Deterministic replay: re-execute a run to capture node states, reach a branch point or try edited code."""
+"""Deterministic replay: re-execute a run to capture node states, reach a branch point or try edited code.
+
+A ``Timeline`` holds a run's *steps*, each of which is one event with its effects. A ``Stepper`` executes them
+again from a ``Setup``, which has the program and its settings. A *judge* tests the run's final state.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +11,7 @@ from dataclasses import replace
 from statistics import median_low
 from typing import Any, NamedTuple
 
-from labkit.debugger.stepper import Setup, Stepper
+from labkit.debugger.stepper import ScheduledCall, Setup, Stepper
 from labkit.debugger.steps import (
     DebuggerError,
     Step,
@@ -43,72 +47,103 @@ def record(source: Any, judge: Judge | None = None, violation: Violation | None 
             "a cluster or a trace"
         )
     with without_collection():
-        steps, owners = split(trace, getattr(source, "fault_details", {}))
-        found = getattr(source, "violation", None)
-        failed_at = owners[min(found.at, len(owners) - 1)] if found and owners else None
+        steps, step_of_row = split(trace, getattr(source, "fault_details", {}))
         history = getattr(source, "history", None) or History()
+
+        run_violation = getattr(source, "violation", None)
+        failed_at = None
+        if run_violation and step_of_row:
+            last_row = len(step_of_row) - 1
+            failed_at = step_of_row[min(run_violation.at, last_row)]
+
+        setup = None
         if isinstance(source, Runtime):
             setup = _setup_of(source, steps, judge)
             steps, note = _with_states(source, setup, steps)
+            if note:  # the run is not reproducible, so nobody can branch off it
+                setup = None
         else:
-            setup, steps, note = None, with_logged_states(steps, {}), READ_ONLY
-        setup = None if note else setup
-        return Timeline(trace.nodes, steps, history, setup, found or violation, failed_at, note)
+            steps = with_logged_states(steps, known={})
+            note = READ_ONLY
+        return Timeline(trace.nodes, steps, history, setup, run_violation or violation, failed_at, note)
 
 
 def _setup_of(run: Runtime, steps: list[Step], judge: Judge | None) -> Setup:
-    sends = numbered_sends(steps)
-    delays: dict[Ends, list[int]] = {}
-    invoked: dict[NodeId, list[Any]] = {id: [] for id, _ in run.system.members}
-    for event in (step.event for step in steps):
-        if event.kind == "deliver" and event.time_us is not None:
-            delays.setdefault((event.peer or "", event.node), []).append(
-                event.time_us - sends[event.id].time_us
-            )
-        elif event.kind == "invoke":
-            invoked[event.node].append((event.data, event.time_us or 0))
-    for id, calls in invoked.items():
-        planned = run.system.calls(id)
-        if tuple(call for call, _ in calls) == planned[: len(calls)]:
-            calls += [(call, 0) for call in planned[len(calls) :]]
     return Setup(
-        run.program, run.system, run.seed, run.derive, judge, run.now_us is not None,
-        {id: tuple(calls) for id, calls in invoked.items()},
-        {ends: median_low(seen) for ends, seen in delays.items()},
-    )  # fmt: skip
+        run.program,
+        run.system,
+        run.seed,
+        run.derive,
+        judge,
+        is_timed=run.now_us is not None,
+        delays_us=_median_delays_us(steps),
+        calls=_scheduled_calls(run, steps),
+    )
+
+
+def _median_delays_us(steps: list[Step]) -> dict[Ends, int]:
+    """Return the median latency of each link on which a message arrived."""
+    sends = numbered_sends(steps)
+    delays_us: dict[Ends, list[int]] = {}
+    for step in steps:
+        event = step.event
+        if event.kind == "deliver" and event.time_us is not None:
+            link = (event.peer or "", event.node)
+            sent_us = sends[event.id].time_us or 0
+            delays_us.setdefault(link, []).append(event.time_us - sent_us)
+    return {link: median_low(delays) for link, delays in delays_us.items()}
+
+
+def _scheduled_calls(run: Runtime, steps: list[Step]) -> dict[NodeId, tuple[ScheduledCall, ...]]:
+    """Return the operations that each client invoked and, if it followed its workload, the remaining ones."""
+    schedules: dict[NodeId, list[ScheduledCall]] = {node: [] for node, _ in run.system.members}
+    for step in steps:
+        if step.event.kind == "invoke":
+            schedules[step.node].append(ScheduledCall(step.event.data, step.event.time_us or 0))
+
+    for node, schedule in schedules.items():
+        workload = run.system.calls(node)
+        invoked = tuple(scheduled.call for scheduled in schedule)
+        if invoked == workload[: len(invoked)]:
+            schedule.extend(ScheduledCall(call, earliest_us=0) for call in workload[len(invoked) :])
+    return {node: tuple(schedule) for node, schedule in schedules.items()}
 
 
 def _with_states(run: Runtime, setup: Setup, steps: list[Step]) -> tuple[list[Step], str]:
     """Re-execute the steps to capture node states. Also return a note if the run is not reproducible."""
-    stepper, sends = Stepper(setup), numbered_sends(steps)
+    stepper = Stepper(setup)
+    sends = numbered_sends(steps)
     for index, step in enumerate(steps):
-        known = dict(stepper.states)
-        taken = stepper.follow(step, sends)
-        if taken is None or _outputs(taken) != _outputs(step):
+        states_before = dict(stepper.states)
+        replayed = stepper.follow(step, sends)
+        if replayed is None or _outputs(replayed) != _outputs(step):
             note = f"{NOT_REPEATABLE.format(step.number)} From there on, attributes are unknown."
-            return steps[:index] + with_logged_states(steps[index:], known), note
-        step.before, step.after = taken.before, taken.after
+            return steps[:index] + with_logged_states(steps[index:], states_before), note
+        step.before = replayed.before
+        step.after = replayed.after
         if not step.printed:
-            step.effects += [event for event in taken.effects if event.kind == "print"]
-    for id, state in stepper.states.items():
-        if run.is_up(id) and not _same(
-            dict(snapshot_of(run.handle(id)).attributes), _own(state.snapshot.attributes)
-        ):
+            step.effects += [event for event in replayed.effects if event.kind == "print"]
+
+    for node, state in stepper.states.items():
+        if not run.is_up(node):
+            continue
+        original = dict(snapshot_of(run.handle(node)).attributes)
+        if not _is_same_state(original, _without_class_changes(state.snapshot.attributes)):
             return steps, (
-                f"Replaying the run left {id} in a different state than the original run, so the attributes "
-                "shown may be wrong. If you have changed the code, run the simulation again."
+                f"Replaying the run left {node} in a different state than the original run, so the "
+                "attributes shown may be wrong. If you have changed the code, run the simulation again."
             )
     return steps, ""
 
 
-def _own(attributes: Mapping[str, Any]) -> dict[str, Any]:
+def _without_class_changes(attributes: Mapping[str, Any]) -> dict[str, Any]:
     """Leave out the changes to a class's containers, which a single snapshot does not have."""
     return {name: value for name, value in attributes.items() if not isinstance(value, LastChange)}
 
 
-def _same(one: Any, other: Any) -> bool:
+def _is_same_state(first: Any, second: Any) -> bool:
     """Whether two snapshots are equal, by value or else as text (for values such as NaN)."""
-    return is_same(one, other) or text(one, UNLIMITED) == text(other, UNLIMITED)
+    return is_same(first, second) or text(first, UNLIMITED) == text(second, UNLIMITED)
 
 
 def _outputs(step: Step) -> list[Any]:
@@ -121,21 +156,24 @@ def stepper_at(timeline: Timeline, setup: Setup, index: int) -> Stepper:
 
     Raise DebuggerError if the replay diverges from the recording.
     """
-    stepper, steps = Stepper(setup), timeline.steps[: index + 1]
-    stepper.records_state, sends = False, numbered_sends(steps)
-    changed = " Use rerun() to run this schedule on the current code, and branch from there."
+    stepper = Stepper(setup)
+    steps = timeline.steps[: index + 1]
+    stepper.records_state = False
+    sends = numbered_sends(steps)
+    advice = " Use rerun() to run this schedule on the current code, and branch from there."
     with without_collection():
         for step in steps:
-            taken = stepper.follow(step, sends)
-            if taken is None or _outputs(taken) != _outputs(step):
-                raise DebuggerError(NOT_REPEATABLE.format(step.number) + changed)
+            replayed = stepper.follow(step, sends)
+            if replayed is None or _outputs(replayed) != _outputs(step):
+                raise DebuggerError(NOT_REPEATABLE.format(step.number) + advice)
     stepper.records_state = True
-    for id in timeline.nodes:
-        known = stepper.states[id] = timeline.state(id, index)
-        if known.status == "not started":
-            raise DebuggerError(f"{id} has not booted yet; go forward until all nodes have")
-        if not _same(stepper.capture(id).attributes, known.attributes):
-            raise DebuggerError(f"The code of {id} has changed since this run.{changed}")
+    for node in timeline.nodes:
+        recorded = timeline.state(node, index)
+        stepper.states[node] = recorded
+        if recorded.status == "not started":
+            raise DebuggerError(f"{node} has not booted yet; go forward until all nodes have")
+        if not _is_same_state(stepper.capture(node).attributes, recorded.attributes):
+            raise DebuggerError(f"The code of {node} has changed since this run.{advice}")
     return stepper
 
 
@@ -144,7 +182,8 @@ def timeline_of(stepper: Stepper, steps: list[Step], prefix: Timeline | None = N
 
     If no invariant was violated, also run the check's assertions on the final state (``setup.judge``).
     """
-    violation, note = stepper.violation, ""
+    violation = stepper.violation
+    note = ""
     failed_at = len(steps) - 1 if violation else None
     if violation is None and stepper.setup.judge:
         try:
@@ -152,7 +191,8 @@ def timeline_of(stepper: Stepper, steps: list[Step], prefix: Timeline | None = N
         except Exception as error:  # the assertions may crash on a run that is incomplete
             note = f"The check's final test could not be applied here ({type(error).__name__}: {error})."
     history = replace(stepper.history, operations=list(stepper.history.operations))
-    nodes, rows = stepper.trace.nodes, list(stepper.step_rows)
+    nodes = stepper.trace.nodes
+    rows = list(stepper.step_rows)
     return Timeline(nodes, steps, history, stepper.setup, violation, failed_at, note, prefix, rows)
 
 
@@ -170,9 +210,11 @@ def rerun(timeline: Timeline, setup: Setup) -> tuple[Timeline, Difference | None
 
     Steps that are no longer possible are skipped.
     """
-    stepper, sends = Stepper(setup), numbered_sends(timeline.steps)
+    stepper = Stepper(setup)
+    sends = numbered_sends(timeline.steps)
     steps: list[Step] = []
-    difference, skipped = None, 0
+    difference = None
+    skipped = 0
     with without_collection():
         for old in timeline.steps:
             new = stepper.follow(old, sends)
@@ -184,12 +226,12 @@ def rerun(timeline: Timeline, setup: Setup) -> tuple[Timeline, Difference | None
                 difference = Difference(len(steps) - 1, new.number, *lines)
             if stepper.violation:
                 break
-    found = timeline_of(stepper, steps)
+    new_timeline = timeline_of(stepper, steps)
     if skipped:
-        found.note = (
-            f"Recorded steps that were no longer possible and were skipped: {skipped:,}. {found.note}"
+        new_timeline.note = (
+            f"Recorded steps that were no longer possible and were skipped: {skipped:,}. {new_timeline.note}"
         )
-    return found, difference
+    return new_timeline, difference
 
 
 def _different_lines(old: Step, new: Step) -> tuple[list[str], list[str]] | None:
@@ -198,11 +240,15 @@ def _different_lines(old: Step, new: Step) -> tuple[list[str], list[str]] | None
     Attributes that exist in only one version of the code are ignored.
     """
     shared = set(old.after.attributes or ()) & set(new.after.attributes or ())
-    before, after = list(_behavior(old, shared)), list(_behavior(new, shared))
+    before = list(_behavior(old, shared))
+    after = list(_behavior(new, shared))
     if before == after:
         return None
-    only = [line for line in before if line not in after], [line for line in after if line not in before]
-    return only if any(only) else (before, after)  # the same effects in another order
+    only_old = [line for line in before if line not in after]
+    only_new = [line for line in after if line not in before]
+    if only_old or only_new:
+        return only_old, only_new
+    return before, after  # the same effects in another order
 
 
 def _behavior(step: Step, attributes: set[str]) -> Iterator[str]:

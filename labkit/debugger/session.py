@@ -1,11 +1,15 @@
-"""A debugging session, which extends ``Cursor`` with what-if branches and replay on edited code."""
+"""A debugging session, which extends ``Cursor`` with what-if branches and replay on edited code.
+
+A *step* is one event with its effects, and a *position* is a step's index. A *what-if action*, such as
+dropping a message, starts a *branch*: an alternative continuation from the current step.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, nullcontext
 from copy import copy
-from typing import Any, Self
+from typing import Any, NamedTuple, Self
 
 from labkit.debugger import recording
 from labkit.debugger.branching import Action, perform, possible_actions, timer_argument
@@ -24,6 +28,21 @@ from labkit.state.values import public
 
 Reload = Callable[[Setup, tuple[type[Node], ...]], tuple[Setup, str]]
 """A callback for ``rerun``. It returns a ``Setup`` that uses the edited code, and a note for the user."""
+
+
+# The numbers of characters for the parts of a session's text.
+VERDICT_LENGTH = 600
+DIFFERENCE_LENGTH = 400
+TITLE_LENGTH = 200
+VALUE_LENGTH = 100
+
+
+class _TakenAction(NamedTuple):
+    """An `action` of the current branch. It led from position `start` to position `end`."""
+
+    start: int
+    end: int
+    action: Action
 
 
 class Session(Cursor):
@@ -48,9 +67,12 @@ class Session(Cursor):
         super().__init__(timeline, last if position is None else position)
         self.difference: Difference | None = None
         """The first step that differs from the previous run, if ``rerun`` created this session."""
-        self._original, self._opened_by, self._reload, self._guard = timeline, opened_by, reload, guard
+        self._original = timeline
+        self._opened_by = opened_by
+        self._reload = reload
+        self._guard = guard
         self._is_rerun = False
-        self._actions: list[tuple[int, int, Action]] = []  # (position before, position after, action)
+        self._actions: list[_TakenAction] = []
         self._stepper: Stepper | None = None  # cached runtime, positioned at the branch's last step
 
     # -- what if --------------------------------------------------------------------------------
@@ -107,41 +129,52 @@ class Session(Cursor):
 
     def act(self, action: Action) -> Self:
         """Take one of the actions from ``options()``."""
-        setup, start = self._setup(), self.position
-        stepper, self._stepper = self._stepper, None  # an interrupted stepper must not be used again
+        setup = self._setup()
+        start = self.position
+        stepper = self._stepper
+        self._stepper = None  # an interrupted stepper must not be used again
         is_at_end = start == len(self.timeline.steps) - 1
         with self._guard(), without_collection():
             if stepper is None or not is_at_end:
                 stepper = recording.stepper_at(self.timeline, setup, start)
             steps = self.timeline.steps[: start + 1] + perform(stepper, action)
             self.timeline = recording.timeline_of(stepper, steps, self.timeline if is_at_end else None)
-        self._stepper, self.position = stepper, len(steps) - 1
-        kept = [taken for taken in self._actions if taken[0] < start]
-        self._actions = [*kept, (start, self.position, action)]
+        self._stepper = stepper
+        self.position = len(steps) - 1
+        earlier_actions = [taken for taken in self._actions if taken.start < start]
+        self._actions = [*earlier_actions, _TakenAction(start, self.position, action)]
         return self
 
     @property
     def branch_point(self) -> int | None:
         """The index of the last step shared with the original run, or None if this is not a branch."""
-        return self._actions[0][0] if self._actions else None
+        return self._actions[0].start if self._actions else None
 
     def original(self) -> Self:
         """Leave the branch, and go to the step at which the branch began."""
         if self.branch_point is not None:
-            self.timeline, self.position = self._original, self.branch_point
-            self._actions, self._stepper = [], None
+            self.timeline = self._original
+            self.position = self.branch_point
+            self._actions = []
+            self._stepper = None
         return self
 
     @property
     def line(self) -> str:
         """Python code that opens this run, takes the same branch, and goes to the current step."""
-        calls, at = [self._opened_by], None
-        for first, last, action in [*self._actions, (self.position, 0, None)]:
-            if first != at:
-                calls.append(f"goto({self.timeline.steps[first].number!r})")
-            calls += [action.call] if action else []
-            at = last
+        calls = [self._opened_by]
+        position = None
+        for taken in self._actions:
+            if position != taken.start:
+                calls.append(self._goto_call(taken.start))
+            calls.append(taken.action.call)
+            position = taken.end
+        if position != self.position:
+            calls.append(self._goto_call(self.position))
         return ".".join(calls)
+
+    def _goto_call(self, position: int) -> str:
+        return f"goto({self.timeline.steps[position].number!r})"
 
     # -- edited code ----------------------------------------------------------------------------
 
@@ -158,11 +191,14 @@ class Session(Cursor):
         with self._guard():
             timeline, difference = recording.rerun(self.timeline, setup)
         timeline.note = f"{note} {timeline.note}".strip()
-        line = f"{self.line}.rerun({', '.join(cls.__name__ for cls in classes)})"
+
+        class_names = ", ".join(cls.__name__ for cls in classes)
+        line = f"{self.line}.rerun({class_names})"
         position = difference.position if difference else None
-        made = type(self)(timeline, position, opened_by=line, reload=self._reload, guard=self._guard)
-        made.difference, made._is_rerun = difference, True
-        return made
+        session = type(self)(timeline, position, opened_by=line, reload=self._reload, guard=self._guard)
+        session.difference = difference
+        session._is_rerun = True
+        return session
 
     def _setup(self) -> Setup:
         if self.timeline.setup is None:
@@ -177,51 +213,65 @@ class Session(Cursor):
         timeline = self.timeline
         is_new = self._is_rerun or self.branch_point is not None
         if timeline.violation is None:
-            scope = (
-                timeline.setup.unchecked if timeline.setup and (is_new or timeline.setup.is_hidden) else ""
-            )
-            return f"No invariant is violated on this {'branch' if self._actions else 'run'}. {scope}".strip()
+            subject = "branch" if self._actions else "run"
+            caveat = ""
+            if timeline.setup and (is_new or timeline.setup.is_hidden):
+                caveat = timeline.setup.unchecked
+            return f"No invariant is violated on this {subject}. {caveat}".strip()
+
         if timeline.failed_at is not None:
             return f"Violation at step {timeline.steps[timeline.failed_at].number}: {timeline.violation.what}"
-        return f"Violation {'if the run ends here' if is_new else 'at the end'}: {timeline.violation.what}"
+        when = "if the run ends here" if is_new else "at the end"
+        return f"Violation {when}: {timeline.violation.what}"
 
     @property
     def notes(self) -> list[str]:
         """Notes for the user: the limitations of this run, and the result of ``rerun``."""
         notes = [self.timeline.note.strip()] if self.timeline.note else []
         if self._is_rerun and self.branch_point is None:
-            if self.difference is None:
-                return ["The current code behaves the same at every step.", *notes]
-            _, number, before, after = self.difference
-            old, new = (cut("; ".join(lines), 400) or "nothing" for lines in (before, after))
-            heading = f"The first step that differs is step {number}."
-            return [heading, f"Only the old code: {old}", f"Only the new code: {new}", *notes]
+            return _difference_notes(self.difference) + notes
         return notes
 
     def _lines(self) -> Iterator[str]:
-        yield cut_message(self.verdict, 600)
+        yield cut_message(self.verdict, VERDICT_LENGTH)
         yield from (f"    {origin.when}: {origin.text}" for origin in self.origins)
         yield from self.notes
         if self.branch_point is not None:
             yield f"Branch: {self.line}"
         step = self.step
         when = "" if step.time_ms is None else f", at {step.time_ms:,.1f} ms"
-        yield f"Step {step.number} of {self.timeline.steps[-1].number}{when}: {step.title(200)}"
+        yield f"Step {step.number} of {self.timeline.steps[-1].number}{when}: {step.title(TITLE_LENGTH)}"
         yield from (f"    {line}" for line in (*self.timeline.notes_on(step), *step.details()))
-        for id in filter(self.timeline.of_node, self.timeline.nodes):
-            state = self.timeline.state(id, self.position)
-            yield f"{id} ({state.status})"
-            attributes = public({} if state.status == "down" else state.attributes or {})
-            yield from (f"    {name} = {text(value, 100)}" for name, value in attributes.items())
-            yield from (f"    storage {name} = {text(value, 100)}" for name, value in state.storage.items())
-            if state.timers:
-                yield f"    timers: {', '.join(map(text, state.timers))}"
+
+        for node in self.timeline.nodes:
+            if self.timeline.of_node(node):
+                yield from self._node_lines(node)
+
+    def _node_lines(self, node: NodeId) -> Iterator[str]:
+        state = self.timeline.state(node, self.position)
+        yield f"{node} ({state.status})"
+        if state.status != "down" and state.attributes:
+            for name, value in public(state.attributes).items():
+                yield f"    {name} = {text(value, VALUE_LENGTH)}"
+        for name, value in state.storage.items():
+            yield f"    storage {name} = {text(value, VALUE_LENGTH)}"
+        if state.timers:
+            yield "    timers: " + ", ".join(map(text, state.timers))
 
     def copy(self) -> Self:
         """An independent debugger at the same step of the same branch."""
-        made = copy(self)
-        made._stepper = None
-        return made
+        session = copy(self)
+        session._stepper = None
+        return session
 
     def __repr__(self) -> str:
         return "\n".join(self._lines())
+
+
+def _difference_notes(difference: Difference | None) -> list[str]:
+    if difference is None:
+        return ["The current code behaves the same at every step."]
+    old = cut("; ".join(difference.before), DIFFERENCE_LENGTH) or "nothing"
+    new = cut("; ".join(difference.after), DIFFERENCE_LENGTH) or "nothing"
+    heading = f"The first step that differs is step {difference.number}."
+    return [heading, f"Only the old code: {old}", f"Only the new code: {new}"]

@@ -21,21 +21,26 @@ def record_step_check(
     """Build the timeline of a step check's `trace`.
 
     `taken` contains one ``HarnessStep`` per handler call. Each ``HarnessStep`` records the event and the
-    node's resulting state.
+    node's resulting state. The class belongs to ``labkit.judging``, which this package may not import.
     """
-    handlers = iter(taken)
-    steps, numbering = with_logged_states(split(trace, {})[0], {}), Numbering()
+    steps, _ = split(trace, details={})
+    steps = with_logged_states(steps, known={})
+
+    handler_calls = iter(taken)
+    numbering = Numbering()
     states: dict[NodeId, NodeState] = {}
     for step in steps:
         step.before = states.get(step.node, NodeState())
         if step.event.kind in HANDLERS:
-            one = next(handlers)
-            attributes, display = one.state
+            call = next(handler_calls)
+            attributes, display = call.state
             step.after = step.after._replace(
-                attributes=attributes, storage=one.storage_after, display=display
+                attributes=attributes, storage=call.storage_after, display=display
             )
-            step.number = numbering.count(one.step.kind != "start" or one.step.data != ())
-        else:
-            step.after, step.number = step.before._replace(status="down", timers={}), numbering.count(False)
+            is_first_boot = call.step.kind == "start" and call.step.data == ()
+            step.number = numbering.count(is_numbered=not is_first_boot)
+        else:  # a crash
+            step.after = step.before._replace(status="down", timers={})
+            step.number = numbering.count(is_numbered=False)
         states[step.node] = step.after
-    return Timeline(trace.nodes, steps, history, None, violation, None, READ_ONLY)
+    return Timeline(trace.nodes, steps, history, violation=violation, note=READ_ONLY)

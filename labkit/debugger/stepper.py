@@ -1,6 +1,8 @@
 """A runtime that executes one step at a time, either replayed from a recording or chosen by the user.
 
 Nodes are deterministic, so giving them the recorded events at the recorded times recreates their states.
+A *step* is one event with its effects. Edited code may send other messages than the recorded ones, so each
+recorded message is paired with its *counterpart* in the new run.
 """
 
 from __future__ import annotations
@@ -9,7 +11,8 @@ import io
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, redirect_stdout
 from dataclasses import dataclass, field
-from typing import Any
+from operator import itemgetter
+from typing import Any, NamedTuple
 
 from labkit.debugger.steps import NodeState, Numbering, Step
 from labkit.nodes import network_change
@@ -24,13 +27,25 @@ from labkit.runs.network import Stream
 from labkit.runs.runtime import Derive, Ends, Member, Runtime
 
 DEFAULT_DELAY_US = 1_000
+"""The latency of a link that the recorded run never used."""
+UNLIMITED_EVENTS = 1 << 62
+RANDOM_BITS = 53
+MILLION = 1_000_000
+
+
+class ScheduledCall(NamedTuple):
+    """A client's operation, and the earliest time at which it is invoked."""
+
+    call: Call
+    earliest_us: int
 
 
 @dataclass(frozen=True)
 class Setup:
     """The program and invariants of a run, and the settings that are needed to continue it.
 
-    ``calls`` maps each client to its (operation, earliest invocation time in microseconds) pairs.
+    ``calls`` maps each client to its operations, and ``delays_us`` maps each link to its latency.
+    ``derive`` has the functions that derive facts for the invariants, and ``judge`` tests the final state.
     ``unchecked`` is a warning that some of the original check's assertions cannot be evaluated. It is shown
     after the user changes the schedule (a branch) or edits the code (a rerun).
     ``is_hidden`` marks a run from one of the grader's hidden checks. In that case, the warning applies to the
@@ -43,7 +58,7 @@ class Setup:
     derive: tuple[Derive, ...] = ()
     judge: Judge | None = None
     is_timed: bool = True
-    calls: Mapping[NodeId, tuple[tuple[Call, int], ...]] = field(default_factory=dict)
+    calls: Mapping[NodeId, tuple[ScheduledCall, ...]] = field(default_factory=dict)
     delays_us: Mapping[Ends, int] = field(default_factory=dict)
     unchecked: str = ""
     is_hidden: bool = False
@@ -54,27 +69,28 @@ class Stepper(Runtime):
 
     def __init__(self, setup: Setup) -> None:
         super().__init__(
-            setup.program, setup.system, seed=setup.seed, derive=setup.derive, events_max=1 << 62
+            setup.program, setup.system, seed=setup.seed, derive=setup.derive, events_max=UNLIMITED_EVENTS
         )
-        self.setup, self.records_state = setup, True
+        self.setup = setup
+        self.records_state = True
         self.now_us = 0 if setup.is_timed else None
         self.in_flight: dict[int, Event] = {}
         self.messages: dict[int, Event] = {}
-        self.states = {id: NodeState() for id in self._members}
+        self.states = {node: NodeState() for node in self._members}
         self.step_rows: list[int] = []
         """The index in ``trace`` at which each step begins."""
         self._time_us = 0  # orders the pending events, even if the nodes have no clock
-        self._arrivals: dict[int, int] = {}
-        self._free_at: dict[NodeId, int] = {}
+        self._arrival_us: dict[int, int] = {}  # by message number
+        self._free_at_us: dict[NodeId, int] = {}  # when each client may invoke its next operation
         self._cuts: frozenset[Ends] = frozenset()
         self._cuts_shown = self._cuts  # the cuts after the latest step that was taken
-        self._counterparts: dict[int, int] = {}
+        self._counterparts: dict[int, int] = {}  # a recorded message's number -> its number in this run
         self._numbering = Numbering()
-        self._is_following = False
-        self._taken: Step
-        for id, member in self._members.items():
-            member.timer_bits = Stream(setup.seed, f"timers of {id}").bits
-            member.calls = tuple(self._converted(call) for call, _ in setup.calls.get(id, ()))
+        self._is_replaying = False
+        self._latest_step: Step
+        for node, member in self._members.items():
+            member.timer_bits = Stream(setup.seed, f"timers of {node}").bits
+            member.calls = tuple(self._converted(call) for call, _ in setup.calls.get(node, ()))
 
     @property
     def now_ms(self) -> float:
@@ -99,18 +115,19 @@ class Stepper(Runtime):
         if event is None:
             return None
         self._advance(event.time_us or 0)
-        self._is_following = True
+        self._is_replaying = True
         with self._step(recorded.detail):
-            first = self._sent
+            sent_before = self._sent
             if recorded.crash:
                 self._members[event.node].crash_after = recorded.crash.id
             self._perform(event, recorded.detail)
-            self._pair(recorded.sent, [self.messages[n] for n in range(first + 1, self._sent + 1)])
-            for lost in recorded.effects:
-                if lost.kind == "drop" and lost.id in self._counterparts:
-                    self._drop(self._counterparts[lost.id])
-        self._is_following = False
-        return self._taken
+            new_numbers = range(sent_before + 1, self._sent + 1)
+            self._pair(recorded.sent, [self.messages[number] for number in new_numbers])
+            for effect in recorded.effects:
+                if effect.kind == "drop" and effect.id in self._counterparts:
+                    self._drop(self._counterparts[effect.id])
+        self._is_replaying = False
+        return self._latest_step
 
     def _translated(self, event: Event, original: Mapping[int, Event]) -> Event | None:
         """Translate a recorded event to its counterpart in this run. Return None if it cannot happen now."""
@@ -118,16 +135,30 @@ class Stepper(Runtime):
             return event
         member = self._members[event.node]
         if event.kind in ("deliver", "drop"):
-            sent = self.messages.get(self._counterparts.get(event.id, 0))
-            if sent is None or not (member.up or event.kind == "drop"):
-                return None
-            is_corrupted = event.data is not original[event.id].data and event.data != original[event.id].data
-            return event._replace(id=sent.id, data=self._converted(event.data) if is_corrupted else sent.data)
-        if event.kind in ("timer", "invoke"):
-            data = self._converted(event.data)
-            is_possible = data in member.timers if event.kind == "timer" else member.up and not member.busy
-            return event._replace(data=data) if is_possible else None
-        return event if member.up != (event.kind == "start") else None
+            is_possible = member.up or event.kind == "drop"
+            return self._translated_message(event, original) if is_possible else None
+
+        if event.kind == "timer":
+            event = event._replace(data=self._converted(event.data))
+            is_possible = event.data in member.timers
+        elif event.kind == "invoke":
+            event = event._replace(data=self._converted(event.data))
+            is_possible = member.up and not member.busy
+        elif event.kind == "start":
+            is_possible = not member.up
+        else:
+            is_possible = member.up
+        return event if is_possible else None
+
+    def _translated_message(self, event: Event, original: Mapping[int, Event]) -> Event | None:
+        """Translate a recorded delivery or loss. Return None if this run has not sent such a message."""
+        if event.id not in self._counterparts:
+            return None
+        sent = self.messages[self._counterparts[event.id]]
+        original_message = original[event.id].data
+        is_corrupted = event.data is not original_message and event.data != original_message
+        message = self._converted(event.data) if is_corrupted else sent.data
+        return event._replace(id=sent.id, data=message)
 
     def _converted(self, value: Any) -> Any:
         """Rebuild `value` with this program's message classes, which are new objects after an edit."""
@@ -153,43 +184,58 @@ class Stepper(Runtime):
         `data` is the message number for a delivery or drop, the name of a timer, or the disk ``Damage`` for a
         crash.
         """
-        event, detail = Event(None, kind, node, None, data), None
+        event = Event(None, kind, node, None, data)
+        detail = None
         if kind in ("deliver", "drop"):
             sent = self.messages[data]
             event = Event(None, kind, sent.peer or "", sent.node, sent.data, sent.id)
         elif kind == "timer":
             self._advance(self._members[node].timers[data])
         elif kind == "invoke":
-            event = event._replace(data=self._members[node].calls[self._members[node].waiting])
+            client = self._members[node]
+            event = event._replace(data=client.calls[client.waiting])
         elif kind == "crash":
             detail = data
         elif kind == "net":
-            clocks = {id: (member.skew_us, member.drift_ppm) for id, member in self._members.items()}
-            event, detail = event._replace(data=network_change.heal()), (frozenset(), clocks)
+            clocks = {name: (member.skew_us, member.drift_ppm) for name, member in self._members.items()}
+            event = event._replace(data=network_change.heal())
+            detail = (frozenset(), clocks)
         with self._step(detail):
             self._perform(event, detail)
-        return self._taken
+        return self._latest_step
 
     def take_next(self) -> Step | None:
         """Execute the earliest pending step without injecting faults. Return None if nothing is pending."""
-        due = min(self._pending(), key=lambda pending: pending[0], default=None)
-        if due is None:
+        earliest = min(self._pending(), key=itemgetter(0), default=None)
+        if earliest is None:
             return None
-        self._advance(due[0])
-        return self.take(*due[1:])
+        due_us, kind, node, data = earliest
+        self._advance(due_us)
+        return self.take(kind, node, data)
 
     def _pending(self) -> Iterator[tuple[int, Kind, NodeId, Any]]:
+        """Yield the due time of each possible step, followed by its arguments for ``take``.
+
+        These are plain tuples, because all of them are built again for every step.
+        """
         for number, sent in self.in_flight.items():
             member = self._members[sent.peer or ""]
             is_lost = not member.up or (sent.node, sent.peer) in self._cuts
             if not member.paused:
-                yield self._arrivals[number], "drop" if is_lost else "deliver", "", number
-        for id, member in self._members.items():
-            if member.up and not member.paused:
-                yield from ((due, "timer", id, name) for name, due in member.timers.items())
-                if self._next_call(member):
-                    planned = self.setup.calls.get(id, ())[member.waiting :]
-                    yield max(self._free_at.get(id, 0), planned[0][1] if planned else 0), "invoke", id, None
+                yield self._arrival_us[number], "drop" if is_lost else "deliver", "", number
+
+        for node, member in self._members.items():
+            if not member.up or member.paused:
+                continue
+            for timer, due_us in member.timers.items():
+                yield due_us, "timer", node, timer
+            if self._next_call(member):
+                yield self._next_call_us(member), "invoke", node, None
+
+    def _next_call_us(self, client: Member) -> int:
+        remaining = self.setup.calls.get(client.id, ())[client.waiting :]
+        scheduled_us = remaining[0].earliest_us if remaining else 0
+        return max(self._free_at_us.get(client.id, 0), scheduled_us)
 
     # -- the engine -----------------------------------------------------------------------------
 
@@ -199,17 +245,18 @@ class Stepper(Runtime):
 
     @contextmanager
     def _step(self, detail: Any) -> Iterator[None]:
-        """Build a ``Step`` from the events logged inside the block, and store it in ``_taken``."""
-        first = len(self._rows)
+        """Build a ``Step`` from the events logged inside the block, and store it in ``_latest_step``."""
+        first_row = len(self._rows)
         with redirect_stdout(io.StringIO()) as output:  # catch output that was not logged as an event
             yield
-        event, *effects = map(event_of, self._rows[first:])
-        effects += [
-            Event(event.time_us, "print", event.node, None, t) for t in output.getvalue().splitlines()
-        ]
-        self._taken = step = Step(0, event, effects, detail)
+        event, *effects = map(event_of, self._rows[first_row:])
+        for line in output.getvalue().splitlines():
+            effects.append(Event(event.time_us, "print", event.node, data=line))
+
+        step = Step(0, event, effects, detail)
+        self._latest_step = step
         step.number = self._numbering.next(step)
-        self.step_rows.append(first)
+        self.step_rows.append(first_row)
         if self._cuts != self._cuts_shown:
             step.cuts = self._cuts_shown = self._cuts
         if event.node and self.records_state:
@@ -218,15 +265,18 @@ class Stepper(Runtime):
 
     def capture(self, id: NodeId) -> NodeState:
         """Take a snapshot of one node, and keep it in ``states``."""
-        member, before = self._members[id], self.states[id]
+        member = self._members[id]
+        before = self.states[id]
         attributes, display = snapshot_of(member.handle, before.snapshot) if member.up else before.snapshot
+        # Consecutive states share an unchanged storage.
         storage = before.storage if member.disk.fields == before.storage else dict(member.disk.fields)
         timers = dict(member.timers) if self.setup.is_timed else dict.fromkeys(member.timers)
-        status = "paused" if member.paused else "up" if member.up else "down"
+        status = _status_of(member)
         self.states[id] = NodeState(status, attributes, storage, timers, self._next_call(member), display)
         return self.states[id]
 
     def _next_call(self, member: Member) -> Call | None:
+        """Return the operation that a client could invoke now. ``member.waiting`` is its index."""
         is_free = member.up and not member.busy and member.waiting < len(member.calls)
         return member.calls[member.waiting] if is_free else None
 
@@ -234,8 +284,8 @@ class Stepper(Runtime):
         if event.kind == "net":
             self._log("net", "", event.data)
             self._cuts, clocks = detail
-            for id, member in self._members.items():
-                member.skew_us, member.drift_ppm = clocks.get(id, (0, 0))
+            for node, member in self._members.items():
+                member.skew_us, member.drift_ppm = clocks.get(node, (0, 0))
         elif event.kind == "drop":
             self._drop(event.id, event.data)
         elif event.kind == "crash":
@@ -258,36 +308,54 @@ class Stepper(Runtime):
             self._log("timer", member.id, event.data)
             self._apply(member, member.handle.fire(event.data, self._clock_us(member)))
         else:
-            if event.data not in member.calls[member.waiting :]:
-                member.calls = (*member.calls[: member.waiting], event.data, *member.calls[member.waiting :])
-            # Jump to this operation, since a rerun on edited code may have skipped earlier ones.
-            member.waiting = member.calls.index(event.data, member.waiting)
+            self._select_call(member, event.data)
             self._invoke(member)
+
+    def _select_call(self, client: Member, call: Call) -> None:
+        """Make `call` the client's next operation."""
+        past = client.calls[: client.waiting]
+        remaining = client.calls[client.waiting :]
+        if call not in remaining:
+            client.calls = (*past, call, *remaining)
+        # Jump to this operation, since a rerun on edited code may have skipped earlier ones.
+        client.waiting = client.calls.index(call, client.waiting)
 
     def _drop(self, number: int, content: Any = None) -> None:
         self.in_flight.pop(number, None)
         sent = self.messages[number]
         self._log("drop", sent.peer or "", content or sent.data, sent.node, number)
 
+    # -- the methods that ``Runtime`` calls -----------------------------------------------------
+
     def _send(self, source: NodeId, destination: NodeId, message: Any) -> None:
-        self._sent = number = self._sent + 1
+        self._sent += 1
+        number = self._sent
         self._log("send", source, message, destination, number)
         self.in_flight[number] = self.messages[number] = event_of(self._rows[-1])
         delay_us = self.setup.delays_us.get((source, destination), DEFAULT_DELAY_US)
-        self._arrivals[number] = self._time_us + delay_us
-        if (source, destination) in self._cuts and not self._is_following:
+        self._arrival_us[number] = self._time_us + delay_us
+        if (source, destination) in self._cuts and not self._is_replaying:
             self._drop(number)
 
     def _set_timer(self, member: Member, name: Any, least_us: int, most_us: int) -> None:
-        after_us = least_us + (member.timer_bits(53) * (most_us - least_us + 1) >> 53)  # as in Simulation
-        member.timers[name] = self._time_us + after_us * 1_000_000 // (1_000_000 + member.drift_ppm)
+        # Draw a uniform duration exactly as Simulation does, and scale it by the drift of the node's clock.
+        choices = most_us - least_us + 1
+        after_us = least_us + ((member.timer_bits(RANDOM_BITS) * choices) >> RANDOM_BITS)
+        member.timers[name] = self._time_us + after_us * MILLION // (MILLION + member.drift_ppm)
         self._log("set_timer", member.id, (name, least_us, most_us))
 
     def _may_invoke(self, member: Member, first: bool) -> None:
-        self._free_at[member.id] = self._time_us + (0 if first else round(self.system.gap_ms * 1000))
+        gap_us = 0 if first else round(self.system.gap_ms * 1000)
+        self._free_at_us[member.id] = self._time_us + gap_us
 
     def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
-        if not self._is_following:  # during a replay, follow() drops the messages that were lost
+        if not self._is_replaying:  # during a replay, follow() drops the messages that were lost
             for number, sent in list(self.in_flight.items()):
                 if is_lost((sent.node, sent.peer or "")):
                     self._drop(number)
+
+
+def _status_of(member: Member) -> str:
+    if member.paused:
+        return "paused"
+    return "up" if member.up else "down"

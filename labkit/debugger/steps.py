@@ -2,6 +2,9 @@
 
 Steps that run a handler are numbered as in a check's report. Faults and lost messages between
 steps 120 and 121 are numbered 120a, 120b and so on.
+
+A *given log* is a replicated log that a lab supplies. Its own messages, timers and state are a step's
+*background*, which is hidden by default. The rest is the *foreground*: the student's protocol.
 """
 
 from __future__ import annotations
@@ -114,7 +117,9 @@ class Step:
     @property
     def storage_changes(self) -> list[Change]:
         """The step's changes to its node's storage."""
-        return differences(*(Snapshot(state.storage, state.display) for state in (self.before, self.after)))
+        before = Snapshot(self.before.storage, self.before.display)
+        after = Snapshot(self.after.storage, self.after.display)
+        return differences(before, after)
 
     @property
     def crash(self) -> Event | None:
@@ -122,10 +127,14 @@ class Step:
         return next((event for event in self.effects if event.kind == "crash"), None)
 
     @property
+    def is_restart(self) -> bool:
+        """Whether the node boots after a crash. The id of a ``start`` event counts the node's boots."""
+        return self.event.kind == "start" and self.event.id > 1
+
+    @property
     def is_fault(self) -> bool:
         """Whether the step is a crash, a restart, a pause, a resumption or a network change."""
-        is_restart = self.event.kind == "start" and self.event.id > 1
-        return is_restart or self.event.kind in FAULTS or self.crash is not None
+        return self.is_restart or self.event.kind in FAULTS or self.crash is not None
 
     @property
     def is_loss(self) -> bool:
@@ -142,21 +151,23 @@ class Step:
     @property
     def is_protocol(self) -> bool:
         """Whether the step is more than a given log's own work."""
-        return not (self.background and self.background.owns(self.event)) or bool(self.foreground.effects)
+        if self.background and self.background.owns(self.event):
+            return bool(self.foreground.effects)
+        return True
 
     def results(self, *, with_background: bool = False) -> StepResults:
         """Return the step's changes and effects, by default without those of a given log."""
         changes = self.changes
-        saved = self.storage_changes
+        saves = self.storage_changes
         background = self.background
         if background is None or with_background:
-            return StepResults(changes, saved, self.effects, 0)
+            return StepResults(changes, saves, self.effects, 0)
         attributes = self.after.snapshot.attributes
-        own_changes = [change for change in changes if not background.owns_path(attributes, change.path)]
-        own_saved = [change for change in saved if not background.owns_name(change.path[0])]
-        input, effects, hidden = self.foreground
-        hidden += len(changes) - len(own_changes)
-        return StepResults(own_changes, own_saved, own_effects(input, effects), hidden)
+        shown_changes = [change for change in changes if not background.owns_path(attributes, change.path)]
+        shown_saves = [change for change in saves if not background.owns_name(change.path[0])]
+        event, effects, hidden_count = self.foreground
+        hidden_count += len(changes) - len(shown_changes)
+        return StepResults(shown_changes, shown_saves, own_effects(event, effects), hidden_count)
 
     def title(self, limit: int | None = None) -> str:
         """Describe the event in one line.
@@ -167,7 +178,8 @@ class Step:
         title = wording.sentence(self.foreground.input)
         if self.crash:
             title += CRASHES_IN_HANDLER
-        lost = dict.fromkeys(f"{type(e.data).__name__} to {e.node}" for e in self.effects if e.kind == "drop")
+        drops = (effect for effect in self.effects if effect.kind == "drop")
+        lost = dict.fromkeys(f"{type(drop.data).__name__} to {drop.node}" for drop in drops)
         return f"{title} (lost: {', '.join(lost)})" if lost else title
 
     def describe_effect(self, event: Event, limit: int = 200) -> str:
@@ -205,8 +217,9 @@ class Numbering:
     """Numbers the steps of one run, in order."""
 
     def __init__(self) -> None:
-        self._handlers = self._between = 0
-        self._interrupted: NodeId | None = None
+        self._last_number = 0
+        self._lettered_count = 0  # the steps since the last one with an integer number
+        self._interrupted: NodeId | None = None  # the node that crashed inside the previous step
 
     def next(self, step: Step) -> int | str:
         """Return the number of `step`. Call this once for each step, in order."""
@@ -219,62 +232,84 @@ class Numbering:
     def count(self, is_numbered: bool) -> int | str:
         """Advance the numbering: after 120, return 121 if `is_numbered`, and otherwise "120a"."""
         if is_numbered:
-            self._handlers, self._between = self._handlers + 1, 0
-            return self._handlers
-        self._between += 1
-        letters, rest = "", self._between
-        while rest:
-            rest, letter = divmod(rest - 1, 26)
-            letters = chr(ord("a") + letter) + letters
-        return f"{self._handlers}{letters}"
+            self._last_number = self._last_number + 1
+            self._lettered_count = 0
+            return self._last_number
+        self._lettered_count += 1
+        return f"{self._last_number}{_letters(self._lettered_count)}"
+
+
+def _letters(count: int) -> str:
+    """Count with letters, as a spreadsheet's columns do.
+
+    >>> [_letters(count) for count in (1, 26, 27)]
+    ['a', 'z', 'aa']
+    """
+    letters = ""
+    while count:
+        count, index = divmod(count - 1, 26)
+        letters = chr(ord("a") + index) + letters
+    return letters
 
 
 def split(trace: Trace, details: Mapping[int, Any]) -> tuple[list[Step], list[int]]:
     """Split `trace` into steps without node states. Also return the step index of each trace event."""
     steps: list[Step] = []
-    owners = [0] * len(trace)
+    step_of_row = [0] * len(trace)
     numbering = Numbering()
     for index, grouped in enumerate(steps_in(trace)):
         step = Step(0, grouped.event, grouped.effects, details.get(grouped.row), grouped.row)
         step.number = numbering.next(step)
         steps.append(step)
         for row in grouped.rows:
-            owners[row] = index
+            step_of_row[row] = index
     _add_cuts(steps, trace.unlogged_heals)
-    return steps, owners
+    return steps, step_of_row
 
 
 def _add_cuts(steps: list[Step], unlogged_heals: Mapping[int, list[Event]]) -> None:
     """Set ``cuts`` on each network change, and on the first step after a direct call of ``network.heal``."""
-    heals = deque((row, event.data) for row in sorted(unlogged_heals) for event in unlogged_heals[row])
+    heal_rows = deque(sorted(unlogged_heals))
     cuts: frozenset[Ends] = frozenset()
     for step in steps:
-        while heals and heals[0][0] <= step.row:
-            rest = NetworkChange("", "cut", cuts).after(heals.popleft()[1])
-            cuts = step.cuts = frozenset() if rest is None else rest.links
+        while heal_rows and heal_rows[0] <= step.row:
+            for heal in unlogged_heals[heal_rows.popleft()]:
+                still_cut = NetworkChange("", "cut", cuts).after(heal.data)
+                cuts = frozenset() if still_cut is None else still_cut.links
+                step.cuts = cuts
         if step.event.kind == "net" and step.detail:
-            cuts = step.cuts = step.detail[0]
+            cuts, _clocks = step.detail
+            step.cuts = cuts
 
 
 def with_logged_states(steps: list[Step], known: Mapping[NodeId, NodeState]) -> list[Step]:
     """Return `steps` with the node states that can be derived from events: status, storage and timers."""
-    states, found = dict(known), []
+    states = dict(known)
+    new_steps = []
     for step in steps:
         before = states.get(step.node, NodeState())
-        status, storage, timers = before.status, before.storage, dict(before.timers)
-        for event in step.events:
-            status = _STATUS_AFTER.get(event.kind, status)
-            if event.kind == "save":
-                storage = {**storage, **event.data}
-            elif event.kind == "set_timer":
-                timers[event.data[0]] = None
-            elif event.kind in ("timer", "cancel_timer"):
-                timers.pop(event.data, None)
-            elif event.kind in ("crash", "start"):
-                timers = {}
-        states[step.node] = NodeState(status, None, storage, timers)
-        found.append(replace(step, before=before, after=states[step.node]))
-    return found
+        after = _logged_state_after(step, before)
+        states[step.node] = after
+        new_steps.append(replace(step, before=before, after=after))
+    return new_steps
+
+
+def _logged_state_after(step: Step, before: NodeState) -> NodeState:
+    status = before.status
+    storage = before.storage
+    timers = dict(before.timers)
+    for event in step.events:
+        status = _STATUS_AFTER.get(event.kind, status)
+        if event.kind == "save":
+            storage = {**storage, **event.data}
+        elif event.kind == "set_timer":
+            timer_name = event.data[0]
+            timers[timer_name] = None
+        elif event.kind in ("timer", "cancel_timer"):
+            timers.pop(event.data, None)
+        elif event.kind in ("crash", "start"):
+            timers = {}
+    return NodeState(status, attributes=None, storage=storage, timers=timers)
 
 
 _STATUS_AFTER = {"start": "up", "resume": "up", "pause": "paused", "crash": "down"}

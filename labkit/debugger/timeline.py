@@ -1,4 +1,8 @@
-"""All steps of one run or branch, indexed by node and by message."""
+"""All steps of one run or branch, indexed by node and by message.
+
+A *step* is one event with its effects. Its *number* is the label that the user sees, such as 120 or "120a",
+and its *row* is the index of its event in the trace. A *branch* is an alternative continuation of a run.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +11,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import InitVar, dataclass, field
 from functools import cached_property
 from itertools import chain
-from typing import Any
+from typing import NamedTuple
 
 from labkit.debugger.stepper import Setup
 from labkit.debugger.steps import DebuggerError, NodeState, Step
@@ -26,6 +30,20 @@ MessageKey = tuple[NodeId | None, int]
 """A message's sender and number. In a real cluster, each sender numbers its own messages."""
 
 
+class LocatedEvent(NamedTuple):
+    """An `event`, and the index of the step that contains it."""
+
+    position: int
+    event: Event
+
+
+class _CutsChange(NamedTuple):
+    """The `links` that are cut from the step at index `position` on."""
+
+    position: int
+    links: frozenset[Ends]
+
+
 @dataclass(eq=False)
 class Timeline:
     """A finished sequence of steps. Methods address a step by its index in ``steps``.
@@ -42,8 +60,8 @@ class Timeline:
     violation: Violation | None = None
     failed_at: int | None = None
     note: str = ""
-    sends: dict[MessageKey, tuple[int, Event]] = field(init=False, default_factory=dict)
-    arrivals: dict[MessageKey, tuple[tuple[int, Event], ...]] = field(init=False, default_factory=dict)
+    sends: dict[MessageKey, LocatedEvent] = field(init=False, default_factory=dict)
+    arrivals: dict[MessageKey, tuple[LocatedEvent, ...]] = field(init=False, default_factory=dict)
     """The deliveries and losses of each message."""
     prefix: InitVar[Timeline | None] = None
     """A timeline that is a prefix of this one. Its lookup tables are copied instead of being rebuilt."""
@@ -53,27 +71,42 @@ class Timeline:
     def __post_init__(self, prefix: Timeline | None) -> None:
         if not self.steps:
             raise DebuggerError("this run has no steps yet; advance it first, as in run.run(1_000)")
-        self._by_node: dict[NodeId, list[int]] = {id: [] for id in ("", *self.nodes)}
+
+        self._by_node: dict[NodeId, list[int]] = {node: [] for node in ("", *self.nodes)}  # "" is the network
         self._by_number: dict[str, int] = {"0": 0}  # a report calls the boot step 0
-        self._cuts: list[tuple[int, frozenset[Ends]]] = list(prefix._cuts) if prefix else []
-        first = len(prefix.steps) if prefix else 0
+        self._cuts: list[_CutsChange] = []
+        first_new = 0
         if prefix:
-            self._by_node = {id: list(indexes) for id, indexes in prefix._by_node.items()}
-            self._by_number = dict(prefix._by_number)
-            self.sends, self.arrivals = dict(prefix.sends), dict(prefix.arrivals)
-        self.background: Background | None = _background(prefix, self.steps[first:])
-        for index, step in enumerate(self.steps[first:], first):
+            self._copy_tables(prefix)
+            first_new = len(prefix.steps)
+
+        new_steps = self.steps[first_new:]
+        self.background: Background | None = _background(prefix, new_steps)
+        """If the run uses a replicated log that the lab supplies, this identifies the log's own events."""
+        for index, step in enumerate(new_steps, first_new):
             step.background = self.background
-            self._by_number[str(step.number)] = index
-            self._by_node.setdefault(step.node, []).append(index)
-            if step.cuts is not None:
-                self._cuts.append((index, step.cuts))
-            for event in step.events:
-                if event.kind == "send":
-                    self.sends[event.node, event.id] = index, event
-                elif event.kind in ("deliver", "drop"):
-                    key = event.peer, event.id
-                    self.arrivals[key] = (*self.arrivals.get(key, ()), (index, event))
+            self._add_to_tables(index, step)
+
+    def _copy_tables(self, prefix: Timeline) -> None:
+        self._by_node = {node: list(indexes) for node, indexes in prefix._by_node.items()}
+        self._by_number = dict(prefix._by_number)
+        self._cuts = list(prefix._cuts)
+        self.sends = dict(prefix.sends)
+        self.arrivals = dict(prefix.arrivals)
+
+    def _add_to_tables(self, index: int, step: Step) -> None:
+        self._by_number[str(step.number)] = index
+        self._by_node.setdefault(step.node, []).append(index)
+        if step.cuts is not None:
+            self._cuts.append(_CutsChange(index, step.cuts))
+
+        for event in step.events:
+            if event.kind == "send":
+                self.sends[event.node, event.id] = LocatedEvent(index, event)
+            elif event.kind in ("deliver", "drop"):
+                key = event.peer, event.id
+                earlier = self.arrivals.get(key, ())
+                self.arrivals[key] = (*earlier, LocatedEvent(index, event))
 
     @property
     def trace(self) -> Trace:
@@ -86,7 +119,7 @@ class Timeline:
         if self.setup:
             return self.setup.system.node_ids
         clients = {step.node for step in self.steps if step.event.kind == "invoke"}
-        return [id for id in self.nodes if id not in clients and self.of_node(id)]
+        return [node for node in self.nodes if node not in clients and self.of_node(node)]
 
     @cached_property
     def evidence(self) -> Evidence:
@@ -100,11 +133,12 @@ class Timeline:
 
     def index(self, number: int | str) -> int:
         """Return the index in ``steps`` of the step numbered `number`."""
-        found = self._by_number.get(str(number).strip().replace(",", ""))
-        if found is None:
-            first, last = self.steps[0].number, self.steps[-1].number
+        index = self._by_number.get(str(number).strip().replace(",", ""))
+        if index is None:
+            first = self.steps[0].number
+            last = self.steps[-1].number
             raise DebuggerError(f"there is no step {number!r}; this run has steps {first} to {last}")
-        return found
+        return index
 
     def index_of_event(self, row: int) -> int:
         """Return the index of the step that contains the event at index `row` of the original trace."""
@@ -112,8 +146,8 @@ class Timeline:
 
     def cuts(self, index: int) -> frozenset[Ends]:
         """Return the links that are down after step `index`. The set is empty if cuts were not recorded."""
-        count = bisect_right(self._cuts, index, key=lambda change: change[0])
-        return self._cuts[count - 1][1] if count else frozenset()
+        count = bisect_right(self._cuts, index, key=lambda change: change.position)
+        return self._cuts[count - 1].links if count else frozenset()
 
     def nodes_near(self, steps: Iterable[Step], limit: int) -> list[NodeId]:
         """Choose the nodes to display for `steps`.
@@ -121,10 +155,16 @@ class Timeline:
         If the run has at most `limit` nodes, choose them all. Otherwise, choose the nodes involved in
         `steps`. If the run has at most `limit` servers, every server is included.
         """
-        servers = self.setup.system.node_ids if self.setup else ()
-        wanted = {id for step in steps for event in step.events for id in (event.node, event.peer)}
-        wanted.update(servers if len(servers) <= limit else ())
-        return [id for id in self.nodes if id in wanted or len(self.nodes) <= limit]
+        if len(self.nodes) <= limit:
+            return list(self.nodes)
+
+        shown: set[NodeId | None] = set()
+        for step in steps:
+            for event in step.events:
+                shown.update((event.node, event.peer))
+        if self.setup and len(self.servers) <= limit:
+            shown.update(self.servers)
+        return [node for node in self.nodes if node in shown]
 
     def notes_on(self, step: Step) -> list[str]:
         """Say whether the entries that a step applies came late, or came twice."""
@@ -146,35 +186,40 @@ class Timeline:
 
     def state(self, node: NodeId, index: int) -> NodeState:
         """Return the state of `node` after the step at `index`."""
-        own = self.of_node(node)
-        count = bisect_right(own, index)
-        return self.steps[own[count - 1]].after if count else NodeState()
+        indexes = self.of_node(node)
+        count = bisect_right(indexes, index)
+        return self.steps[indexes[count - 1]].after if count else NodeState()
 
     def in_flight(self, index: int) -> list[Event]:
         """Return the ``send`` events of the messages that are in flight after the step at `index`."""
-        arrivals = self.arrivals
-        return [
-            event
-            for key, (sent, event) in self.sends.items()
-            if sent <= index and (key not in arrivals or arrivals[key][0][0] > index)
-        ]
+        in_flight = []
+        for key, send in self.sends.items():
+            if send.position > index:
+                continue
+            arrivals = self.arrivals.get(key)
+            if not arrivals or arrivals[0].position > index:
+                in_flight.append(send.event)
+        return in_flight
 
     def changes_of(self, node: NodeId, path: Path, *, storage: bool) -> list[int]:
         """Return the indexes of the steps that changed the value at `path` in attributes or storage."""
-        found, last, seen = [], MISSING, None
+        indexes = []
+        previous_value = MISSING
+        previous_fields = None
         for index in self.of_node(node):
             after = self.steps[index].after
             fields = after.storage if storage else after.attributes
-            if fields is None or fields is seen:
+            if fields is None or fields is previous_fields:
                 continue
-            seen, value = fields, lookup(fields, path)
-            if not is_unchanged(value, last):
-                found.append(index)
-            last = value
-        return found
+            previous_fields = fields
+            value = lookup(fields, path)
+            if not is_unchanged(value, previous_value):
+                indexes.append(index)
+            previous_value = value
+        return indexes
 
 
-def numbered_sends(steps: Iterable[Step]) -> dict[int, Any]:
+def numbered_sends(steps: Iterable[Step]) -> dict[int, Event]:
     """Return the ``send`` events of a simulated run, keyed by message number."""
     return {event.id: event for step in steps for event in step.sent}
 
