@@ -26,6 +26,7 @@ from labkit.notebook.display.outline import (
 from labkit.state.text import cut_message
 
 TONES = {"✓": "lk-pass", "✗": "lk-fail", "?": "lk-warning", "○": "lk-hint"}
+"""The CSS class for each sign of a result."""
 FIELD_CLASSES = {
     BROKEN_RULE: "lk-rule",
     PROBLEM: "lk-rule",
@@ -40,13 +41,15 @@ CLASSES = "lk lk-report mathjax_ignore tex2jax_ignore"
 
 def as_html(report: Outline, button: str = "") -> str:
     """Return the report. `button` is the HTML of the button that opens the debugger."""
-    style = stylesheet("base") + stylesheet("report") + (stylesheet("replicas") if report.example else "")
-    parts = _failed(report, button) if report.has_failed else _calm(report)
+    style = stylesheet("base") + stylesheet("report")
+    if report.example:
+        style += stylesheet("replicas")
+    parts = _with_failures(report, button) if report.has_failed else _without_failures(report)
     plain = "" if report.has_failed else " lk-plain"
     return f'<style>{style}</style><div class="{CLASSES}{plain}">{"".join(parts)}</div>'
 
 
-def _calm(report: Outline) -> Iterator[str]:
+def _without_failures(report: Outline) -> Iterator[str]:
     """Yield a report without failures: one line, which unfolds to list the passed checks."""
     line = f"{_mark(report.mark)} {escape(report.result)}"
     if report.passes:
@@ -58,7 +61,8 @@ def _calm(report: Outline) -> Iterator[str]:
     yield _printed(report)
 
 
-def _failed(report: Outline, button: str) -> Iterator[str]:
+def _with_failures(report: Outline, button: str) -> Iterator[str]:
+    """Yield a report that explains its first failure, and folds the other checks away."""
     yield from map(_warning, report.first_warnings)
     yield f'<div class="lk-result">{_mark(report.mark)} <b>{escape(report.result)}</b></div>'
     for label, text in report.explanation:
@@ -88,8 +92,12 @@ def _message(text: str, *, is_whole: bool = False) -> str:
     """Format a message. Its further lines are a traceback or a table, so they keep their alignment."""
     shown = text if is_whole else cut_message(text, WHAT_MAX)
     first, _, rest = shown.partition("\n")
-    html = escape(first) + (f'<pre class="lk-aligned" tabindex="0">{escape(rest)}</pre>' if rest else "")
-    return html if shown == text else html + folded("The whole message", f"<pre>{escape(text)}</pre>")
+    html = escape(first)
+    if rest:
+        html += f'<pre class="lk-aligned" tabindex="0">{escape(rest)}</pre>'
+    if shown != text:
+        html += folded("The whole message", f"<pre>{escape(text)}</pre>")
+    return html
 
 
 def _further_heading(report: Outline) -> str:
@@ -99,6 +107,7 @@ def _further_heading(report: Outline) -> str:
 
 
 def _further(verdict: Verdict) -> str:
+    """Format a failure that the report lists, but does not explain."""
     title = f"{_mark(MARKS[verdict.status])} <b>{escape(broken_rule(verdict))}</b>"
     replay = f"<code>{escape(command('replay', verdict))}</code>" if verdict.counterexample else ""
     return f"<li>{title}<div>{_message(verdict.what)}</div>{replay}</li>"
@@ -106,9 +115,8 @@ def _further(verdict: Verdict) -> str:
 
 def _passes(report: Outline) -> str:
     def item(verdict: Verdict) -> str:
-        return (
-            f"<li>{_mark('✓')} {escape(verdict.check.title)}{''.join(map(_note, evidence_of(verdict)))}</li>"
-        )
+        notes = "".join(map(_note, evidence_of(verdict)))
+        return f"<li>{_mark('✓')} {escape(verdict.check.title)}{notes}</li>"
 
     return _list(map(item, report.passes))
 

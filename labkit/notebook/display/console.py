@@ -9,6 +9,9 @@ import sys
 from collections.abc import Callable
 
 NEAREST = {"→": "->", "…": "...", **dict(zip("✓✗○●×·─┄│┊├┬└▶◀", "+xo*x.--||+++><", strict=True))}
+"""The ASCII text that looks most like each symbol."""
+BROKEN_PIPE_STATUS = 141
+"""The exit status that a shell reports for a process that SIGPIPE has killed."""
 
 
 def print_anything() -> None:
@@ -30,11 +33,16 @@ def until_pipe_closes(command: Callable[[], int]) -> int:
     except BrokenPipeError:
         for stream in (sys.stdout, sys.stderr):  # Python flushes them again at exit
             os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
-        return 141
+        return BROKEN_PIPE_STATUS
 
 
 def _nearest(error: UnicodeError) -> tuple[str | bytes, int]:
+    """The codec's error handler: return the replacement, and the position at which encoding continues."""
     if not isinstance(error, UnicodeEncodeError):
         raise error
     text = error.object[error.start : error.end]
-    return "".join(NEAREST.get(c) or c.encode("ascii", "backslashreplace").decode() for c in text), error.end
+    return "".join(map(_as_ascii, text)), error.end
+
+
+def _as_ascii(character: str) -> str:
+    return NEAREST.get(character) or character.encode("ascii", "backslashreplace").decode()

@@ -1,4 +1,8 @@
-"""Format the report of a timed run for a terminal, so that its first lines are enough to act on."""
+"""Format the report of a timed run for a terminal, so that its first lines are enough to act on.
+
+A timed run is too long to list, so its counterexample is an *excerpt*: a selection of its steps (handler
+calls). The *key steps* are the few most relevant ones. They come first, and the others follow further down.
+"""
 
 from __future__ import annotations
 
@@ -15,9 +19,9 @@ KEY_SIZES = (5, 2), (4, DETAILS_MAX), (4, 2), (4, 1), (3, DETAILS_MAX), (3, 2), 
 
 def first_steps(example: Counterexample, top: Sequence[str]) -> tuple[Numbered, list[str]]:
     """Return the key steps that fit below the `top` of a report, and their lines. Only excerpts have any."""
-    for count, details in KEY_SIZES:
+    for count, detail_lines in KEY_SIZES:
         steps = example.key_steps(count)
-        lines = [f"  {example.key_heading}", *listing(steps, details, None)] if steps else []
+        lines = [f"  {example.key_heading}", *listing(steps, detail_lines, None)] if steps else []
         if height(top) + len(lines) <= FIRST_LINES:
             break
     return steps, lines
@@ -25,9 +29,11 @@ def first_steps(example: Counterexample, top: Sequence[str]) -> tuple[Numbered, 
 
 def other_steps(example: Counterexample, key_steps: Numbered, room: int) -> list[str]:
     """List as many of the remaining steps as fit in `room` lines, with the most relevant ones preferred."""
-    for last in range(len(example.steps), 0, -1):
-        others = [numbered for numbered in example.numbered(last) if numbered not in key_steps]
-        for body in listing(others, DETAILS_MAX, None), listing(others, 1, None), index(others):
+    for count in range(len(example.steps), 0, -1):
+        others = [numbered for numbered in example.numbered(count) if numbered not in key_steps]
+        detailed = listing(others, DETAILS_MAX, None)
+        compact = listing(others, 1, None)
+        for body in (detailed, compact, index(others)):
             lines = [_heading(example, len(key_steps), len(others)), *body]
             if len(lines) <= room:
                 return lines

@@ -1,4 +1,9 @@
-"""Format a report as text for a terminal."""
+"""Format a report as text for a terminal.
+
+From the top, a report has its result and explanation, the key steps (handler calls) of a long run, the
+commands and the replicas' state, the counterexample's steps, and notes on the other checks. A *whole* report
+shows every step. Any other is shortened to fit LINES_MAX.
+"""
 
 from __future__ import annotations
 
@@ -12,9 +17,11 @@ from labkit.notebook.display.excerpt_layout import first_steps, height, other_st
 from labkit.notebook.display.outline import MARKS, WHAT_MAX, Outline, evidence_of
 from labkit.state.text import cut_message
 
-TEXT_COLUMNS, LABEL_COLUMNS = 96, 16
+TEXT_COLUMNS = 96
+LABEL_COLUMNS = 16
 LINES_MAX = 60
 """A longer report omits the details of steps, and then whole steps."""
+STEPS_MIN = 3
 WHOLE_DETAILS_MAX = 100
 """The number of lines for the results of one step, in a report that shows every step."""
 
@@ -34,8 +41,8 @@ def as_text(report: Outline) -> str:
     if key_steps:
         room = LINES_MAX - height(above) - height(below)
         return "\n".join([*above, *other_steps(example, key_steps, room), *below])
-    for last, details in _sizes(example):
-        text = "\n".join([*above, example.steps_text(last, details), *below])
+    for step_count, detail_lines in _sizes(example):
+        text = "\n".join([*above, example.steps_text(step_count, detail_lines), *below])
         if text.count("\n") < LINES_MAX:
             break
     return text
@@ -44,9 +51,12 @@ def as_text(report: Outline) -> str:
 def _sizes(example: Counterexample) -> Iterator[tuple[int, int]]:
     """Yield (number of steps, lines for each step's results), from the longest listing to the shortest."""
     # Any step of an excerpt may be the cause, so show as many of them as fit.
-    yield from ((last, DETAILS_MAX) for last in range(len(example.ranking), SHOWN, -1))
-    yield from ((SHOWN, details) for details in range(DETAILS_MAX, 0, -1))
-    yield from ((last, 1) for last in range(SHOWN - 1, 2, -1))
+    for step_count in range(len(example.ranking), SHOWN, -1):
+        yield step_count, DETAILS_MAX
+    for detail_lines in range(DETAILS_MAX, 0, -1):
+        yield SHOWN, detail_lines
+    for step_count in reversed(range(STEPS_MIN, SHOWN)):
+        yield step_count, 1
 
 
 def _explanation(report: Outline) -> Iterator[str]:
@@ -54,8 +64,9 @@ def _explanation(report: Outline) -> Iterator[str]:
     yield f"{report.mark} {report.result}"
     for label, text in report.explanation:
         yield _wrapped(_head(label), text if report.whole else cut_message(text, WHAT_MAX))
-    for label, text in report.example.evidence if report.example else ():
-        yield _listed(label, text)
+    if report.example:
+        for label, text in report.example.evidence:
+            yield _listed(label, text)
 
 
 def _above_steps(report: Outline) -> Iterator[str]:
@@ -68,15 +79,24 @@ def _above_steps(report: Outline) -> Iterator[str]:
 def _below_steps(report: Outline) -> Iterator[str]:
     if report.example:
         yield from _summary(report.example, is_before_steps=False)
-    for verdict in report.passes if report.whole else ():
-        yield from (_wrapped("  ", line) for line in evidence_of(verdict))
+    if report.whole:
+        for verdict in report.passes:
+            yield from (_wrapped("  ", line) for line in evidence_of(verdict))
+    yield from _further_failures(report)
+    yield from (_wrapped("  ", note) for note in report.footnotes)
+    yield from (f"! {warning}" for warning in report.other_warnings)
+    yield from _handler_output(report)
+
+
+def _further_failures(report: Outline) -> Iterator[str]:
     for verdict in report.further:
         option = f"  (-k {verdict.check.name})" if verdict.check.name in report.collapsed else ""
         yield f"  {MARKS[verdict.status]} {broken_rule(verdict)}{option}"
         if verdict.status != "failed":
             yield _wrapped("    ", cut_message(verdict.what, WHAT_MAX))
-    yield from (_wrapped("  ", note) for note in report.footnotes)
-    yield from (f"! {warning}" for warning in report.other_warnings)
+
+
+def _handler_output(report: Outline) -> Iterator[str]:
     if printed := report.printed:
         yield printed.heading
         for step, lines in printed.steps:
@@ -86,7 +106,8 @@ def _below_steps(report: Outline) -> Iterator[str]:
 
 def _summary(example: Counterexample, *, is_before_steps: bool) -> Iterator[str]:
     for label, text in example.summary:
-        if (label in (MINIMIZED, FAULTS)) != is_before_steps:
+        belongs_before_steps = label in (MINIMIZED, FAULTS)
+        if belongs_before_steps != is_before_steps:
             continue
         yield _listed(label, text) if label in (FAULTS, FINAL_STATE) else _wrapped(_head(label), text)
 
@@ -103,7 +124,7 @@ def _replicas(example: Counterexample, *, brief: bool) -> Iterator[str]:
         return
     if essentials := example.replicas.essentials():
         yield from (f"  {line}" for line in essentials.text(brief=brief).splitlines())
-    yield from (_wrapped(f"    {one.when}: ", one.text) for one in example.replicas.origins)
+    yield from (_wrapped(f"    {origin.when}: ", origin.text) for origin in example.replicas.origins)
 
 
 def _head(label: str) -> str:
@@ -111,6 +132,8 @@ def _head(label: str) -> str:
 
 
 def _wrapped(head: str, text: str) -> str:
+    """Put `text` after `head`, with a hanging indent. Only its first line is wrapped."""
     first, *rest = text.splitlines() or [""]
-    lines = [*(textwrap.wrap(first, TEXT_COLUMNS - len(head), break_long_words=False) or [""]), *rest]
-    return "\n".join([head + lines[0], *(" " * len(head) + line for line in lines[1:])])
+    wrapped = textwrap.wrap(first, TEXT_COLUMNS - len(head), break_long_words=False) or [""]
+    line_break = "\n" + " " * len(head)
+    return head + line_break.join(wrapped + rest)

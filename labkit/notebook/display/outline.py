@@ -2,6 +2,9 @@
 
 A report gives its result, and then explains one failure: the broken rule, what happened, where to look, and
 how to debug it. Further failures usually have the same cause, so they are only listed.
+
+A *verdict* is the result of one check, and its ``what`` is the message. A *counterexample* lists the steps
+(handler calls) that lead to a failure. An exercise is *unwritten* while it raises NotImplementedError.
 """
 
 from __future__ import annotations
@@ -33,9 +36,15 @@ COVERAGE = {
     Outcome.GOALS_MISSED: MISSED,
 }
 """The outcomes that even a one-line pass shows, because they limit what it proves."""
-BROKEN_RULE, PROBLEM, NOT_TESTED = "broken rule", "problem", "no verdict on"
-"""The labels of a title: for a violation, for a check that was stopped, and for an inconclusive one."""
-WHAT_HAPPENED, LOOK_AT, REFERENCE = "what happened", "look at", "reference"
+
+# The labels of a report's fields. A check's title gets one of the first three.
+BROKEN_RULE = "broken rule"  # a violation
+PROBLEM = "problem"  # the check was stopped
+NOT_TESTED = "no verdict on"  # the check was inconclusive
+WHAT_HAPPENED = "what happened"
+LOOK_AT = "look at"
+REFERENCE = "reference"
+
 WHAT_MAX = 600
 """The length at which a failure message is cut. It can be very long if it compares two node states."""
 PRINTING_STEPS = 5
@@ -75,7 +84,7 @@ class Outline:
     @property
     def passed(self) -> bool:
         """Whether every check passed."""
-        return bool(self.verdicts) and not self.left and all(v.passed for v in self.verdicts)
+        return bool(self.verdicts) and not self.left and all(verdict.passed for verdict in self.verdicts)
 
     @property
     def has_failed(self) -> bool:
@@ -106,12 +115,16 @@ class Outline:
     @property
     def first(self) -> Verdict | None:
         """The failure that the report explains."""
-        return next((one for one in self.failures if one.check.name not in self.collapsed), None)
+        return next(self._uncollapsed_failures(), None)
+
+    def _uncollapsed_failures(self) -> Iterator[Verdict]:
+        return (verdict for verdict in self.failures if verdict.check.name not in self.collapsed)
 
     @property
     def further(self) -> list[Verdict]:
         """The failures that are only listed, except those that stopped at the first one's exception."""
-        return [one for one in self.failures if one is not self.first and not self._repeats_exception(one)]
+        others = (verdict for verdict in self.failures if verdict is not self.first)
+        return [verdict for verdict in others if not self._repeats_exception(verdict)]
 
     def _repeats_exception(self, verdict: Verdict) -> bool:
         exception = origin(self.first.what) if self.first else ""
@@ -177,21 +190,26 @@ class Outline:
         """The calls that open the first failure in the debugger, and replay it."""
         if self.first is None or self.example is None:
             return []
-        is_offered = {"debug": self.first.check.runtime == "simulation", "replay": not self.whole}
-        return [Field(name, command(name, self.first)) for name in is_offered if is_offered[name]]
+        functions = []
+        if self.first.check.runtime == "simulation":
+            functions.append("debug")
+        if not self.whole:
+            functions.append("replay")
+        return [Field(function, command(function, self.first)) for function in functions]
 
     @property
     def footnotes(self) -> Iterator[str]:
         """Yield a line for each group of checks that got no verdict of its own."""
         if stopped := sum(map(self._repeats_exception, self.failures)):
             yield f"{counted(stopped, 'more check')} stopped at the same exception"
-        blocked = Counter(verdict.what for verdict in self.verdicts if verdict.status in NOT_STARTED)
-        for reason, count in () if self.is_unwritten else blocked.items():
-            yield f"{counted(count, 'check')} did not finish: {reason}"
+        if not self.is_unwritten:
+            blocked = Counter(verdict.what for verdict in self.verdicts if verdict.status in NOT_STARTED)
+            for reason, count in blocked.items():
+                yield f"{counted(count, 'check')} did not finish: {reason}"
         if self.left:
-            yield f"{counted(self.left, 'more check')} {self._why_left()}"
+            yield f"{counted(self.left, 'more check')} {self._why_not_run()}"
 
-    def _why_left(self) -> str:
+    def _why_not_run(self) -> str:
         if self.never_returned:
             return "skipped, because your code does not return"
         return "skipped: fix this failure first" if self.mark == MARKS["failed"] else "to run"
@@ -199,14 +217,14 @@ class Outline:
     @property
     def first_warnings(self) -> list[str]:
         """The warnings that precede the result: a statement that was left out may explain every failure."""
-        return [one for one in self.warnings if isinstance(one, Omission) and self.has_failed]
+        return [warning for warning in self.warnings if isinstance(warning, Omission) and self.has_failed]
 
     @property
     def other_warnings(self) -> list[str]:
         """The remaining warnings. An unwritten exercise gets only those that may explain why it seems so."""
         if self.is_unwritten:
-            return [one for one in self.warnings if isinstance(one, Omission)]
-        return [one for one in self.warnings if one not in self.first_warnings]
+            return [warning for warning in self.warnings if isinstance(warning, Omission)]
+        return [warning for warning in self.warnings if warning not in self.first_warnings]
 
     @property
     def steps_have_output(self) -> bool:
@@ -216,15 +234,19 @@ class Outline:
     @property
     def printed(self) -> Printed | None:
         """The first lines that handlers printed, unless the report's steps already include output."""
-        expanded = [one for one in self.failures if one.check.name not in self.collapsed]
-        others = [one for one in self.verdicts if one.status in ("passed", *NOT_STARTED)]
-        verdict = next((one for one in (*expanded, *others) if one.printed), None)
+        verdict = self._first_with_output()
         if verdict is None or self.steps_have_output or self.is_unwritten:
             return None
         limit = SAMPLE_STEPS_MAX if self.whole else PRINTING_STEPS
-        some = f" (first {limit} steps that printed)" if len(verdict.printed) > limit else ""
-        heading = f'Output of your handlers during "{verdict.check.title}"{some}'
+        truncation_note = f" (first {limit} steps that printed)" if len(verdict.printed) > limit else ""
+        heading = f'Output of your handlers during "{verdict.check.title}"{truncation_note}'
         return Printed(heading, verdict.printed[:limit])
+
+    def _first_with_output(self) -> Verdict | None:
+        """Return a check in which a handler printed something, preferably a failed one."""
+        others = [verdict for verdict in self.verdicts if verdict.status in ("passed", *NOT_STARTED)]
+        candidates = [*self._uncollapsed_failures(), *others]
+        return next((verdict for verdict in candidates if verdict.printed), None)
 
 
 def _label_of_title(verdict: Verdict) -> str:
@@ -242,10 +264,15 @@ def command(function: str, verdict: Verdict) -> str:
 
 def evidence_of(verdict: Verdict) -> list[str]:
     """Return the lines that say what a passed check has tested, and what it does not show."""
-    limits = verdict.check.not_shown and f"This check does not show: {verdict.check.not_shown}"
-    return [line for line in (verdict.evidence, limits) if line]
+    lines = []
+    if verdict.evidence:
+        lines.append(verdict.evidence)
+    if verdict.check.not_shown:
+        lines.append(f"This check does not show: {verdict.check.not_shown}")
+    return lines
 
 
 def name_of(exercise: str) -> str:
     """Return a display name, such as "Exercise 9.1" or "Part 9.E"."""
-    return f"{'Exercise' if exercise[-1].isdigit() else 'Part'} {exercise}"
+    kind = "Exercise" if exercise[-1].isdigit() else "Part"
+    return f"{kind} {exercise}"

@@ -45,19 +45,29 @@ class GivenFinder:
             raise ModuleNotFoundError(_where_given_is(name), name=name)
 
 
+def _lab_number(cell: str, notebook: Path | None) -> str:
+    """Read the lab's two digits from the id of a course cell, such as "ex-09-1", or the notebook's name."""
+    if match := RELEASED_ID.fullmatch(cell):
+        _kind, lab, _name = match.groups()
+        return lab
+    return notebook.name[:2] if notebook else "no lab"
+
+
 def _where_given_is(name: str) -> str:
+    """Explain where the module `name`, which a lab supplies, is and how to make it importable."""
     shell = notebook_shell()
-    released, file = RELEASED_ID.fullmatch(cell_id(shell)), notebook_file(shell)
-    lab = released[2] if released else file.name[:2] if file else "no lab"
+    file = notebook_file(shell)
+    lab = _lab_number(cell_id(shell), file)
+
     missing = f"There is no {name}.py in {Path.cwd()}"
     try:
-        beside = lab_containing(lab, file) if file else None
+        enclosing_lab = lab_containing(lab, file) if file else None
         labs = course_root() / "labs"
     except CourseError as error:
         return f"{missing}, and {error}"
-    if beside is None and is_in_package(labs):
+    if enclosing_lab is None and is_in_package(labs):
         return f"{missing}. Move this notebook into its lab's folder, which labkit lab creates in a terminal."
     originals = (folder for folder in sorted(labs.glob(f"{lab}_*")) if (folder / f"{name}.py").exists())
-    folder = beside.folder if beside else next(originals, labs / "YOUR_LAB")
+    folder = enclosing_lab.folder if enclosing_lab else next(originals, labs / "YOUR_LAB")
     command = f"import os; os.chdir({str(folder)!r})"
     return f"{missing}; it is in {folder}. Run this in a new cell, then rerun this cell: {command}"

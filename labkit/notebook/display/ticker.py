@@ -18,7 +18,9 @@ from typing import Any
 from labkit.judging import minimize
 from labkit.notebook.display.shell import notebook_shell
 
-DELAY_S, INTERVAL_S = 2.0, 1.0
+DELAY_S = 2.0
+"""A check that ends sooner shows no progress."""
+INTERVAL_S = 1.0
 
 
 class Ticker:
@@ -29,43 +31,64 @@ class Ticker:
     """
 
     def __init__(self, subject: str = "") -> None:
-        self._subject, self._current, self._minimizing = subject, "", ""
-        self._is_live = self._owns_cell = self._needs_clearing = False
-        self._line: Any = None
+        self._subject = subject
+        self._current = ""
+        self._minimizing = ""
+        self._is_live = False  # whether the front end is interactive
+        self._owns_cell = False  # whether the check is its cell's sole statement
+        self._needs_clearing = False
+        self._line: Any = None  # IPython's handle on the progress line, while that is displayed
         self._started = time.monotonic()
-        self._lock, self._done, self._cleanup = threading.Lock(), threading.Event(), ExitStack()
+        self._lock = threading.Lock()
+        self._done = threading.Event()
+        self._cleanup = ExitStack()
 
     def __enter__(self) -> Ticker:
         kernel: Any = getattr(notebook_shell(), "kernel", None)
         request = kernel.get_parent("shell").get("content", {}) if hasattr(kernel, "get_parent") else {}
         self._is_live = bool(request.get("allow_stdin"))
         self._owns_cell = self._is_live and _is_one_check(request.get("code", ""))
-        if self._owns_cell:  # buffer the program's output until the cell has been cleared
-            held = io.StringIO()
-            self._cleanup.callback(lambda: held.getvalue() and sys.stdout.write(held.getvalue()))
-            self._cleanup.enter_context(redirect_stdout(held))
+        if self._owns_cell:
+            self._buffer_output()
         if self._is_live:
-            self._cleanup.callback(self._erase)
-            self._cleanup.callback(minimize.progress.reset, minimize.progress.set(self.minimizing))
-            thread = threading.Thread(target=copy_context().run, args=(self._tick,), daemon=True)
-            with suppress(RuntimeError):  # Pyodide has no threads
-                thread.start()
-                self._cleanup.callback(thread.join)
+            self._start_ticking()
         return self
 
     def __exit__(self, *_: object) -> None:
         self._done.set()
         self._cleanup.close()
 
+    def _buffer_output(self) -> None:
+        """Hold back the program's output until the cell has been cleared."""
+        buffer = io.StringIO()
+
+        def write_output() -> None:
+            if output := buffer.getvalue():
+                sys.stdout.write(output)
+
+        self._cleanup.callback(write_output)
+        self._cleanup.enter_context(redirect_stdout(buffer))
+
+    def _start_ticking(self) -> None:
+        self._cleanup.callback(self._erase)
+        token = minimize.progress.set(self.minimizing)
+        self._cleanup.callback(minimize.progress.reset, token)
+
+        thread = threading.Thread(target=copy_context().run, args=(self._tick,), daemon=True)
+        with suppress(RuntimeError):  # Pyodide has no threads
+            thread.start()
+            self._cleanup.callback(thread.join)
+
     def running(self, number: int, total: int, title: str) -> None:
         """Set the check that the progress line describes. `number` starts at 1."""
-        self._current, self._minimizing = f"check {number} of {total}: {title}", ""
+        self._current = f"check {number} of {total}: {title}"
+        self._minimizing = ""
 
     def minimizing(self, percent: int) -> None:
         """Report that the current check has failed, and how much of its minimization budget is used."""
         self._minimizing = f" (failed; minimizing the counterexample, {percent}%)"
 
-    def show(self, report: Any) -> None:
+    def show(self, report: object) -> None:
         """Replace the cell's output with `report`, which contains the results so far."""
         if self._owns_cell:
             from IPython.display import clear_output, display
@@ -73,7 +96,9 @@ class Ticker:
             with self._lock:
                 clear_output(wait=True)
                 display(report)
-                was_shown, self._line, self._needs_clearing = self._line is not None, None, True
+                was_shown = self._line is not None
+                self._line = None
+                self._needs_clearing = True
                 if was_shown:
                     self._draw()
 
@@ -87,7 +112,8 @@ class Ticker:
     def _draw(self) -> None:
         from IPython.display import display
 
-        text = f"Checking {self._subject} ({time.monotonic() - self._started:.0f} s) … {self._current}"
+        elapsed_s = time.monotonic() - self._started
+        text = f"Checking {self._subject} ({elapsed_s:.0f} s) … {self._current}"
         text += self._minimizing
         if self._line is None:
             self._line = display({"text/plain": text.rstrip()}, raw=True, display_id=True)
