@@ -32,7 +32,7 @@ have identifiers of the kinds "name" and "alias", which need not be unique.
 SERVICE_KINDS = ("canvas", "moodle", "brightspace")
 """The kinds of identifier that a service issues itself."""
 KIND_OF_SERVICE = {"gradescope": "student", "blackboard": "login"}
-"""The kind of identifier that each of the other services uses."""
+"""The kind of identifier that a service uses, if that kind is not named after the service."""
 PLACEHOLDER_NAME = re.compile(r"participant|[\d\W]*$")
 """Matches an anonymous name such as "participant 17", or a name without letters."""
 

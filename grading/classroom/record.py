@@ -158,7 +158,7 @@ class Record(PolicyFields):
     excused: NotRequired[bool]
     """Present if the record comes from `item_record`, and the student is excused from that item."""
     failed: NotRequired[bool]
-    """Present if the grader itself failed."""
+    """True if the grader itself failed."""
     has_unreadable_time: NotRequired[bool]
     scale: NotRequired[float]
     weights: NotRequired[StoredWeights]

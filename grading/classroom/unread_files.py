@@ -1,6 +1,7 @@
 """Find the submitted files that the ``grade`` command does not read, so that the instructor can be warned.
 
-``grade`` reads notebooks and zip files. Two overlapping lists describe the rest of a submission's folder:
+``grade`` reads notebooks, zip files and a project's Python files. Two overlapping lists describe the
+entries of a submission's folder other than notebooks and zip files:
 
 - `unread_files` may hold a notebook, as a tar file may. The ``collect`` command can unpack some of them.
 - `other_files` are in any other format, such as PDF. They explain why a submission has no answers.

@@ -213,7 +213,7 @@ def _record_and_fail(scenario: TimedScenario, example: Counterexample, outcome: 
     if violation is None or repeated.cause != outcome.cause or not watched.calls:
         raise failure_of(outcome.violation or Violation(example.rule, example.what), example)
     if current.replaying:
-        _keep_replayed(scenario, outcome)  # not `again`, whose program records every state
+        _keep_replayed(scenario, outcome)  # not `repeated`, whose program records every state
     with suppress(Exception):  # a value that cannot be formatted must not change the verdict
         example = with_report(scenario, example, repeated, violation, watched)
     raise failure_of(violation, example)

@@ -46,7 +46,7 @@ def with_report(
     watched: Watched,
     cycle: Sequence[int] = (),
 ) -> Counterexample:
-    """Return `found` with an excerpt of the recorded run, a summary, and a script that repeats the run.
+    """Return `example` with an excerpt of the recorded run, a summary, and a script that repeats the run.
 
     The recorded run of a storm ends with the steps of its `cycle`, so its script would not repeat the storm.
     """

@@ -8,7 +8,7 @@ omission.
 The recorded script repeats the run without the scenario's code. This is needed because students do not have
 the code of hidden checks.
 
-A script is a dict of JSON texts:
+A script is a dict. "calls" is a list of JSON texts, and each other value is one JSON text:
 
 - "link": the initial link settings.
 - "calls": each call of the scenario, as (time, events processed at that time, method, arguments, options).
