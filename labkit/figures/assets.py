@@ -11,7 +11,8 @@ from labkit.figures.theme import clean, on_dark
 
 _HERE = Path(__file__).parent
 DIAGRAM_SCRIPTS = ("core", "scene", "paint", "signs", "labels", "steps", "spacetime", "pointer")
-TOUR_SCRIPTS, TOUR_STYLES = ("core", "guide", "panel", "tour"), ("replicas", "guide")
+TOUR_SCRIPTS = ("core", "guide", "panel", "tour")
+TOUR_STYLES = ("replicas", "guide")
 NO_MATH = "mathjax_ignore tex2jax_ignore"
 """The classes that keep Jupyter from typesetting the text between two dollar signs as a formula."""
 
@@ -25,8 +26,8 @@ def module(scripts: tuple[str, ...]) -> str:
 @cache
 def stylesheet(name: str = "figures") -> str:
     """Return the named stylesheet. By default, return the stylesheet shared by all views."""
-    own = (_HERE / f"{name}.css").read_text(encoding="utf-8")
-    return stylesheet("base") + own if name == "figures" else own
+    css = (_HERE / f"{name}.css").read_text(encoding="utf-8")
+    return stylesheet("base") + css if name == "figures" else css
 
 
 def image(svg: str, alt: str) -> str:
@@ -42,6 +43,6 @@ def themed_image(svg: str, alt: str) -> str:
 
 def themed(svg: str) -> str:
     """Add the dark theme's colours to `svg`. An image uses them if its ``color-scheme`` is dark."""
-    used = sorted(set(re.findall(r' (fill|stroke)="(#[0-9A-F]{6})"', svg)))
-    rules = "".join(f'[{name}="{colour}"]{{{name}:{on_dark(colour)}}}' for name, colour in used)
+    used_colours = sorted(set(re.findall(r' (fill|stroke)="(#[0-9A-F]{6})"', svg)))
+    rules = "".join(f'[{name}="{colour}"]{{{name}:{on_dark(colour)}}}' for name, colour in used_colours)
     return f"{svg.removesuffix('</svg>')}<style>@media (prefers-color-scheme:dark){{{rules}}}</style></svg>"

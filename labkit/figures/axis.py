@@ -9,17 +9,18 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_right
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from itertools import accumulate, cycle, pairwise
-from operator import mul
 
 from labkit.figures.scene import Scene
 
 TO_SCALE_FROM = 120
 """A diagram with at least this many distinct times uses a linear axis."""
-TICK_GAP, CANDIDATES_MAX = 52, 500
-"""On an uneven axis, the least distance between ticks in pixels, and the most multiples of a step to try."""
+TICK_GAP = 52
+"""On an uneven axis, the least distance between ticks in pixels."""
+CANDIDATES_MAX = 500
+"""On an uneven axis, the most multiples of a step to try as ticks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,23 +41,30 @@ class Axis:
         first, last = scene.ends
         if scene.unit == "step":
             return cls("step", [(first - 0.6, 0.0), (last + 0.4, 1.0)], False)
-        times = sorted({last, *(moment.at for moment in scene.moments), *(a.sent for a in scene.arrows)})
+
+        event_times = [moment.at for moment in scene.moments]
+        send_times = [arrow.sent for arrow in scene.arrows]
+        times = sorted({last, *event_times, *send_times})
         if not 2 < len(times) < TO_SCALE_FROM:
             margin = max(last - first, 1.0) * 0.01
             return cls("ms", [(first - margin, 0.0), (last + margin, 1.0)], False)
-        return cls("ms", _bounded(times), True)
+        return cls("ms", _clamped_knots(times), True)
 
     def share(self, at: float) -> float:
         """Return the position of time `at` as a fraction of the width: 0 is left and 1 is right."""
-        index = min(max(bisect_right(self.knots, (at, 2.0)), 1), len(self.knots) - 1)
-        (t1, s1), (t2, s2) = self.knots[index - 1 : index + 1]
-        return s1 + (at - t1) / (t2 - t1) * (s2 - s1)
+        next_knot = bisect_right(self.knots, (at, math.inf))
+        next_knot = min(max(next_knot, 1), len(self.knots) - 1)  # extrapolate beyond either end
+        left_time, left_share = self.knots[next_knot - 1]
+        right_time, right_share = self.knots[next_knot]
+        return left_share + (at - left_time) / (right_time - left_time) * (right_share - left_share)
 
     def ticks(self, width: float) -> list[tuple[float, str]]:
         """Return (time, label) ticks that are far enough apart to read on an axis `width` pixels wide."""
+        times = [time for time, _ in self.knots]
         if not self.is_even:
-            return round_ticks(self.knots[0][0], self.knots[-1][0], whole=self.unit == "step")
-        return uneven_ticks(self.knots[1][0], self.knots[-2][0], lambda at: self.share(at) * width)
+            return round_ticks(times[0], times[-1], whole=self.unit == "step")
+        # The first and last knots are only margins.
+        return uneven_ticks(times[1], times[-2], lambda time: self.share(time) * width)
 
     @property
     def caption(self) -> str:
@@ -66,15 +74,15 @@ class Axis:
         return "time (ms), not to scale" if self.is_even else "time (ms)"
 
 
-def _bounded(times: list[float]) -> list[tuple[float, float]]:
+def _clamped_knots(times: list[float]) -> list[tuple[float, float]]:
     """Return knots for `times`, with each gap's width clamped to between 0.6 and 3 times the median."""
     gaps = [later - earlier for earlier, later in pairwise(times)]
-    typical = sorted(gaps)[len(gaps) // 2] or 1.0
-    widths = [min(max(gap, 0.6 * typical), 3.0 * typical) for gap in gaps]
+    median = sorted(gaps)[len(gaps) // 2] or 1.0
+    widths = [min(max(gap, 0.6 * median), 3.0 * median) for gap in gaps]
     margin = 0.02 * sum(widths)
-    places = list(accumulate(widths, initial=margin))
-    total = places[-1] + margin
-    inner = [(round(at, 3), round(where / total, 4)) for at, where in zip(times, places, strict=True)]
+    offsets = list(accumulate(widths, initial=margin))
+    total = offsets[-1] + margin
+    inner = [(round(time, 3), round(offset / total, 4)) for time, offset in zip(times, offsets, strict=True)]
     return [(times[0] - margin, 0.0), *inner, (times[-1] + margin, 1.0)]
 
 
@@ -83,10 +91,12 @@ def round_ticks(first: float, last: float, *, whole: bool = False) -> list[tuple
 
     If `whole` is true, ticks are placed only at integers.
     """
-    steps = accumulate(cycle((2, 2.5, 2)), mul, initial=1.0 if whole else 0.001)
-    step = next(step for step in steps if (last - first) / step <= (24 if whole else 11))
-    places = range(math.ceil(first / step), math.floor(last / step) + 1)
-    return [(step * place, number(step * place)) for place in places]
+    max_intervals = 24 if whole else 11
+    step = 1.0 if whole else 0.001
+    factors = cycle((2, 2.5, 2))  # the step grows as 1, 2, 5, 10, 20, 50, ...
+    while (last - first) / step > max_intervals:
+        step *= next(factors)
+    return [(value, number(value)) for value in _multiples(step, first, last)]
 
 
 def uneven_ticks(first: float, last: float, pixel: Callable[[float], float]) -> list[tuple[float, str]]:
@@ -98,18 +108,30 @@ def uneven_ticks(first: float, last: float, pixel: Callable[[float], float]) -> 
     >>> [label for _, label in uneven_ticks(0, 130, lambda at: 30 * min(at, 10) + at)]
     ['0', '5', '10', '100']
     """
-    chosen: dict[float, float] = {}
-    for step in (factor * 10.0**power for power in range(6, -2, -1) for factor in (5, 1)):
+    tick_pixels: dict[float, float] = {}  # by time
+    for step in _round_steps():
         if (last - first) / step > CANDIDATES_MAX:
             break
-        bounds = sorted([pixel(first), *chosen.values(), pixel(last)])
-        gaps = [(left, right) for left, right in pairwise(bounds) if right - left > 4 * TICK_GAP]
-        for place in range(math.ceil(first / step), math.floor(last / step) + 1):
-            x = pixel(step * place)
-            is_needed = any(left <= x <= right for left, right in gaps)
-            if is_needed and all(abs(x - other) > TICK_GAP for other in chosen.values()):
-                chosen[step * place] = x
-    return [(at, number(at)) for at in sorted(chosen)]
+        bounds = sorted([pixel(first), *tick_pixels.values(), pixel(last)])
+        wide_gaps = [(left, right) for left, right in pairwise(bounds) if right - left > 4 * TICK_GAP]
+        for time in _multiples(step, first, last):
+            x = pixel(time)
+            is_needed = any(left <= x <= right for left, right in wide_gaps)
+            if is_needed and all(abs(x - other) > TICK_GAP for other in tick_pixels.values()):
+                tick_pixels[time] = x
+    return [(time, number(time)) for time in sorted(tick_pixels)]
+
+
+def _round_steps() -> Iterator[float]:
+    """Yield 5,000,000, 1,000,000, 500,000 and so on, down to 0.1."""
+    for power in range(6, -2, -1):
+        yield 5 * 10.0**power
+        yield 10.0**power
+
+
+def _multiples(step: float, first: float, last: float) -> list[float]:
+    """Return the multiples of `step` from `first` to `last`, inclusive."""
+    return [step * count for count in range(math.ceil(first / step), math.floor(last / step) + 1)]
 
 
 def number(value: float) -> str:

@@ -13,14 +13,34 @@ from typing import Any
 
 from labkit.figures.display import nothing_yet
 from labkit.figures.history import faults_of
-from labkit.figures.theme import BAND, INK, NODE_COLOURS, stacked
+from labkit.figures.theme import BAND, CHARACTER_WIDTH, INK, NODE_COLOURS, stacked
 from labkit.figures.vega import HEIGHT, LINES, WIDTH, Record, chart_of, enable, finished, tooltip
 from labkit.nodes.formatting import cut
 from labkit.nodes.history import History, Operation
 from labkit.nodes.message import canonical, encode
 
+__all__ = [
+    "LINES",
+    "Sides",
+    "Views",
+    "availability",
+    "enable",
+    "finished",
+    "instead",
+    "latency",
+    "log_table",
+    "message_counts",
+    "pacelc",
+    "percentile",
+    "quorum_grid",
+    "staleness",
+    "sweep",
+]
+
 Sides = Mapping[str, str] | None
+"""The name of each client's side of a partition."""
 Views = Mapping[str, Mapping[str, Any]]
+"""The attributes of each node, as ``observe`` returns them."""
 
 
 # -- client-side measurements -----------------------------------------------------------------
@@ -34,7 +54,7 @@ def availability(
     Faults are shaded. `sides` maps each client to its side of a partition, and each side gets its own line.
     """
     rows = [
-        {"time_ms": start, "answered": _answered(group, within_ms), "side": side}
+        {"time_ms": start, "answered": _success_rate(group, within_ms), "side": side}
         for (start, side), group in _binned(source, bin_ms, sides)
     ]
     return _over_time(rows, "answered", "availability", source, "Availability over time", top=1)
@@ -47,12 +67,17 @@ def latency(
 
     Faults are shaded. `sides` maps each client to its side of a partition, and each side gets its own lines.
     """
-    rows = [
-        {"time_ms": start, "latency_ms": percentile(waits, 100 * q), "side": _named(side, f"p{q * 100:g}")}
-        for (start, side), group in _binned(source, bin_ms, sides)
-        if (waits := [_latency_ms(op) for op in group if op.outcome == "ok"])
-        for q in quantiles
-    ]
+    rows = []
+    for (start, side), group in _binned(source, bin_ms, sides):
+        latencies = [_latency_ms(op) for op in group if op.outcome == "ok"]
+        if not latencies:
+            continue
+        for quantile in quantiles:
+            percent = 100 * quantile
+            latency_ms = percentile(latencies, percent)
+            rows.append(
+                {"time_ms": start, "latency_ms": latency_ms, "side": _line_name(side, f"p{percent:g}")}
+            )
     return _over_time(rows, "latency_ms", "latency (ms)", source, "Latency over time")
 
 
@@ -68,33 +93,55 @@ def staleness(records: Any, source: Any = None, *, title: str = "Staleness over 
 def _over_time(
     rows: Sequence[Record], y: str, label: str, source: Any, title: str, top: float | None = None
 ) -> Any:
+    """Plot the field `y` with a line per side, over the faults of `source`.
+
+    With `top`, the y axis ends at that value, and the lines are drawn as steps.
+    """
     alt = enable()
-    if notice := nothing_yet(source) or ("" if rows else "Nothing to draw: no operation succeeded."):
-        return instead(title, notice)  # an empty legend would hang the browser
+    if notice := nothing_yet(source):
+        return instead(title, notice)
+    if not rows:  # an empty legend would hang the browser
+        return instead(title, "Nothing to draw: no operation succeeded.")
+
     scale = alt.Scale(domain=[0, top]) if top else alt.Scale(zero=True)
     marks = chart_of(rows).mark_line(point=True, interpolate="step-after" if top else "linear")
-    look = {"title": None, "legend": LINES}
-    side = {"color": alt.Color("side:N", **look), "strokeDash": alt.StrokeDash("side:N", **look)}
-    x = alt.X("time_ms:Q", title="time (ms)", scale=alt.Scale(zero=False))
-    what = alt.Y(f"{y}:Q", title=label, scale=scale)
-    lines = marks.encode(x=x, y=what, tooltip=tooltip(rows), **side)
-    shades, up = _shades(source, max(row["time_ms"] for row in rows))
-    return finished(alt.layer(*shades, lines), rows, title).properties(title=alt.Title(title, offset=16 + up))
+    lines = marks.encode(
+        x=alt.X("time_ms:Q", title="time (ms)", scale=alt.Scale(zero=False)),
+        y=alt.Y(f"{y}:Q", title=label, scale=scale),
+        tooltip=tooltip(rows),
+        color=alt.Color("side:N", title=None, legend=LINES),
+        strokeDash=alt.StrokeDash("side:N", title=None, legend=LINES),
+    )
+
+    fault_layers, labels_height = _fault_layers(source, max(row["time_ms"] for row in rows))
+    chart = finished(alt.layer(*fault_layers, lines), rows, title)
+    return chart.properties(title=alt.Title(title, offset=16 + labels_height))
 
 
-def _shades(source: Any, last_ms: float) -> tuple[list[Any], int]:
+def _fault_layers(source: Any, last_ms: float) -> tuple[list[Any], int]:
     """Return the layers that shade and label the faults, and the extra height that the labels need."""
-    alt, faults = enable(), faults_of(source) if source is not None else []
+    alt = enable()
+    faults = faults_of(source) if source is not None else []
     if not faults:
         return [], 0
-    spans = [(f.start_us / 1000, (f.end_us or last_ms * 1000) / 1000, f.text) for f in faults]
-    width = max(last_ms, *(end for _, end, _ in spans)) / WIDTH
-    rows = [-12 * row for row in stacked([(start / width, text) for start, _, text in spans])]
-    names = "from", "to", "fault", "up"
-    base = chart_of(dict(zip(names, (*span, up), strict=True)) for span, up in zip(spans, rows, strict=True))
-    words = base.mark_text(align="left", baseline="bottom", fontSize=11, color=INK, dy=alt.expr("datum.up"))
+
+    spans: list[dict[str, Any]] = []
+    for fault in faults:
+        end_us = fault.end_us or last_ms * 1000
+        spans.append({"from": fault.start_us / 1000, "to": end_us / 1000, "fault": fault.text})
+
+    # Labels that would overlap move up. "up" is a vertical offset in pixels, so it is zero or negative.
+    ms_per_pixel = max(last_ms, *(span["to"] for span in spans)) / WIDTH
+    label_rows = stacked((span["from"] / ms_per_pixel, span["fault"]) for span in spans)
+    line_height = 12
+    for span, row in zip(spans, label_rows, strict=True):
+        span["up"] = -line_height * row
+
+    base = chart_of(spans)
     bands = base.mark_rect(color=BAND, opacity=0.8).encode(x="from:Q", x2="to:Q")
-    return [bands, words.encode(x="from:Q", y=alt.value(-2), text="fault:N")], -min(rows)
+    labels = base.mark_text(align="left", baseline="bottom", fontSize=11, color=INK, dy=alt.expr("datum.up"))
+    labels = labels.encode(x="from:Q", y=alt.value(-2), text="fault:N")
+    return [bands, labels], line_height * max(label_rows)
 
 
 def instead(title: str, said: str, rows: Iterable[Record] = ({},)) -> Any:
@@ -104,10 +151,10 @@ def instead(title: str, said: str, rows: Iterable[Record] = ({},)) -> Any:
     message.
     """
     alt = enable()
-    words = chart_of(rows).mark_text(align="left", fontSize=12, color=INK)
-    words = words.encode(x=alt.value(0), y=alt.value(8), text=alt.value(said), order="count()")
+    message = chart_of(rows).mark_text(align="left", fontSize=12, color=INK)
+    message = message.encode(x=alt.value(0), y=alt.value(8), text=alt.value(said), order="count()")
     frameless = {"strokeOpacity": 0}
-    return words.properties(title=title, description=f"{title}\n{said}", height=20, view=frameless)
+    return message.properties(title=title, description=f"{title}\n{said}", height=20, view=frameless)
 
 
 # -- trade-offs -------------------------------------------------------------------------------
@@ -117,16 +164,20 @@ def quorum_grid(records: Any, value: str, *, title: str) -> Any:
     """Plot a heat map of `value` by ``r`` and ``w``, outlining cells with R + W > N (``n``, default 3)."""
     alt = enable()
     rows = [{**row, "overlap": row["r"] + row["w"] > row.get("n", 3)} for row in _rows(records)]
-    if not any(row[value] for row in rows):
+    if _is_all_zero(rows, value):
         return instead(title, f"Nothing to draw yet: {value} is 0 everywhere.", rows)
+
     x = alt.X("w:O", title="W (write quorum size)", axis=alt.Axis(labelAngle=0))
     y = alt.Y("r:O", title="R (read quorum size)", sort="descending")
     base = chart_of(rows).encode(x=x, y=y, tooltip=tooltip(rows))
+
     colour = alt.Color(f"{value}:Q", scale=alt.Scale(scheme="blues"))
     middle = (max(row[value] for row in rows) + min(row[value] for row in rows)) / 2
-    ink = alt.condition(f"datum['{value}'] > {middle}", alt.value("white"), alt.value(INK))
+    text_colour = alt.condition(f"datum['{value}'] > {middle}", alt.value("white"), alt.value(INK))
     cells = base.mark_rect(strokeWidth=3).encode(color=colour, stroke=_framed("overlap"))
-    numbers = base.mark_text(fontSize=13).encode(text=alt.Text(f"{value}:Q", format=".3~g"), color=ink)
+    numbers = base.mark_text(fontSize=13).encode(
+        text=alt.Text(f"{value}:Q", format=".3~g"), color=text_colour
+    )
     return finished(alt.layer(cells, numbers), rows, f"{title} (outlined: R + W > N)", width=260, height=220)
 
 
@@ -136,24 +187,45 @@ def pacelc(records: Any, *, theory: Any = (), title: str = "Latency and availabi
     Each record in `theory` adds a vertical reference line at ``latency_ms``, labelled with its ``line``.
     """
     alt = enable()
-    rows, lines = _rows(records), _rows(theory)
+    rows = _rows(records)
+    lines = _rows(theory)
     x = alt.X("latency_ms:Q", title="median latency without faults (ms)")
     y = alt.Y("availability:Q", title="availability during a partition", scale=alt.Scale(domain=[0, 1]))
     base = chart_of(rows).encode(x=x, y=y)
     points = base.mark_point(size=140, filled=True)
     points = points.encode(color="consistency:N", shape="consistency:N", tooltip=tooltip(rows))
+
+    for rank, row in enumerate(sorted(rows, key=lambda row: row["latency_ms"])):
+        row["below"] = _label_offset(row["availability"], rank)
     middle = max((row["latency_ms"] for row in [*rows, *lines]), default=0) / 2
-    for place, row in enumerate(sorted(rows, key=lambda row: row["latency_ms"])):
-        share, odd = row["availability"], place % 2  # stagger the labels, and keep them off the axis
-        row["below"] = 14 * (1 + odd if share > 0.9 else -1 - odd if share < 0.1 else 1 - 2 * odd)
     align = alt.expr(f"datum.latency_ms > {middle} ? 'right' : 'left'")
-    look, names = {"align": align, "dy": alt.expr("datum.below"), "fontSize": 12}, base.encode(text="store:N")
-    room = names.mark_text(**look, stroke="white", strokeWidth=5)  # a white halo hides lines behind labels
-    rule = chart_of(lines).mark_rule(strokeDash=[4, 4], color=INK).encode(x="latency_ms:Q")
+    style = {"align": align, "dy": alt.expr("datum.below"), "fontSize": 12}
+    names = base.encode(text="store:N")
+    halos = names.mark_text(**style, stroke="white", strokeWidth=5)  # these hide the lines behind labels
+    labels = names.mark_text(**style, color=INK)
+
+    return finished(alt.layer(*_reference_lines(lines), points, halos, labels), rows, title)
+
+
+def _label_offset(availability: float, rank: int) -> int:
+    """Return how many pixels below its point a label goes. Neighbours alternate, and stay in the chart."""
+    if availability > 0.9:
+        offsets = (14, 28)
+    elif availability < 0.1:
+        offsets = (-14, -28)
+    else:
+        offsets = (14, -14)
+    return offsets[rank % 2]
+
+
+def _reference_lines(lines: Sequence[Record]) -> list[Any]:
+    """Return the layers that draw and label a vertical line for each record."""
+    if not lines:
+        return []
+    alt = enable()
+    rules = chart_of(lines).mark_rule(strokeDash=[4, 4], color=INK).encode(x="latency_ms:Q")
     labels = chart_of(lines).mark_text(angle=270, align="left", baseline="bottom", dx=4, dy=-2, color=INK)
-    labels = labels.encode(x="latency_ms:Q", y=alt.value(HEIGHT), text="line:N")
-    marks = [*([rule, labels] if lines else []), points, room, names.mark_text(**look, color=INK)]
-    return finished(alt.layer(*marks), rows, title)
+    return [rules, labels.encode(x="latency_ms:Q", y=alt.value(HEIGHT), text="line:N")]
 
 
 def sweep(records: Any, x: str, y: str, *, by: str = "", theory: Any = (), title: str) -> Any:
@@ -164,18 +236,36 @@ def sweep(records: Any, x: str, y: str, *, by: str = "", theory: Any = (), title
     alt = enable()
     rows = [{**row, "series": str(row[by]) if by else y} for row in _rows(records)]
     rows.sort(key=lambda row: row["series"])  # draw the solid line first, under the dashed ones
-    if flat := [name for name in (x, y) if not any(row[name] for row in rows)]:
-        return instead(title, f"Nothing to draw yet: {flat[0]} is 0 everywhere.")
-    scale = alt.Scale(domain=sorted({row["series"] for row in rows}))
-    look = {"title": by or None, "legend": LINES if by else None, "scale": scale}
-    series = {"color": alt.Color("series:N", **look), "strokeDash": alt.StrokeDash("series:N", **look)}
-    whole = all(row[x] % 1 == 0 for row in rows)
-    across = alt.X(f"{x}:Q", axis=alt.Axis(tickMinStep=1.0001 * whole))  # a step of 1 still gives half ticks
-    base = chart_of(rows).encode(x=across, **series)
+    if zero_fields := [field for field in (x, y) if _is_all_zero(rows, field)]:
+        return instead(title, f"Nothing to draw yet: {zero_fields[0]} is 0 everywhere.")
+
+    has_integer_x = all(row[x] % 1 == 0 for row in rows)
+    min_tick_step = 1.0001 if has_integer_x else 0.0  # a step of 1 still gives half ticks
+    x_axis = alt.X(f"{x}:Q", axis=alt.Axis(tickMinStep=min_tick_step))
+    base = chart_of(rows).encode(x=x_axis, **_series_encodings(rows, by))
+
     band = base.mark_area(opacity=0.2).encode(y=f"min({y}):Q", y2=f"max({y}):Q")
     line = base.mark_line(point=True).encode(y=alt.Y(f"median({y}):Q", title=y))
-    expected = chart_of(_rows(theory)).mark_line(strokeDash=[2, 3], color=INK).encode(x=across, y=f"{y}:Q")
-    return finished(alt.layer(band, line, *([expected] if theory else [])), rows, title)
+    expected = chart_of(_rows(theory)).mark_line(strokeDash=[2, 3], color=INK).encode(x=x_axis, y=f"{y}:Q")
+    layers = [band, line]
+    if theory:
+        layers.append(expected)
+    return finished(alt.layer(*layers), rows, title)
+
+
+def _is_all_zero(rows: Sequence[Record], field: str) -> bool:
+    return not any(row[field] for row in rows)
+
+
+def _series_encodings(rows: Sequence[Record], legend_title: str) -> dict[str, Any]:
+    """Give each series a colour and a dash pattern. Without a title, there is no legend."""
+    alt = enable()
+    options = {
+        "title": legend_title or None,
+        "legend": LINES if legend_title else None,
+        "scale": alt.Scale(domain=sorted({row["series"] for row in rows})),
+    }
+    return {"color": alt.Color("series:N", **options), "strokeDash": alt.StrokeDash("series:N", **options)}
 
 
 def message_counts(run: Any, *, title: str = "Messages and bytes per operation") -> Any:
@@ -183,17 +273,20 @@ def message_counts(run: Any, *, title: str = "Messages and bytes per operation")
     alt = enable()
     if notice := nothing_yet(run):
         return instead(title, notice)
-    operations = max(1, len(_operations(run)))
-    sizes: dict[str, list[int]] = {}
+
+    operation_count = max(1, len(_operations(run)))
+    sizes: dict[str, list[int]] = {}  # by message type
     for event in run.trace.of_kind("send"):
-        sizes.setdefault(type(event.data).__name__, []).append(len(canonical(encode(event.data))))
-    rows = [
-        {"type": name, "measure": measure, "each": total / operations}
-        for name, counts in sizes.items()
-        for measure, total in (("messages", len(counts)), ("bytes", sum(counts)))
-    ]
-    each, kind = alt.X("each:Q", title="per operation"), alt.Y("type:N", title=None)
-    bars = chart_of(rows).mark_bar(color=NODE_COLOURS[1]).encode(x=each, y=kind, tooltip=tooltip(rows))
+        size = len(canonical(encode(event.data)))
+        sizes.setdefault(type(event.data).__name__, []).append(size)
+    rows = []
+    for name, message_sizes in sizes.items():
+        rows.append({"type": name, "measure": "messages", "each": len(message_sizes) / operation_count})
+        rows.append({"type": name, "measure": "bytes", "each": sum(message_sizes) / operation_count})
+
+    x = alt.X("each:Q", title="per operation")
+    y = alt.Y("type:N", title=None)
+    bars = chart_of(rows).mark_bar(color=NODE_COLOURS[1]).encode(x=x, y=y, tooltip=tooltip(rows))
     bars = bars.properties(width=WIDTH / 2 - 60, height=24 * max(1, len(sizes)))
     split = bars.facet(alt.Column("measure:N", title=None)).resolve_scale(x="independent")
     return finished(split, rows, title)
@@ -211,32 +304,37 @@ def log_table(
     longest = max((len(view.get("log") or ()) for view in views.values()), default=0)
     if not longest:
         return instead(title, "Nothing to draw yet: all logs are empty.")
-    index, term = names
-    cell = min(70, max(6, 620 // longest))  # shrink the cells to fit the page
-    room = round(cell / 6.5) if cell > 24 else 0
-    rows = [
-        {
-            "node": node,
-            index: place,
-            "entry": cut(_command_text(entry), room) if room else "",
-            term: str(getattr(entry, "term", "")),
-            "committed": place - first < (view.get("commit_index") or 0),
-        }
-        for node, view in views.items()
-        for place, entry in enumerate(view.get("log") or (), first)
-    ]
-    x = alt.X(f"{index}:O", axis=alt.Axis(labelAngle=0, labelOverlap=True))
+
+    index_field, term_field = names
+    cell_width = min(70, max(6, 620 // longest))  # shrink the cells to fit the page
+    rows = []
+    for node, view in views.items():
+        for offset, entry in enumerate(view.get("log") or ()):
+            row = {
+                "node": node,
+                index_field: first + offset,
+                "entry": _command_text(entry, cell_width),
+                term_field: str(getattr(entry, "term", "")),
+                "committed": offset < (view.get("commit_index") or 0),
+            }
+            rows.append(row)
+
+    x = alt.X(f"{index_field}:O", axis=alt.Axis(labelAngle=0, labelOverlap=True))
     base = chart_of(rows).encode(x=x, y=alt.Y("node:N", title=None), tooltip=tooltip(rows))
-    cells = base.mark_rect(strokeWidth=min(2, cell / 10), opacity=0.55)
-    cells = cells.encode(color=_by_term(term, {str(row[term]) for row in rows}), stroke=_framed("committed"))
+    cells = base.mark_rect(strokeWidth=min(2, cell_width / 10), opacity=0.55)
+    terms = {str(row[term_field]) for row in rows}
+    cells = cells.encode(color=_by_term(term_field, terms), stroke=_framed("committed"))
     chart = alt.layer(cells, base.mark_text(fontSize=11, color=INK).encode(text="entry:N"))
-    return finished(chart, rows, title, width=alt.Step(cell), height=34 * max(1, len(views)))
+    return finished(chart, rows, title, width=alt.Step(cell_width), height=34 * max(1, len(views)))
 
 
-def _command_text(entry: Any) -> str:
-    """Format a log entry's command."""
+def _command_text(entry: Any, cell_width: int) -> str:
+    """Format a log entry's command to fit its cell. A very narrow cell stays empty."""
+    if cell_width <= 24:
+        return ""
     command = getattr(entry, "command", entry)
-    return " ".join(map(str, command)) if isinstance(command, tuple) else str(command)
+    text = " ".join(map(str, command)) if isinstance(command, tuple) else str(command)
+    return cut(text, round(cell_width / CHARACTER_WIDTH))
 
 
 def _by_term(name: str, terms: set[str]) -> Any:
@@ -262,12 +360,13 @@ def _operations(source: Any) -> Sequence[Operation]:
     return (source if isinstance(source, History) else source.history).operations
 
 
-def _binned(source: Any, bin_ms: float, sides: Sides) -> Iterable[Any]:
+def _binned(source: Any, bin_ms: float, sides: Sides) -> list[tuple[tuple[float, str], list[Operation]]]:
     """Group operations by (start of their time bin in ms, side), and return the groups sorted."""
     groups: dict[tuple[float, str], list[Operation]] = {}
     for op in _operations(source):
         start = (op.invoked_us or 0) / 1000 // bin_ms * bin_ms
-        groups.setdefault((start, sides.get(op.client, "") if sides else "all"), []).append(op)
+        side = sides.get(op.client, "") if sides else "all"
+        groups.setdefault((start, side), []).append(op)
     return sorted(groups.items())
 
 
@@ -275,7 +374,7 @@ def _latency_ms(op: Operation) -> float:
     return ((op.returned_us or 0) - (op.invoked_us or 0)) / 1000
 
 
-def _answered(group: Sequence[Operation], within_ms: float) -> float:
+def _success_rate(group: Sequence[Operation], within_ms: float) -> float:
     return statistics.fmean(op.outcome == "ok" and _latency_ms(op) <= within_ms for op in group)
 
 
@@ -293,5 +392,5 @@ def percentile(values: Iterable[float], percent: float) -> float:
     return ordered[max(rank, 1) - 1]
 
 
-def _named(side: str, quantile: str) -> str:
+def _line_name(side: str, quantile: str) -> str:
     return quantile if side == "all" else f"{side}, {quantile}"

@@ -1,4 +1,7 @@
-"""The cluster panel's client: the form that sends an operation, and the list of requests and replies."""
+"""The cluster panel's client: the form that sends an operation, and the list of requests and replies.
+
+A *call* is an (operation name, key, value) tuple, and the form has a text field for each of the three.
+"""
 
 from __future__ import annotations
 
@@ -13,13 +16,16 @@ from labkit.nodes.plain import plain
 from labkit.nodes.system import Call
 from labkit.state.text import readable
 
-LINES_MAX, OWN_MAX, TEXT_MAX = 4, 3, 80
-"""The list has LINES_MAX lines, of which up to OWN_MAX stay reserved for the user's latest requests."""
+LINES_MAX = 4
+"""The number of lines in the list."""
+OWN_MAX = 3
+"""Up to this many lines stay reserved for the user's latest requests."""
+TEXT_MAX = 80
 
 
 @dataclass(slots=True)
 class _Request:
-    """An operation that the user sent. It will have at least `position` among its client's operations."""
+    """An operation that the user sent. At least `position` operations of its client come before it."""
 
     client: str
     call: Call
@@ -34,8 +40,9 @@ class ClientForm:
 
     def __init__(self, workload: Mapping[str, Sequence[Call]], example: Call | None = None) -> None:
         self._workload = workload
-        first = example or next((calls[0] for calls in workload.values() if calls), ("", None, None))
-        self._examples = {client: calls[0] if calls else first for client, calls in workload.items()}
+        first_calls = {client: calls[0] for client, calls in workload.items() if calls}
+        fallback = example or next(iter(first_calls.values()), ("", None, None))
+        self._examples = {client: first_calls.get(client, fallback) for client in workload}
         self._requests: list[_Request] = []
 
     def prefilled(self) -> dict[str, list[str]]:
@@ -44,28 +51,38 @@ class ClientForm:
 
     def request(self, client: str, texts: Sequence[str], operations: Sequence[Operation]) -> Call:
         """Convert the form's three fields to a call, and remember it. `operations` is the history so far."""
-        key, value = map(_parsed, texts[1:], self._examples[client][1:])
-        call = texts[0].strip(), key, value
+        name, key_text, value_text = texts
+        _, example_key, example_value = self._examples[client]
+        call = (name.strip(), _parsed(key_text, example_key), _parsed(value_text, example_value))
+
         started = sum(operation.client == client for operation in operations)
-        self._requests.append(_Request(client, call, max(started, len(self._workload[client]))))
+        planned = len(self._workload[client])
+        self._requests.append(_Request(client, call, position=max(started, planned)))
         return call
 
     def lines(self, operations: Sequence[Operation]) -> list[str]:
         """Describe the latest operations of the history. The user's own come last, and stay under load."""
-        own, claimed = [], set[int]()
+        user_lines = []
+        claimed: set[int] = set()
         for request in self._requests:
-            found = _operation_of(request, operations, claimed)
-            claimed.update([found.id] if found else [])
-            own.append(_line(found) if found else f"{_call_text(request.client, request.call)} is queued")
-        own = own[-OWN_MAX:]
-        others = [operation for operation in operations[-LINES_MAX:] if operation.id not in claimed]
-        return [*map(_line, others), *own][-LINES_MAX:]
+            if operation := _operation_of(request, operations, claimed):
+                claimed.add(operation.id)
+                user_lines.append(_line(operation))
+            else:
+                user_lines.append(f"{_call_text(request.client, request.call)} is queued")
+
+        lines = [_line(operation) for operation in operations[-LINES_MAX:] if operation.id not in claimed]
+        lines += user_lines[-OWN_MAX:]
+        return lines[-LINES_MAX:]
 
 
 def _operation_of(request: _Request, operations: Sequence[Operation], claimed: set[int]) -> Operation | None:
-    candidates = [one for one in operations if one.client == request.client][request.position :]
-    matches = (one for one in candidates if (one.f, one.key, one.value) == request.call)
-    return next((one for one in matches if one.id not in claimed), None)
+    """Find the operation that a request started. `claimed` has the ids that earlier requests matched."""
+    client_operations = [operation for operation in operations if operation.client == request.client]
+    for operation in client_operations[request.position :]:
+        if (operation.f, operation.key, operation.value) == request.call and operation.id not in claimed:
+            return operation
+    return None
 
 
 def _as_text(part: Any) -> str:
@@ -85,8 +102,9 @@ def _parsed(text: str, example: Any) -> Any:
 
 
 def _call_text(client: str, call: Call) -> str:
-    f, *arguments = call
-    return f"{client}: {f}({', '.join(readable(one, TEXT_MAX) for one in arguments if one is not None)})"
+    name, *arguments = call
+    texts = [readable(argument, TEXT_MAX) for argument in arguments if argument is not None]
+    return f"{client}: {name}({', '.join(texts)})"
 
 
 def _line(operation: Operation) -> str:
@@ -95,4 +113,6 @@ def _line(operation: Operation) -> str:
         return f"{call} succeeded"  # a write has no result, whereas a read may return None
     if operation.outcome == "ok":
         return f"{call} → {readable(operation.result, TEXT_MAX)}"
-    return f"{call} {'failed' if operation.outcome == 'fail' else 'has no reply'}"
+    if operation.outcome == "fail":
+        return f"{call} failed"
+    return f"{call} has no reply"

@@ -15,6 +15,8 @@ from typing import Any, ClassVar
 
 from labkit.figures.assets import NO_MATH, image, module, stylesheet
 
+__all__ = ["PAGE", "Figure", "embedded", "image", "module", "nothing_yet", "script_text", "stylesheet"]
+
 PAGE = '<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>labkit</title>\n<body>\n{}\n'
 
 
@@ -87,11 +89,11 @@ def nothing_yet(source: Any) -> str:
     """Return a placeholder message if an unwritten exercise stopped the run, otherwise ""."""
     if exercise := getattr(source, "unwritten", ""):  # `source` is the history of a stopped run
         return f"Nothing to draw yet: exercise {exercise} is not written."
-    broken: Any = getattr(source, "violation", None)
-    if not getattr(broken, "is_unwritten", False):
+    violation: Any = getattr(source, "violation", None)
+    if not getattr(violation, "is_unwritten", False):
         return ""
-    exercise = broken.exercise
-    return f"Nothing to draw yet: {f'exercise {exercise}' if exercise else 'an exercise'} is not written."
+    subject = f"exercise {violation.exercise}" if violation.exercise else "an exercise"
+    return f"Nothing to draw yet: {subject} is not written."
 
 
 def embedded(
@@ -100,10 +102,10 @@ def embedded(
     """Return deterministic HTML that shows `still`, or the interactive view of `data` if scripts run."""
     name = hashlib.sha256(script_text(data).encode()).hexdigest()[:12]
     css = stylesheet() + "".join(map(stylesheet, styles))
-    given = f"{script_text(name)}, {script_text(data)}, {script_text(css)}"
+    arguments = f"{script_text(name)}, {script_text(data)}, {script_text(css)}"
     return (
         f'<div class="lk-figure {NO_MATH}" data-lk="{name}">{still}</div>\n'
-        f'<script type="module">\n{module(scripts)}\nmount({given}, render);\n</script>'
+        f'<script type="module">\n{module(scripts)}\nmount({arguments}, render);\n</script>'
     )
 
 

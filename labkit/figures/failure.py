@@ -3,6 +3,9 @@
 The picture is the table of inputs for a test of one node, the replicas' state if it holds the values that
 violate the rule, and otherwise the space-time diagram. In a timed run, the evidence on a stall and the key
 steps come before it. The markup needs no script; report.css styles it.
+
+A *counterexample* is the sequence of steps that made a check fail. To *fold* a view is to put it in a
+``<details>`` element, which opens on a click.
 """
 
 from __future__ import annotations
@@ -38,6 +41,7 @@ def folded(summary: str, html: str, *, is_open: bool = False) -> str:
 
 
 def _of_one_node(example: Counterexample, show_steps: bool) -> Iterator[str]:
+    """Yield the views of a test of one node: its inputs, then its state."""
     rows = _step_rows(example.numbered())
     shown = len(rows) if show_steps else INPUTS_SHOWN
     if omitted := max(0, example.events - len(rows)):
@@ -45,21 +49,25 @@ def _of_one_node(example: Counterexample, show_steps: bool) -> Iterator[str]:
     if earlier := rows[:-shown]:
         yield folded(counted(len(earlier), "earlier input"), _table(earlier))
     yield _table(rows[-shown:])
-    if essentials := example.replicas and example.replicas.essentials():
+    essentials = example.replicas.essentials() if example.replicas else None
+    if essentials:
         yield _state(essentials)
 
 
 def _of_run(example: Counterexample, last: int | None, show_steps: bool) -> Iterator[str]:
-    yield from (_fact(label, text) for label, text in example.evidence)
+    """Yield the views of a run of several nodes, from top to bottom."""
+    yield from (_labelled_text(label, text) for label, text in example.evidence)
     if key_steps := example.key_steps(KEY_STEPS_SHOWN):
         yield f'<div class="lk-caption">{escape(example.key_heading.capitalize())}</div>'
         yield _table(_step_rows(key_steps))
+
     picture, folded_picture = _pictures(example, last)
-    facts = {label: _fact(label, text) for label, text in example.summary if label != FINAL_STATE}
-    minimized = facts.pop(MINIMIZED, "")
+    facts = {label: _labelled_text(label, text) for label, text in example.summary if label != FINAL_STATE}
+    minimized = facts.pop(MINIMIZED, "")  # this one goes with the list of steps
     yield picture
     yield from facts.values()
     yield folded_picture
+
     steps = minimized + _table(_step_rows(example.numbered()))
     yield folded(example.heading().capitalize(), steps, is_open=show_steps)
 
@@ -69,9 +77,12 @@ def _pictures(example: Counterexample, last: int | None) -> tuple[str, str]:
     diagram = counterexample_picture(example, last=last or len(example.steps))
     if diagram:
         diagram = f'<div class="lk-scrolls" tabindex="0" role="group" aria-label="Diagram">{diagram}</div>'
+
     replicas = example.replicas
-    if replicas is None or (essentials := replicas.essentials()) is None:
+    essentials = None if replicas is None else replicas.essentials()
+    if replicas is None or essentials is None:
         return diagram, ""
+
     state = _state(essentials) + "".join(_origin(example, origin) for origin in replicas.origins)
     if not diagram:
         return state, ""
@@ -90,21 +101,24 @@ def _state(comparison: Comparison) -> str:
 
 def _origin(example: Counterexample, origin: Origin) -> str:
     """Say when a conflicting value was set. A click shows that step, if the counterexample has it."""
-    text, position = f"{origin.when.capitalize()}: {origin.text}", example.position_of(origin.step)
+    text = f"{origin.when.capitalize()}: {origin.text}"
+    position = example.position_of(origin.step)
     if not position:
         return f"<div>{escape(text)}</div>"
-    return folded(text, _table([_step_rows(example.numbered())[position - 1]]))
+    rows = _step_rows(example.numbered())
+    return folded(text, _table([rows[position - 1]]))
 
 
 def _other_state(example: Counterexample) -> str:
+    """Return the folded view of the state that the main tables leave out, or ""."""
     others = example.replicas.others() if example.replicas else None
-    final = "".join(_fact(label, text) for label, text in example.summary if label == FINAL_STATE)
+    final = "".join(_labelled_text(label, text) for label, text in example.summary if label == FINAL_STATE)
     if others is None:
-        return final and folded("Other state", final)
+        return folded("Other state", final) if final else ""
     return folded(f"Other state: {counted(len(others.field_names), 'field')}", tables_html(others) + final)
 
 
-def _fact(label: str, text: str) -> str:
+def _labelled_text(label: str, text: str) -> str:
     return f'<div class="lk-field lk-lines"><b>{label.capitalize()} </b><div>{escape(text)}</div></div>'
 
 
@@ -112,8 +126,8 @@ def _step_rows(steps: Numbered) -> list[str]:
     rows = []
     for (number, step), head in zip(steps, heads(steps), strict=True):
         effects = [*step.effect_texts, *(f"printed: {line}" for line in step.printed)]
-        given = _lines(head.split("\n"))
-        cells = f"<td>{given}</td><td>{_lines(effects)}{_changes(step)}</td>"
+        step_input = _lines(head.split("\n"))
+        cells = f"<td>{step_input}</td><td>{_lines(effects)}{_changes(step)}</td>"
         rows.append(f'<tr><th scope="row">{number}</th>{cells}</tr>')
     return rows
 
@@ -123,6 +137,7 @@ def _lines(lines: list[str]) -> str:
 
 
 def _changes(step: FormattedStep) -> str:
+    """Show as many of a step's state changes as fit in STATE_MAX characters, but at least one."""
     count = len(step.changes)
     while count > 1 and len(step.state_text(count)) > STATE_MAX:
         count -= 1

@@ -11,11 +11,19 @@ from labkit.figures.svg import HALO, arrow_head, circle, heading, line, path, pi
 from labkit.figures.theme import DASHES, FAINT, INK, NODE_COLOURS, PAPER, VIOLATION, clip
 from labkit.nodes.formatting import cut
 
-WIDTH, RADIUS, DISC = 600, 120, 17
+WIDTH = 600
+RADIUS = 120
+"""The vertical radius of the ellipse on which the nodes lie."""
+DISC = 17
+"""The radius of a node."""
+LINE_HEIGHT = 18
 NODES_MAX = 14
 """If a graph with a cycle has more nodes than this, only the cycle is drawn."""
 LOOKS = {"ww": (INK, DASHES[1]), "wr": (NODE_COLOURS[3], ""), "rw": (NODE_COLOURS[0], DASHES[2])}
-"""The colour and dash pattern of each dependency type. All other types share one style."""
+"""The colour and dash pattern of write-write, write-read and read-write dependencies."""
+OTHER_LOOK = (FAINT, "")
+
+Point = tuple[float, float]
 
 
 class Graph(Figure):
@@ -27,14 +35,14 @@ class Graph(Figure):
     def __init__(
         self, edges: Iterable[Sequence[Any]], ring: Iterable[Sequence[Any]] = (), title: str = ""
     ) -> None:
-        self.ring, self.title = list(ring), title
-        known = list(dict.fromkeys([*self.ring, *edges]))
-        if len({end for edge in known for end in edge[:2]}) > NODES_MAX and self.ring:
-            known = self.ring
-        self.edges = known
-        self.nodes = list(dict.fromkeys(end for edge in known for end in edge[:2]))
-        self.kinds = sorted({edge[2] for edge in known})
-        self.nothing = "" if known else "Nothing to draw: there are no dependencies."
+        self.ring = list(ring)
+        self.title = title
+        self.edges = list(dict.fromkeys([*self.ring, *edges]))
+        if self.ring and len(_nodes_of(self.edges)) > NODES_MAX:
+            self.edges = self.ring
+        self.nodes = _nodes_of(self.edges)
+        self.kinds = sorted({kind for _source, _target, kind, *_ in self.edges})
+        self.nothing = "" if self.edges else "Nothing to draw: there are no dependencies."
 
     def text(self) -> str:
         captions = [f"  {edge}" for edge in self.ring or self.edges]
@@ -44,50 +52,83 @@ class Graph(Figure):
         return f"Dependency graph of {len(self.nodes)} transactions, {len(self.ring)} of them in a cycle"
 
     def svg(self) -> str:
-        below = 2 * RADIUS + 2 * DISC + 60
-        captions = [
-            text_at(8, below + 18 * row, clip(str(edge), 92)) for row, edge in enumerate(self.ring, 2)
-        ]
-        parts = [heading(self.title, WIDTH), *self._legend(below)]
-        thick_last = sorted(self.edges, key=self.ring.__contains__)
-        parts += [self._arrow(edge, edge in self.ring) for edge in thick_last]
-        parts += [*map(self._node, self.nodes), *captions]
-        return picture(parts, WIDTH, below + 18 * len(captions) + 26, self.title or "Graph", self.text())
+        legend_y = 2 * RADIUS + 2 * DISC + 60
+        parts = [heading(self.title, WIDTH), *self._legend(legend_y)]
+
+        cycle_last = sorted(self.edges, key=lambda edge: edge in self.ring)  # so that it is drawn on top
+        parts += [self._arrow(edge, is_thick=edge in self.ring) for edge in cycle_last]
+        parts += [self._node(node) for node in self.nodes]
+        for row, edge in enumerate(self.ring, 2):
+            parts.append(text_at(8, legend_y + LINE_HEIGHT * row, clip(str(edge), 92)))
+
+        height = legend_y + LINE_HEIGHT * len(self.ring) + 26
+        return picture(parts, WIDTH, height, self.title or "Graph", self.text())
 
     def _place(self, node: Any) -> tuple[float, float]:
         """Return the position of `node`. Nodes are placed clockwise from the top, cycle members first."""
-        turn = 2 * math.pi * self.nodes.index(node) / len(self.nodes)
-        return WIDTH / 2 + 1.6 * RADIUS * math.sin(turn), 44 + DISC + RADIUS - RADIUS * math.cos(turn)
+        angle = 2 * math.pi * self.nodes.index(node) / len(self.nodes)
+        centre_y = 44 + DISC + RADIUS
+        return WIDTH / 2 + 1.6 * RADIUS * math.sin(angle), centre_y - RADIUS * math.cos(angle)
 
     def _node(self, node: Any) -> str:
         x, y = self._place(node)
-        rim = VIOLATION if any(node in edge[:2] for edge in self.ring) else FAINT
-        name = text_at(x, y + 4, cut(node if isinstance(node, str) else f"T{node}", 6), "middle")
-        return circle(x, y, DISC, PAPER, stroke=rim, stroke_width=2) + name
+        rim = VIOLATION if node in _nodes_of(self.ring) else FAINT
+        name = node if isinstance(node, str) else f"T{node}"
+        disc = circle(x, y, DISC, PAPER, stroke=rim, stroke_width=2)
+        return disc + text_at(x, y + 4, cut(name, 6), "middle")
 
     def _arrow(self, edge: Sequence[Any], is_thick: bool) -> str:
         """Draw an edge as a curved arrow, so that edges in opposite directions do not overlap."""
-        (x1, y1), (x2, y2) = map(self._place, edge[:2])
-        far = math.dist((x1, y1), (x2, y2)) or 1
-        bend = max(16, far / 8)
-        middle = (x1 + x2) / 2 - bend * (y2 - y1) / far, (y1 + y2) / 2 + bend * (x2 - x1) / far
-        (a, b), (c, d) = _towards((x1, y1), middle), _towards((x2, y2), middle)
-        colour, dashes = LOOKS.get(edge[2], (FAINT, ""))
-        bow = f"M{a:.1f} {b:.1f}Q{middle[0]:.1f} {middle[1]:.1f} {c:.1f} {d:.1f}"
-        shaft = path(bow, 3 if is_thick else 1.2, stroke=colour, stroke_dasharray=dashes)
-        out = bend / 2 + 14  # just outside the curve's apex
-        x, y = (x1 + x2) / 2 - out * (y2 - y1) / far, (y1 + y2) / 2 + out * (x2 - x1) / far + 4
-        label = text_at(x, y, edge[2], "middle", **HALO)
-        return shaft + path(arrow_head(*middle, c, d), 0, fill=colour) + (label if is_thick else "")
+        source, target, kind, *_ = edge
+        start = self._place(source)
+        end = self._place(target)
+        bend = max(16, math.dist(start, end) / 8)
+        control = _beside_midpoint(start, end, bend)  # of a quadratic Bézier curve
+        tail = _towards(start, control)
+        tip = _towards(end, control)
+
+        colour, dashes = LOOKS.get(kind, OTHER_LOOK)
+        curve = f"M{_coordinates(tail)}Q{_coordinates(control)} {_coordinates(tip)}"
+        shaft = path(curve, 3 if is_thick else 1.2, stroke=colour, stroke_dasharray=dashes)
+        head = path(arrow_head(*control, *tip), 0, fill=colour)
+        if not is_thick:
+            return shaft + head
+
+        x, y = _beside_midpoint(start, end, bend / 2 + 14)  # just outside the curve's apex
+        return shaft + head + text_at(x, y + 4, kind, "middle", **HALO)
 
     def _legend(self, y: float) -> Iterator[str]:
-        for place, kind in enumerate(self.kinds):
-            colour, dashes = LOOKS.get(kind, (FAINT, ""))
-            yield line(8 + 90 * place, y - 4, 38 + 90 * place, y - 4, colour, 2, stroke_dasharray=dashes)
-            yield text_at(44 + 90 * place, y, kind)
+        for index, kind in enumerate(self.kinds):
+            colour, dashes = LOOKS.get(kind, OTHER_LOOK)
+            x = 8 + 90 * index
+            yield line(x, y - 4, x + 30, y - 4, colour, 2, stroke_dasharray=dashes)
+            yield text_at(x + 36, y, kind)
 
 
-def _towards(start: tuple[float, float], end: tuple[float, float]) -> tuple[float, float]:
+def _nodes_of(edges: Iterable[Sequence[Any]]) -> list[Any]:
+    """Return the nodes that the edges connect, in order of first appearance."""
+    nodes = []
+    for source, target, *_ in edges:
+        nodes += [source, target]
+    return list(dict.fromkeys(nodes))
+
+
+def _coordinates(point: Point) -> str:
+    x, y = point
+    return f"{x:.1f} {y:.1f}"
+
+
+def _beside_midpoint(start: Point, end: Point, distance: float) -> Point:
+    """Return the point at `distance` from the middle of a line, at a right angle to it."""
+    x1, y1 = start
+    x2, y2 = end
+    length = math.dist(start, end) or 1
+    return (x1 + x2) / 2 - distance * (y2 - y1) / length, (y1 + y2) / 2 + distance * (x2 - x1) / length
+
+
+def _towards(start: Point, end: Point) -> Point:
     """Return the point where the line from `start` to `end` leaves the circle drawn around `start`."""
-    far = math.dist(start, end) or 1
-    return start[0] + (end[0] - start[0]) * DISC / far, start[1] + (end[1] - start[1]) * DISC / far
+    x1, y1 = start
+    x2, y2 = end
+    length = math.dist(start, end) or 1
+    return x1 + (x2 - x1) * DISC / length, y1 + (y2 - y1) * DISC / length

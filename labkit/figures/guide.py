@@ -7,12 +7,13 @@ The cluster panel's tours and lab 07's CAP explorer both use it. A button sends 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from labkit.figures.replicas import Element, element, markup
 
 TONES = {"": "", "passed": "lk-pass", "failed": "lk-fail", "notice": "lk-warning"}
+"""The CSS class that colours the bar, for each tone of narration."""
 
 
 class Narration(NamedTuple):
@@ -36,7 +37,8 @@ class Guide:
     ) -> None:
         self.caveat = caveat
         self._shows_flaw = shows_flaw
-        self.titles, self.shown = titles, introduction
+        self.titles = titles
+        self.shown = introduction
         self.steps: list[Narration] = []
         self.is_running = self.is_abandoned = False
 
@@ -62,7 +64,9 @@ class Guide:
 
     def abandon(self, narration: Narration) -> None:
         """Show `narration`, after which the tour can only start again."""
-        self.shown, self.is_running, self.is_abandoned = narration, False, True
+        self.shown = narration
+        self.is_running = False
+        self.is_abandoned = True
 
     def bar(
         self, restart: str = "Restart the tour", others: Iterable[tuple[str, str]] = (), invitation: str = ""
@@ -72,25 +76,39 @@ class Guide:
         `others` lists the (caption, command) of secondary buttons. `invitation` is a last note that holds
         only while the kernel runs.
         """
-        done, (title, text, _tone, notes) = len(self.steps), self.shown
-        caption = f"{'Next' if done else 'Start the tour'}: {self.titles[done]}" if self.has_next else restart
-        words = [element("b", title), element("div", text, kind="lk-guide-text")]
-        is_under_way = self.is_running or (self.steps and self.has_next)
-        has_failed = self.shown.tone == "failed"
-        if self.caveat and (has_failed or not is_under_way):
-            words.append(element("div", self.caveat, kind="lk-guide-caveat"))
-        words += [element("div", note, kind="lk-guide-note") for note in notes]
-        if invitation:
-            words.append(element("div", invitation, kind="lk-guide-note lk-guide-invitation"))
-        dots = (element("i", kind="lk-done" * (place < done)) for place in range(len(self.titles)))
-        action = [_button(caption, "tour", "lk-next lk-primary")] if caption else []
-        action += [element("span", *dots, kind="lk-dots"), *(_button(*other) for other in others)]
         return element(
             "div",
-            element("div", *words, kind="lk-guide-words", role="status"),
-            element("div", *action, kind="lk-guide-action"),
+            element("div", *self._paragraphs(invitation), kind="lk-guide-words", role="status"),
+            element("div", *self._controls(restart, others), kind="lk-guide-action"),
             kind=f"lk-guide lk-callout {TONES[self._shown_tone()]}".strip(),
         )
+
+    def _paragraphs(self, invitation: str) -> Iterator[Element]:
+        yield element("b", self.shown.title)
+        yield element("div", self.shown.text, kind="lk-guide-text")
+
+        is_mid_tour = self.is_running or (self.steps and self.has_next)
+        has_failed = self.shown.tone == "failed"
+        if self.caveat and (has_failed or not is_mid_tour):
+            yield element("div", self.caveat, kind="lk-guide-caveat")
+        for note in self.shown.notes:
+            yield element("div", note, kind="lk-guide-note")
+        if invitation:
+            yield element("div", invitation, kind="lk-guide-note lk-guide-invitation")
+
+    def _controls(self, restart: str, others: Iterable[tuple[str, str]]) -> Iterator[Element]:
+        """Yield the main button, the dots that show the progress, and the secondary buttons."""
+        done = len(self.steps)
+        if self.has_next:
+            action = "Next" if done else "Start the tour"
+            yield _button(f"{action}: {self.titles[done]}", "tour", "lk-next lk-primary")
+        elif restart:
+            yield _button(restart, "tour", "lk-next lk-primary")
+
+        dots = [element("i", kind="lk-done" if index < done else "") for index in range(len(self.titles))]
+        yield element("span", *dots, kind="lk-dots")
+        for caption, command in others:
+            yield _button(caption, command)
 
     def _shown_tone(self) -> str:
         if self.shown.tone == "passed" and (self.caveat or self._shows_flaw):
@@ -119,7 +137,11 @@ def duration(ms: float) -> str:
     >>> duration(2.34), duration(234.5), duration(2345)
     ('2.3 ms', '234 ms', '2.3 s')
     """
-    return f"{ms / 1000:.1f} s" if ms >= 999.5 else f"{ms:.0f} ms" if ms >= 9.95 else f"{ms:.1f} ms"
+    if ms >= 999.5:
+        return f"{ms / 1000:.1f} s"
+    if ms >= 9.95:
+        return f"{ms:.0f} ms"
+    return f"{ms:.1f} ms"
 
 
 def listed(items: Iterable[object]) -> str:
@@ -138,4 +160,6 @@ def counted(number: int, noun: str, plural: str = "") -> str:
     >>> counted(1, "vote"), counted(2, "entry", "entries")
     ('1 vote', '2 entries')
     """
-    return f"{number:,} {noun if number == 1 else plural or noun + 's'}"
+    if number != 1:
+        noun = plural or noun + "s"
+    return f"{number:,} {noun}"

@@ -4,6 +4,9 @@ The layout follows figure 1 of Herlihy and Wing, "Linearizability" (1990). An op
 outcome is open on the right, and faults are shaded. Given a checker's result, the figure outlines the
 operations of a violation in red. If the checker found a valid order, each bar shows a numbered linearization
 point instead.
+
+A violation's *core* is the set of operations that contradict each other, and its *stuck* operation is the one
+that the checker could not order. An operation's ``f`` is its name, and the outcome "info" means unknown.
 """
 
 from __future__ import annotations
@@ -15,16 +18,18 @@ from labkit.figures.bars import Bars
 from labkit.figures.display import Figure, nothing_yet
 from labkit.figures.places import Places
 from labkit.figures.reading import scene_of
+from labkit.figures.scene import NETWORK
 from labkit.figures.theme import NODE_COLOURS
 from labkit.nodes.formatting import cut
 from labkit.nodes.history import Annotation, History, Operation
 from labkit.nodes.plain import counted
 
-BARS_MAX, ROWS_MAX = 120, 14
-"""The maximum number of bars in the static image, and the maximum number of per-process rows.
-
-With more than ROWS_MAX processes, the figure uses one row per client instead.
-"""
+BARS_MAX = 120
+"""The maximum number of bars in the static image."""
+BARS_BEFORE = 10
+"""An excerpt of a long history starts this many operations before the first marked one."""
+ROWS_MAX = 14
+"""With more processes than this, the figure has one row per client instead of one per process."""
 CAPTION_MAX = 44
 
 
@@ -77,24 +82,49 @@ class HistoryFigure(Figure):
         highlight: Mapping[int, str] | None = None,
         names: Mapping[str, str] | None = None,
     ) -> None:
-        violation = getattr(judgement, "violation", None)
-        core = [*getattr(violation, "core", ()), *getattr(violation, "possible", ())]
         self.operations = sorted(operations, key=lambda operation: operation.invoked)
-        self.core = {operation.id for operation in core}
-        self.stuck = getattr(getattr(violation, "stuck", None), "id", None)
         self.title = title or str(getattr(judgement, "reason", "Client history"))
         self.places = Places(self.operations, to_scale=to_scale)
-        self.notes, self.names = dict(highlight or {}), dict(names or {})
-        order = _points(getattr(judgement, "witness", None) or ())
-        self.points = {id: (number, self.places.of_moment(at)) for id, (number, at) in order.items()}
         self.faults = list(faults)
-        self.by_process = len({operation.process for operation in self.operations}) <= ROWS_MAX
-        self.rows = sorted({self.row_name(operation) for operation in self.operations})
-        named = [name for name in dict.fromkeys(self.names.values()) if name in self.rows]
-        self.rows = named + [row for row in self.rows if row not in named]
+        self.notes = dict(highlight or {})
         self.kinds = sorted({operation.f for operation in self.operations})  # sorted, for consistent colours
-        culprits = sorted(core, key=lambda op: (op.id == self.stuck, op.invoked))
-        self.captioned = {op.id for op in {self.row_name(op): op for op in culprits}.values()}
+
+        self.names = dict(names or {})
+        self.by_process = len({operation.process for operation in self.operations}) <= ROWS_MAX
+        self.rows = self._ordered_rows()
+
+        # The checkers' results differ in type, so each of their attributes is optional.
+        violation = getattr(judgement, "violation", None)
+        core = [*getattr(violation, "core", ()), *getattr(violation, "possible", ())]
+        stuck = getattr(violation, "stuck", None)
+        self.core = {operation.id for operation in core}
+        self.stuck = getattr(stuck, "id", None)
+        self.captioned = self._ids_to_caption(core)
+
+        valid_order = getattr(judgement, "witness", None) or ()
+        self.points = self._linearization_points(valid_order)
+
+    def _ordered_rows(self) -> list[str]:
+        """Return the rows' labels: those in ``names`` in the caller's order, then the others, sorted."""
+        rows = {self.row_name(operation) for operation in self.operations}
+        named = [name for name in dict.fromkeys(self.names.values()) if name in rows]
+        return named + sorted(rows.difference(named))
+
+    def _ids_to_caption(self, core: Sequence[Operation]) -> set[int]:
+        """Choose one operation of the violation in each row: the stuck one, or else the latest."""
+        best_last = sorted(core, key=lambda op: (op.id == self.stuck, op.invoked))
+        id_by_row = {self.row_name(op): op.id for op in best_last}
+        return set(id_by_row.values())
+
+    def _linearization_points(self, order: Sequence[Operation]) -> dict[int, tuple[int, float]]:
+        """Map each operation's id to its 1-based rank in `order`, and the position where it takes effect."""
+        points = {}
+        event_index = 0.0  # fractional: 3.4 lies between the history's events 3 and 4
+        for rank, operation in enumerate(order, 1):
+            # Just after both the previous point and the operation's invocation.
+            event_index = max(event_index + 0.01, operation.invoked + 0.4)
+            points[operation.id] = (rank, self.places.of_moment(round(event_index, 2)))
+        return points
 
     def row_name(self, operation: Operation) -> str:
         """Return the label of the row that holds the operation's bar."""
@@ -108,28 +138,32 @@ class HistoryFigure(Figure):
     def summary(self) -> str:
         """Return a one-line count of the operations, processes and unknown outcomes."""
         unknown = sum(operation.outcome == "info" for operation in self.operations)
-        wrong = f", {len(self.core)} in the violation" if self.core else ""
+        in_violation = f", {len(self.core)} in the violation" if self.core else ""
         count = f"{counted(len(self.operations), 'operation')} by {counted(len(self.rows), 'process')}"
-        return f"{count}, {unknown} with unknown outcome{wrong}."
+        return f"{count}, {unknown} with unknown outcome{in_violation}."
 
     def text(self) -> str:
         """List the operations in invocation order. A long history is shortened as in the image."""
         shown = self._shown()
-        lines = [f"  {self._sign(op)} {self._when(op):<24} {self._words(op)}" for op in shown]
+        lines = [f"  {self._sign(op)} {self._when(op):<24} {self._description(op)}" for op in shown]
         if len(shown) < len(self.operations):
             lines.append(f"  ... {len(self.operations) - len(shown)} more")
-        faults = [f"  fault: {f.text} {_interval(f.start_us, f.end_us)}" for f in self.faults]
+        faults = [f"  fault: {fault.text} {_interval(fault.start_us, fault.end_us)}" for fault in self.faults]
         return "\n".join([self.title, f"({self.summary()})", *faults, *lines])
 
-    def _words(self, operation: Operation) -> str:
+    def _description(self, operation: Operation) -> str:
         note = self.notes.get(operation.id)
         return f"{operation} [{note}]" if note else str(operation)
 
     def _sign(self, operation: Operation) -> str:
         if operation.id == self.stuck:
             return "✗"
-        point = self.points.get(operation.id)
-        return "!" if operation.id in self.core else f"{point[0]:>3}." if point else " "
+        if operation.id in self.core:
+            return "!"
+        if operation.id in self.points:
+            rank, _ = self.points[operation.id]
+            return f"{rank:>3}."
+        return " "
 
     def _when(self, operation: Operation) -> str:
         if operation.invoked_us is None:
@@ -144,12 +178,13 @@ class HistoryFigure(Figure):
         """
         if len(self.operations) <= BARS_MAX:
             return self.operations
-        inside = [index for index, op in enumerate(self.operations) if op.id in (self.core or self.notes)]
-        first = max(0, inside[0] - 10) if inside else 0
+        marked_ids = self.core or self.notes
+        marked = [index for index, op in enumerate(self.operations) if op.id in marked_ids]
+        first = max(0, marked[0] - BARS_BEFORE) if marked else 0
         return self.operations[first : first + BARS_MAX]
 
     def data(self) -> dict[str, Any]:
-        rows = {name: place for place, name in enumerate(self.rows)}
+        row_indexes = {name: index for index, name in enumerate(self.rows)}
         return {
             "title": self.title,
             "summary": self.summary(),
@@ -162,16 +197,25 @@ class HistoryFigure(Figure):
             "ticks": self.places.ticks(),
             "caption": self.places.caption,
             "bands": [[*self.band(fault), fault.text] for fault in self.faults],
-            "operations": [
-                [rows[self.row_name(op)], *self.ends(op), self.kinds.index(op.f), *self._says(op)]
-                for op in self.operations
-            ],
+            "operations": [self._bar_data(op, row_indexes[self.row_name(op)]) for op in self.operations],
         }
 
-    def _says(self, op: Operation) -> tuple[Any, ...]:
-        words = op.outcome, self.label(op), self._words(op), self._when(op)
-        note = self.notes.get(op.id, "")
-        return *words, self.role(op), self.points.get(op.id), self.gist(op), note, self.caption(op)
+    def _bar_data(self, op: Operation, row_index: int) -> list[object]:
+        """Return the fields of a bar, in the order in which js/history.js unpacks them."""
+        return [
+            row_index,
+            *self.ends(op),
+            self.kinds.index(op.f),
+            op.outcome,
+            self.label(op),
+            self._description(op),
+            self._when(op),
+            self.role(op),
+            self.points.get(op.id),
+            self.gist(op),
+            self.notes.get(op.id, ""),
+            self.caption(op),
+        ]
 
     def caption(self, operation: Operation) -> str:
         """Return the text above a bar that is too narrow for any label, or "".
@@ -187,12 +231,12 @@ class HistoryFigure(Figure):
 
     def label(self, operation: Operation) -> str:
         """Return the bar's label: the call and its result, or a marker for a failed or unknown outcome."""
-        given = [str(part) for part in (operation.key, operation.value) if part is not None]
+        arguments = [str(part) for part in (operation.key, operation.value) if part is not None]
         if operation.outcome != "ok":
-            return " ".join([operation.f, *given, self._no_result(operation)])
-        answer = f" → {operation.result}"
-        silent = operation.result is None and operation.value is not None
-        return f"{operation.f} {' '.join(given)}{'' if silent else answer}"
+            return " ".join([operation.f, *arguments, self._no_result(operation)])
+        call = f"{operation.f} {' '.join(arguments)}"
+        is_write = operation.result is None and operation.value is not None
+        return call if is_write else f"{call} → {operation.result}"
 
     def gist(self, operation: Operation) -> str:
         """Return a short label for a narrow bar: only the value written or read."""
@@ -203,8 +247,10 @@ class HistoryFigure(Figure):
         return str(operation.result) if operation.outcome == "ok" else no_result
 
     def _no_result(self, operation: Operation) -> str:
-        unknown, failed = ("(unknown)", "(failed)") if self.places.to_scale else ("?", "✗")
-        return unknown if operation.outcome == "info" else failed
+        is_unknown = operation.outcome == "info"
+        if self.places.to_scale:
+            return "(unknown)" if is_unknown else "(failed)"
+        return "?" if is_unknown else "✗"
 
     def role(self, operation: Operation) -> str:
         """Return "stuck" if the operation cannot be ordered, "core" if it is in the violation, else ""."""
@@ -214,23 +260,11 @@ class HistoryFigure(Figure):
 
     def band(self, fault: Annotation) -> tuple[float, float]:
         """Return the start and end positions of a fault's shaded band."""
-        end = None if fault.end_us is None else self.places.of_time(fault.end_us)
-        return self.places.of_time(fault.start_us), self.places.last if end is None else end
+        end = self.places.last if fault.end_us is None else self.places.of_time(fault.end_us)
+        return self.places.of_time(fault.start_us), end
 
     def svg(self) -> str:
         return Bars(self, self._shown()).svg()
-
-
-def _points(order: Sequence[Operation]) -> dict[int, tuple[int, float]]:
-    """Map each operation's id to its 1-based rank in `order` and its linearization point.
-
-    A point is a fractional event index: 3.4 lies between the history's events 3 and 4.
-    """
-    points, latest = {}, 0.0
-    for number, operation in enumerate(order, 1):
-        latest = max(latest + 0.01, operation.invoked + 0.4)
-        points[operation.id] = (number, round(latest, 2))
-    return points
 
 
 def faults_of(source: Any) -> list[Annotation]:
@@ -238,16 +272,25 @@ def faults_of(source: Any) -> list[Annotation]:
 
     Faults with the same start and end are merged into one annotation.
     """
-    noted = getattr(_history(source), "annotations", [])
-    spans = [] if getattr(source, "trace", None) is None else scene_of(source).spans
-    found = [(note.start_us, note.end_us, note.text) for note in noted]
-    spans = [span for span in spans if span.node >= 0 or (not noted and span.start != span.end)]
-    found += [(round(span.start * 1000), round(span.end * 1000), span.text) for span in spans]
-    texts: dict[tuple[int, int | None], list[str]] = {}
-    for start_us, end_us, text in found:
-        texts.setdefault((start_us, end_us), []).append(text)
-    ordered = sorted(texts.items(), key=lambda stretch: stretch[0][0])
-    return [Annotation(*ends, ", ".join(labels)) for ends, labels in ordered]
+    annotations = getattr(_history(source), "annotations", [])
+    # If there are annotations, they already describe the network's faults.
+    traced = _faults_in_trace(source, with_network=not annotations)
+
+    texts_by_interval: dict[tuple[int, int | None], list[str]] = {}
+    for fault in [*annotations, *traced]:
+        texts_by_interval.setdefault((fault.start_us, fault.end_us), []).append(fault.text)
+    merged = [Annotation(*interval, ", ".join(texts)) for interval, texts in texts_by_interval.items()]
+    return sorted(merged, key=lambda fault: fault.start_us)
+
+
+def _faults_in_trace(source: Any, *, with_network: bool) -> list[Annotation]:
+    if getattr(source, "trace", None) is None:
+        return []
+    faults = []
+    for span in scene_of(source).spans:
+        if span.node != NETWORK or (with_network and span.start != span.end):
+            faults.append(Annotation(round(span.start * 1000), round(span.end * 1000), span.text))
+    return faults
 
 
 def _history(source: Any) -> Any:

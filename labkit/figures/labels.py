@@ -9,20 +9,31 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import product
 from typing import NamedTuple
 
-from labkit.figures.scene import Arrow, Change, Scene
+from labkit.figures.scene import NETWORK, Arrow, Change, Moment, Scene
 from labkit.nodes.formatting import as_words
 from labkit.state.text import POSITIONAL_MAX
 
-TEXT_RADIUS, ARROW_RADIUS, SIGN_RADIUS = 5.5, 3.0, 5.0
-"""Half the thickness of a label, an arrow (including its head) and an event marker, in pixels."""
+# Half the thickness of a label, an arrow (including its head) and an event marker, in pixels.
+TEXT_RADIUS = 5.5
+ARROW_RADIUS = 3.0
+SIGN_RADIUS = 5.0
+
+# Directions, as the sign of a change in x or y.
+LEFT = UP = -1
+RIGHT = DOWN = 1
+
+LINE_HEIGHT = 12
 OFFSET = 9.0
 """The distance in pixels from an arrow to the centre line of its label."""
 POSITIONS = (0.5, 0.35, 0.65, 0.2, 0.8)
 """The candidate positions for a label's centre, as fractions of the arrow's length."""
-STEPS_MAX, LINES_MAX = 16, 3
-"""A diagram of more than STEPS_MAX steps has no labels at its steps. A step has at most LINES_MAX lines."""
+STEPS_MAX = 16
+"""A diagram of more steps than this has no labels at its steps."""
+LINES_MAX = 3
+"""The maximum number of lines in a step's label."""
 LABEL_STEPS = 2
 """The approximate number of steps that a label spans."""
 NOTE_ROWS = (24, 12, -14, -26)
@@ -50,14 +61,16 @@ class Layout:
     """Places labels between the x coordinates `left` and `right`, avoiding obstacles and each other."""
 
     def __init__(self, obstacles: Iterable[Segment], left: float, right: float) -> None:
-        self.occupied, self.left, self.right = list(obstacles), left, right
+        self.occupied = list(obstacles)
+        self.left = left
+        self.right = right
         self.labels: list[Label] = []
 
     def is_free(self, label: Label) -> bool:
         """Return True if the label is within bounds and touches nothing."""
-        at = label.at
-        is_inside = self.left <= min(at.x1, at.x2) and max(at.x1, at.x2) <= self.right
-        return is_inside and not any(_touch(at, other) for other in self.occupied)
+        area = label.at
+        is_inside = self.left <= min(area.x1, area.x2) and max(area.x1, area.x2) <= self.right
+        return is_inside and not any(_touch(area, other) for other in self.occupied)
 
     def add(self, label: Label) -> None:
         """Place the label, and mark its area as occupied."""
@@ -79,8 +92,11 @@ class Layout:
         """
         best: list[Label] = []
         for block in blocks:
-            if len(block) > len(best):
-                best = max(best, [*filter(self.is_free, block)], key=len)
+            if len(block) <= len(best):
+                continue
+            fitting = [label for label in block if self.is_free(label)]
+            if len(fitting) > len(best):
+                best = fitting
         for label in best:
             self.add(label)
 
@@ -90,7 +106,15 @@ def width_of(text: str) -> float:
 
     The estimate is deliberately high, because fonts vary between browsers.
     """
-    return sum(4.4 if c in " ,.:;'()[]ijltfr" else 10.6 if c in "mwMW=→…" else 7.4 for c in text)
+    return sum(map(_character_width, text))
+
+
+def _character_width(character: str) -> float:
+    if character in " ,.:;'()[]ijltfr":
+        return 4.4
+    if character in "mwMW=→…":
+        return 10.6
+    return 7.4
 
 
 def step_labels(scene: Scene) -> list[tuple[int, int, list[list[str]]]]:
@@ -100,24 +124,41 @@ def step_labels(scene: Scene) -> list[tuple[int, int, list[list[str]]]]:
     """
     if scene.unit != "step" or not 0 < len(scene.moments) <= STEPS_MAX:
         return []
-    limit = max(28, 200 // len(scene.moments))
-    labels = []
-    for index, moment in enumerate(scene.moments):
-        lines = [[moment.label], *map(_forms, moment.sent + moment.changes)]
-        whole = [[form for form in forms if 0 < len(form) <= limit and "…" not in form] for forms in lines]
-        kept = [forms for forms in whole if forms][:LINES_MAX]
-        versions = [[forms[0] for forms in kept], [forms[-1] for forms in kept]]
-        labels.append((index, _clear_side(scene, index), versions))
-    return [labels[-1], *labels[:-1]]
+    max_length = max(28, 200 // len(scene.moments))
+    *earlier, final = [
+        (index, _clear_side(scene, index), _label_versions(moment, max_length))
+        for index, moment in enumerate(scene.moments)
+    ]
+    return [final, *earlier]
+
+
+def _label_versions(moment: Moment, max_length: int) -> list[list[str]]:
+    """Return the lines of a step's label twice: each in its longest form that fits, and in its shortest."""
+    forms_per_line = [[moment.label]]
+    forms_per_line += [_forms(change) for change in moment.sent + moment.changes]
+
+    long_lines = []
+    short_lines = []
+    for forms in forms_per_line:
+        usable = [form for form in forms if 0 < len(form) <= max_length and "…" not in form]
+        if usable:
+            long_lines.append(usable[0])
+            short_lines.append(usable[-1])
+    return [long_lines[:LINES_MAX], short_lines[:LINES_MAX]]
 
 
 def notes_of(scene: Scene) -> list[tuple[int, int, str]]:
-    """Return (moment index, direction, text) for each note. The direction is -1 for up, and 1 for down."""
+    """Return (moment index, UP or DOWN, text) for each note, which is an author's text beside an event."""
     return [
-        (index, -1 if moment.node < len(scene.nodes) / 2 else 1, moment.note)
+        (index, outward_direction(scene, moment.node), moment.note)
         for index, moment in enumerate(scene.moments)
-        if moment.note and moment.node >= 0
+        if moment.note and moment.node != NETWORK
     ]
+
+
+def outward_direction(scene: Scene, node: int) -> int:
+    """Return the direction from a node's line away from the middle of the diagram."""
+    return UP if node < len(scene.nodes) / 2 else DOWN
 
 
 def place_note(layout: Layout, notes: Layout, text: str, x: float, y: float, outward: int) -> bool:
@@ -125,19 +166,22 @@ def place_note(layout: Layout, notes: Layout, text: str, x: float, y: float, out
 
     Unlike a label, a note covers arrows and markers if it has to.
     """
-    candidates = [beside(text, x, y + outward * row, side) for row in NOTE_ROWS for side in (1, -1)]
-    if not notes.add_first([*filter(layout.is_free, candidates), *candidates]):
+    candidates = [beside(text, x, y + outward * row, side) for row, side in product(NOTE_ROWS, (RIGHT, LEFT))]
+    preferred = [candidate for candidate in candidates if layout.is_free(candidate)]
+    if not notes.add_first(preferred + candidates):
         return False
     layout.occupied.append(notes.labels[-1].at)
     return True
 
 
 def _clear_side(scene: Scene, index: int) -> int:
-    """Return -1 (left) if only a label on the right would reach another step of the same node."""
+    """Return LEFT if only a label on the right would reach another step of the same node, else RIGHT."""
     node = scene.moments[index].node
-    before, after = scene.moments[:index][-LABEL_STEPS:], scene.moments[index + 1 :][:LABEL_STEPS]
-    is_left_taken, is_right_taken = (any(one.node == node for one in side) for side in (before, after))
-    return -1 if is_right_taken and not is_left_taken else 1
+    before = scene.moments[:index][-LABEL_STEPS:]
+    after = scene.moments[index + 1 :][:LABEL_STEPS]
+    is_left_taken = any(moment.node == node for moment in before)
+    is_right_taken = any(moment.node == node for moment in after)
+    return LEFT if is_right_taken and not is_left_taken else RIGHT
 
 
 def _forms(change: Change) -> list[str]:
@@ -147,10 +191,10 @@ def _forms(change: Change) -> list[str]:
     (['role candidate→leader', 'role = leader'], ['→ c1 Reply(7)', '→ c1 Reply'])
     """
     name, before, after = change
-    words = as_words(change)
+    long_form = as_words(change)
     if name == "→":
-        return [words, words.partition("(")[0]]
-    return [words, f"{name} = {after}"] if before else [words]
+        return [long_form, long_form.partition("(")[0]]
+    return [long_form, f"{name} = {after}"] if before else [long_form]
 
 
 def message_labels(arrow: Arrow) -> list[str]:
@@ -162,19 +206,27 @@ def message_labels(arrow: Arrow) -> list[str]:
 
 def along_arrow(forms: Iterable[str], ends: Sequence[float]) -> Iterator[Label]:
     """Yield candidate labels beside an arrow, for each of the texts in `forms`."""
-    x, y, dx, dy = ends[0], ends[1], ends[2] - ends[0], ends[3] - ends[1]
+    x, y, tip_x, tip_y = ends
+    dx, dy = tip_x - x, tip_y - y
     length = max(math.hypot(dx, dy), 1)
     for form in forms:
-        half = width_of(form) / 2 / length
-        for position in POSITIONS if half < 0.5 else ():
-            middle = min(max(position, half), 1 - half)
-            for side in (OFFSET / length, -OFFSET / length):
-                x1, y1 = x + dx * (middle - half) + dy * side, y + dy * (middle - half) - dx * side
-                yield Label(form, Segment(x1, y1, x1 + dx * 2 * half, y1 + dy * 2 * half, TEXT_RADIUS))
+        # The distances below are fractions of the arrow's length.
+        half_width = width_of(form) / 2 / length
+        if half_width >= 0.5:
+            continue
+        for position in POSITIONS:
+            middle = min(max(position, half_width), 1 - half_width)
+            start = middle - half_width
+            for sideways in (OFFSET / length, -OFFSET / length):
+                x1 = x + dx * start + dy * sideways
+                y1 = y + dy * start - dx * sideways
+                x2 = x1 + dx * 2 * half_width
+                y2 = y1 + dy * 2 * half_width
+                yield Label(form, Segment(x1, y1, x2, y2, TEXT_RADIUS))
 
 
 def beside(text: str, x: float, y: float, side: int) -> Label:
-    """Return a horizontal label to the right (`side` 1) or left (-1) of a point."""
+    """Return a horizontal label on the LEFT or RIGHT `side` of a point."""
     width = width_of(text)
     start = x + 11 if side > 0 else x - 11 - width
     return Label(text, Segment(start, y, start + width, y, TEXT_RADIUS))
@@ -183,8 +235,8 @@ def beside(text: str, x: float, y: float, side: int) -> Label:
 def around(lines: Sequence[str], x: float, y: float, first_side: int) -> Iterator[list[Label]]:
     """Yield four candidate layouts for `lines`, one in each quadrant around the point (x, y)."""
     for side in (first_side, -first_side):
-        for top in (y + 12, y - 12 * len(lines)):
-            yield [beside(line, x, top + 12 * row, side) for row, line in enumerate(lines)]
+        for top in (y + LINE_HEIGHT, y - LINE_HEIGHT * len(lines)):
+            yield [beside(line, x, top + LINE_HEIGHT * row, side) for row, line in enumerate(lines)]
 
 
 def clear_of(steps: Sequence[float], labels: Iterable[Label]) -> list[Label]:
@@ -198,6 +250,7 @@ def clear_of(steps: Sequence[float], labels: Iterable[Label]) -> list[Label]:
 
 
 def _touch(a: Segment, b: Segment) -> bool:
+    """Return True if the segments cross, or an end of one is too close to the other."""
     reach = a.radius + b.radius
     if _apart(a.x1, a.x2, b.x1, b.x2, reach) or _apart(a.y1, a.y2, b.y1, b.y2, reach + 1):
         return False  # the bounding boxes are apart; the + 1 leaves borderline cases to the exact test
@@ -217,10 +270,16 @@ def _apart(a1: float, a2: float, b1: float, b2: float, gap: float) -> bool:
 def _straddles(a: Segment, b: Segment) -> bool:
     """Return True if the ends of `b` lie on opposite sides of the line through `a`."""
     dx, dy = a.x2 - a.x1, a.y2 - a.y1
-    return (dx * (b.y1 - a.y1) - dy * (b.x1 - a.x1)) * (dx * (b.y2 - a.y1) - dy * (b.x2 - a.x1)) < 0
+    # The sign of a cross product tells the side.
+    start_side = dx * (b.y1 - a.y1) - dy * (b.x1 - a.x1)
+    end_side = dx * (b.y2 - a.y1) - dy * (b.x2 - a.x1)
+    return start_side * end_side < 0
 
 
-def _distance(x: float, y: float, to: Segment) -> float:
-    dx, dy = to.x2 - to.x1, to.y2 - to.y1
-    share = min(1, max(0, ((x - to.x1) * dx + (y - to.y1) * dy) / (dx * dx + dy * dy or 1)))
-    return math.hypot(x - to.x1 - share * dx, y - to.y1 - share * dy)
+def _distance(x: float, y: float, segment: Segment) -> float:
+    """Return the distance from (x, y) to the nearest point on a segment's centre line."""
+    dx, dy = segment.x2 - segment.x1, segment.y2 - segment.y1
+    squared_length = dx * dx + dy * dy
+    projection = ((x - segment.x1) * dx + (y - segment.y1) * dy) / (squared_length or 1)
+    fraction = min(1, max(0, projection))
+    return math.hypot(x - segment.x1 - fraction * dx, y - segment.y1 - fraction * dy)

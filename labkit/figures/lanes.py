@@ -1,51 +1,74 @@
-"""The text form of a space-time diagram: one column per node, with time running downwards."""
+"""The text form of a space-time diagram: one column per node, with time running downwards.
+
+A node's column is its *lane*. Each row has a time, a drawing across the lanes, and a description. scene.py
+defines moments (events), arrows (messages) and spans (faults).
+"""
 
 from __future__ import annotations
 
-from labkit.figures.scene import Arrow, Moment, Scene
+from collections import defaultdict
+
+from labkit.figures.scene import NETWORK, Arrow, Moment, Scene
 from labkit.figures.theme import clip
 from labkit.nodes.formatting import as_words, cut
 
 ROWS_MAX = 80
-SIGNS = dict(zip("CREVsdtioxu", "✗▲!‼▪◆⧖▽✓✗?", strict=True))
+SIGNS = {
+    "C": "✗",  # crash
+    "R": "▲",  # restart
+    "E": "!",  # error
+    "V": "‼",  # violation
+    "s": "▪",  # disk write
+    "d": "◆",  # state change
+    "t": "⧖",  # timer
+    "i": "▽",  # operation invoked
+    "o": "✓",  # operation succeeded
+    "x": "✗",  # operation failed
+    "u": "?",  # outcome unknown
+}
+"""The symbol for each letter of ``Moment.marks``."""
 
 
 def as_text(scene: Scene) -> str:
     """Render the scene as a title, a summary, and one line per message or notable event."""
-    width = max(9, min(20, 92 // max(1, len(scene.nodes))))
-    heads = "".join(cut(name, width - 1).center(width) for name in scene.nodes)
-    rows = _rows(scene, width)
+    lane_width = max(9, min(20, 92 // max(1, len(scene.nodes))))
+    names = "".join(cut(name, lane_width - 1).center(lane_width) for name in scene.nodes)
+    rows = _rows(scene, lane_width)
     shown = rows[:ROWS_MAX]
     if len(rows) > ROWS_MAX:
         shown.append(f"{'':>10}  ... and {len(rows) - ROWS_MAX} more lines")
     unit = "step" if scene.unit == "step" else "ms"
-    head = f"{unit:>10}  {heads}".rstrip()
-    return "\n".join([scene.title, f"({scene.summary()})", head, *shown])
+    header = f"{unit:>10}  {names}".rstrip()
+    return "\n".join([scene.title, f"({scene.summary()})", header, *shown])
 
 
 def _rows(scene: Scene, width: int) -> list[str]:
     """Return, in time order, a row per message sent and per event that has markers or state changes."""
-    timed = [(arrow.start, 1, _arrow_row(scene, arrow, width)) for arrow in scene.arrows]
-    timed += [
-        (index, 0, _moment_row(scene, moment, width))
-        for index, moment in enumerate(scene.moments)
-        if moment.marks or moment.changes or moment.sent or moment.note
-    ]
-    return [row for _, _, row in sorted(timed, key=lambda item: item[:2])]
+    rows_by_moment: defaultdict[int, list[str]] = defaultdict(list)
+    for index, moment in enumerate(scene.moments):
+        if moment.marks or moment.changes or moment.sent or moment.note:
+            rows_by_moment[index].append(_moment_row(scene, moment, width))
+    for arrow in scene.arrows:  # a message follows the event that sent it
+        rows_by_moment[arrow.start].append(_arrow_row(scene, arrow, width))
+
+    rows = []
+    for index in sorted(rows_by_moment):
+        rows += rows_by_moment[index]
+    return rows
 
 
 def _arrow_row(scene: Scene, arrow: Arrow, width: int) -> str:
-    cells = [line.center(width) for line in _lane_signs(scene, arrow.sent)]
-    low, high = sorted((arrow.source, arrow.destination))
-    start, length = low * width + width // 2, max(1, (high - low) * width)
-    body = _shaft(arrow, length)
-    line = "".join(cells)
-    drawn = line[:start] + body + line[start + len(body) :]
-    words = clip(arrow.text, 60) + _ending(scene, arrow)
-    return f"{_when(scene, arrow.sent)}  {drawn.rstrip()}   {words}"
+    lanes = "".join(sign.center(width) for sign in _lane_signs(scene, arrow.sent))
+    left_lane, right_lane = sorted((arrow.source, arrow.destination))
+    start = left_lane * width + width // 2
+    shaft = _shaft(arrow, length=max(1, (right_lane - left_lane) * width))
+    drawing = lanes[:start] + shaft + lanes[start + len(shaft) :]
+    description = clip(arrow.text, 60) + _ending(scene, arrow)
+    return f"{_when(scene, arrow.sent)}  {drawing.rstrip()}   {description}"
 
 
 def _shaft(arrow: Arrow, length: int) -> str:
+    """Draw an arrow such as ``●──Ping──▶``, whose ends are `length` columns apart."""
     name = clip(arrow.type, max(1, length - 5))
     if arrow.source == arrow.destination:
         return "↺"
@@ -56,28 +79,34 @@ def _shaft(arrow: Arrow, length: int) -> str:
 
 
 def _ending(scene: Scene, arrow: Arrow) -> str:
-    at = _when(scene, arrow.received).strip()
-    ends = {"lost": "lost", "open": "in flight", "again": f"duplicate arrives at {at}"}
-    return "  " + ends.get(arrow.fate, f"arrives at {at}")
+    if arrow.fate == "lost":
+        return "  lost"
+    if arrow.fate == "open":
+        return "  in flight"
+    arrival = _when(scene, arrow.received).strip()
+    if arrow.fate == "again":
+        return f"  duplicate arrives at {arrival}"
+    return f"  arrives at {arrival}"
 
 
 def _moment_row(scene: Scene, moment: Moment, width: int) -> str:
     cells = _lane_signs(scene, moment.at)
-    if moment.node >= 0:
+    if moment.node != NETWORK:
         cells[moment.node] = "".join(SIGNS.get(mark, "") for mark in dict.fromkeys(moment.marks)) or "·"
     changed = ", ".join(map(as_words, moment.changes))
-    words = "; ".join(part for part in (moment.note, moment.text, changed, *moment.effects) if part)
-    drawn = "".join(cell.center(width) for cell in cells)
-    return f"{_when(scene, moment.at)}  {drawn.rstrip()}   {clip(words, 110)}"
+    description = "; ".join(part for part in (moment.note, moment.text, changed, *moment.effects) if part)
+    drawing = "".join(cell.center(width) for cell in cells)
+    return f"{_when(scene, moment.at)}  {drawing.rstrip()}   {clip(description, 110)}"
 
 
-def _lane_signs(scene: Scene, at: float) -> list[str]:
+def _lane_signs(scene: Scene, time: float) -> list[str]:
+    """Return each node's line at `time`: solid if it is up, dotted if paused, and blank if down."""
     signs = ["│"] * len(scene.nodes)
     for span in scene.spans:
-        if span.node >= 0 and span.start < at < span.end:
+        if span.node != NETWORK and span.start < time < span.end:
             signs[span.node] = " " if span.kind == "down" else "┊"
     return signs
 
 
-def _when(scene: Scene, at: float) -> str:
-    return f"{at:>10.0f}" if scene.unit == "step" else f"{at:>10.1f}"
+def _when(scene: Scene, time: float) -> str:
+    return f"{time:>10.0f}" if scene.unit == "step" else f"{time:>10.1f}"

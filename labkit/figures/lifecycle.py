@@ -36,9 +36,10 @@ def open_in_cell(widget: Widget) -> None:
 
 
 def _close_replaced(info: Any) -> None:
-    gone = {info.cell_id, *request_metadata().get("deletedCells", ())}
+    """Close the widgets that are shown only in deleted cells, or in the cell that is about to run again."""
+    replaced_cells = {info.cell_id, *request_metadata().get("deletedCells", ())}
     for widget, cells in list(_cells_showing.items()):
-        cells.difference_update(gone)
+        cells.difference_update(replaced_cells)
         if not cells:
             del _cells_showing[widget]
             _close(widget)

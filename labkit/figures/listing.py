@@ -21,8 +21,19 @@ HANG = 4
 class Listing(Code):
     """A highlighted code listing for a notebook. Create one with ``Listing(text, language="python")``."""
 
+    def __init__(
+        self,
+        data: str | None = None,
+        url: str | None = None,
+        filename: str | None = None,
+        language: str | None = None,
+    ) -> None:
+        """Take the arguments of IPython's ``Code``, which has no type annotations."""
+        super().__init__(data, url, filename, language)  # type: ignore[no-untyped-call]
+
     def _repr_html_(self) -> str:
-        head, _, rest = super()._repr_html_().partition("<pre>")
+        highlighted: str = super()._repr_html_()  # type: ignore[no-untyped-call]
+        head, _, rest = highlighted.partition("<pre>")
         code, _, tail = rest.partition("\n</pre>")
         rows = "".join(map(_row, code.split("\n")))  # Pygments closes its tags at the end of each line
         return f'{STYLE}<div class="lk-listing">{head}<pre>{rows}</pre>{tail}</div>'

@@ -3,6 +3,9 @@
 JupyterLab shows an error for a saved widget whose kernel is gone, even if the output has a fallback image. In
 JupyterLab, the output therefore replaces the widget with an HTML placeholder that shows a static image. While
 the widget is alive, it finds the placeholder and renders into it (see ``initialize`` in js/lifecycle.js).
+
+Throughout this module, `still` is that static HTML, and `beside` holds an output's other formats by MIME
+type. anywidget takes a widget's JavaScript from ``_esm`` and its styles from ``_css``.
 """
 
 from __future__ import annotations
@@ -21,6 +24,7 @@ from labkit.figures.theme import clean
 
 VIEW = "application/vnd.jupyter.widget-view+json"
 SEEK = '<script type="module">document.dispatchEvent(new Event("lk-place"));</script>'
+"""The script that tells the live widgets to look for a new placeholder."""
 NO_CONTROLS = Template(
     "<style>@keyframes lk-wait { from, to { visibility: hidden } }</style>"
     '<p style="animation: lk-wait 2s"><small>Run this cell to use its controls. If no buttons appear, run '
@@ -40,6 +44,13 @@ class Drawable(Protocol):
     def still(self) -> str: ...
     def html(self) -> str: ...
     def data(self) -> dict[str, Any]: ...
+
+
+class _WidgetModel(Protocol):
+    """The kernel's side of a widget: it reports its state, and applies the commands from the browser."""
+
+    def look(self) -> dict[str, Any]: ...
+    def apply(self, command: dict[str, Any], /) -> None: ...
 
 
 def source(scripts: tuple[str, ...]) -> str:
@@ -76,9 +87,9 @@ class Linked(anywidget.AnyWidget):
         """Return the HTML that says what to do if the widget does not appear."""
         return NO_CONTROLS.substitute(from_code=self.from_code)
 
-    def _repr_mimebundle_(self, **given: Any) -> Any:
+    def _repr_mimebundle_(self, **options: Any) -> Any:
         open_in_cell(self)
-        return super()._repr_mimebundle_(**given)
+        return super()._repr_mimebundle_(**options)
 
 
 class View(Linked):
@@ -89,11 +100,11 @@ class View(Linked):
     works_offline = traitlets.Bool(True).tag(sync=True)
     picture: Drawable
 
-    def _repr_mimebundle_(self, **given: Any) -> Any:
+    def _repr_mimebundle_(self, **options: Any) -> Any:
         picture = self.picture
         beside = {"image/svg+xml": picture.svg(), "text/plain": picture.text()}
         still = picture.html() if picture.scripts else picture.still()
-        return placed(super()._repr_mimebundle_(**given), still, beside)
+        return placed(super()._repr_mimebundle_(**options), still, beside)
 
 
 def linked(figure: Drawable) -> View:
@@ -105,6 +116,7 @@ def linked(figure: Drawable) -> View:
 
 @cache
 def _view_of(scripts: tuple[str, ...]) -> type[View]:
+    """Return a subclass of ``View`` that loads these scripts."""
     return type("View", (View,), {"_esm": source(scripts)})
 
 
@@ -114,11 +126,14 @@ def placed(bundle: Any, still: str, beside: dict[str, Any]) -> tuple[dict[str, A
     In JupyterLab, the bundle holds a placeholder instead of the widget. The argument `still` is the static
     HTML that the placeholder shows until the widget renders into it.
     """
-    data, about = bundle if isinstance(bundle, tuple) else (bundle or {}, {})
+    data, metadata = bundle if isinstance(bundle, tuple) else (bundle or {}, {})
     if VIEW in data and _in_jupyterlab():
-        place = _placeholder(data[VIEW]["model_id"], still)
-        return {**beside, "text/html": place}, about  # the placeholder overrides any HTML in `beside`
-    return {**data, **beside}, about
+        placeholder = _placeholder(data[VIEW]["model_id"], still)
+        return {
+            **beside,
+            "text/html": placeholder,
+        }, metadata  # the placeholder overrides any HTML in `beside`
+    return {**data, **beside}, metadata
 
 
 def place_in_html(make: Callable[[], Linked]) -> str:
@@ -130,8 +145,8 @@ def place_in_html(make: Callable[[], Linked]) -> str:
     return f'<div data-lk-widget="{widget.place}">{widget.note()}</div>\n{SEEK}'
 
 
-def _placeholder(name: str, still: str) -> str:
-    return f'<div class="lk-figure {NO_MATH}" data-lk-widget="{name}">{still}</div>\n{SEEK}'
+def _placeholder(model_id: str, still: str) -> str:
+    return f'<div class="lk-figure {NO_MATH}" data-lk-widget="{model_id}">{still}</div>\n{SEEK}'
 
 
 def _in_jupyterlab() -> bool:
@@ -161,7 +176,7 @@ class TourView(PanelView):
     from_code = "To play the tour from code, run <code>await tour.play(); tour</code> in a new cell."
 
 
-def panel_view(panel: Any, kind: type[PanelView] = PanelView) -> PanelView:
+def panel_view(panel: _WidgetModel, kind: type[PanelView] = PanelView) -> PanelView:
     """Return a widget for `panel`. A click is applied immediately and shown at the next refresh."""
     view = kind(state=panel.look())
     view.on_msg(lambda _view, command, _buffers: panel.apply(command))
@@ -177,16 +192,21 @@ class DebuggerView(Linked):
     from_code = "From code, step with <code>debug(...).back()</code> and <code>forward()</code>."
 
 
-def debugger_view(view: Any) -> DebuggerView:
+def debugger_view(view: _WidgetModel) -> DebuggerView:
     """Return the widget for a ``labkit.debugger.view.View``."""
     widget = DebuggerView(state=view.look())
+    _answer_commands(widget, view)
+    return widget
 
-    def answer(_widget: Any, command: dict[str, Any], _buffers: Any) -> None:
-        view.apply(command)
-        widget.state = view.look()
+
+def _answer_commands(widget: DebuggerView | PracticeView, model: _WidgetModel) -> None:
+    """Apply each of the widget's commands to `model`, and send the new state back."""
+
+    def answer(_widget: object, command: dict[str, Any], _buffers: object) -> None:
+        model.apply(command)
+        widget.state = model.look()
 
     widget.on_msg(answer)
-    return widget
 
 
 class QuestionView(Linked):
@@ -201,8 +221,10 @@ class QuestionView(Linked):
 
 def question_view(asked: Any) -> dict[str, Any]:
     """Return a question's MIME bundle. ``asked.keep`` is called with the chosen option or the typed text."""
-    before = "" if asked.before is None else str(asked.before)
-    view = QuestionView(question=asked.question, options=[str(o) for o in asked.options], guess=before)
+    saved_guess = "" if asked.before is None else str(asked.before)
+    view = QuestionView(
+        question=asked.question, options=[str(option) for option in asked.options], guess=saved_guess
+    )
 
     def keep(_view: Any, content: dict[str, Any], _buffers: Any) -> None:
         guess = asked.options[content["option"]] if "option" in content else content["text"]
@@ -210,9 +232,10 @@ def question_view(asked: Any) -> dict[str, Any]:
         view.guess = str(guess)
 
     view.on_msg(keep)
-    last = f"your guess: {before}" if before else "Run this cell to see your guess."
-    lines = [f"<b>{clean(asked.question)}</b>", clean(", ".join(view.options)), clean(last)]
-    return view.bundle("<br>".join(lines), {"text/plain": repr(asked)})[0]
+    guess_line = f"your guess: {saved_guess}" if saved_guess else "Run this cell to see your guess."
+    lines = [f"<b>{clean(asked.question)}</b>", clean(", ".join(view.options)), clean(guess_line)]
+    bundle, _metadata = view.bundle("<br>".join(lines), {"text/plain": repr(asked)})
+    return bundle
 
 
 class PracticeView(Linked):
@@ -223,13 +246,9 @@ class PracticeView(Linked):
     state = traitlets.Dict().tag(sync=True)
 
 
-def practice_form(session: Any, static: dict[str, str]) -> dict[str, Any]:
+def practice_form(session: _WidgetModel, static: dict[str, str]) -> dict[str, Any]:
     """Return the MIME bundle of a ``Practice`` session, with `static` as its fallback."""
     widget = PracticeView(state=session.look())
-
-    def answer(_widget: Any, command: dict[str, Any], _buffers: Any) -> None:
-        session.apply(command)
-        widget.state = session.look()
-
-    widget.on_msg(answer)
-    return widget.bundle(static["text/html"], static)[0]
+    _answer_commands(widget, session)
+    bundle, _metadata = widget.bundle(static["text/html"], static)
+    return bundle

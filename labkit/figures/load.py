@@ -33,29 +33,52 @@ def load_chart(
     role's position determines its colour. Only successful operations count. The chart ends at `end_ms` or
     after the last response, whichever is later.
     """
-    latencies = [
-        {"time_ms": end / 1000 - start_ms, "latency_ms": max(end - start, 1) / 1000}
-        for start, end in ((op.invoked_us, op.returned_us) for op in history if op.outcome == "ok")
-        if start is not None and end is not None and start / 1000 >= start_ms
-    ]
+    latencies = _latencies(history, start_ms)
     if not latencies:
         return instead("Roles, throughput and latency", "No operation completed in this run.")
-    counts = Counter(int(row["time_ms"] // bin_ms) for row in latencies)
-    bins = max(max(counts) + 1, int(((end_ms or 0) - start_ms) // bin_ms))
-    rates = [
-        {"time_ms": at * bin_ms, "end_ms": (at + 1) * bin_ms, "per_second": counts[at] * 1000 / bin_ms}
-        for at in range(bins)
-    ]
-    bars = [
-        {key: value for key, value in period.items() if key != "start_ms"}
-        | {
-            "time_ms": max(0, math.floor(period["start_ms"] - start_ms)),
-            "end_ms": math.ceil(min(bins * bin_ms, period["end_ms"] - start_ms)),
-        }
-        for period in periods
-        if start_ms < period["end_ms"] and period["start_ms"] < start_ms + bins * bin_ms
-    ]
+    rates = _throughput(latencies, bin_ms, min_duration_ms=(end_ms or 0) - start_ms)
+    bars = _role_bars(periods, start_ms, duration_ms=len(rates) * bin_ms)
     return _draw(bars, roles, rates, latencies)
+
+
+def _latencies(history: Iterable[Operation], start_ms: float) -> Rows:
+    """Return each successful operation's latency, and its completion time relative to `start_ms`."""
+    rows = []
+    for op in history:
+        if op.outcome != "ok" or op.invoked_us is None or op.returned_us is None:
+            continue
+        if op.invoked_us / 1000 >= start_ms:
+            latency_us = max(op.returned_us - op.invoked_us, 1)  # a log scale cannot show 0
+            rows.append({"time_ms": op.returned_us / 1000 - start_ms, "latency_ms": latency_us / 1000})
+    return rows
+
+
+def _throughput(latencies: Rows, bin_ms: int, min_duration_ms: float) -> Rows:
+    """Return the rate of completed operations in each time bin, including the empty bins."""
+    counts = Counter(int(row["time_ms"] // bin_ms) for row in latencies)
+    bin_count = max(max(counts) + 1, int(min_duration_ms // bin_ms))
+    return [
+        {
+            "time_ms": index * bin_ms,
+            "end_ms": (index + 1) * bin_ms,
+            "per_second": counts[index] * 1000 / bin_ms,
+        }
+        for index in range(bin_count)
+    ]
+
+
+def _role_bars(periods: Iterable[Mapping[str, Any]], start_ms: float, duration_ms: int) -> Rows:
+    """Clip the periods to the chart, and make their times relative to `start_ms`."""
+    bars = []
+    for period in periods:
+        is_visible = start_ms < period["end_ms"] and period["start_ms"] < start_ms + duration_ms
+        if not is_visible:
+            continue
+        bar = {key: value for key, value in period.items() if key != "start_ms"}
+        bar["time_ms"] = max(0, math.floor(period["start_ms"] - start_ms))
+        bar["end_ms"] = math.ceil(min(duration_ms, period["end_ms"] - start_ms))
+        bars.append(bar)
+    return bars
 
 
 def _draw(bars: Rows, roles: tuple[str, ...], rates: Rows, latencies: Rows) -> Any:
@@ -72,13 +95,16 @@ def _draw(bars: Rows, roles: tuple[str, ...], rates: Rows, latencies: Rows) -> A
         y=alt.Y("server:N", title=None),
         color=alt.Color("role:N", scale=colours, title=None, legend=alt.Legend(orient="top")),
     )
+
     throughput = chart(rates).mark_rect(color=NODE_COLOURS[2])
     throughput = throughput.encode(
         x2="end_ms:Q", y=alt.Y("per_second:Q", title="operations per second"), y2=alt.datum(0)
     )
+
     axis = alt.Axis(values=[10**power for power in range(6)], title="ms (log scale)")
     latency = chart(latencies).mark_circle(color=NODE_COLOURS[2], size=20)
     latency = latency.encode(y=alt.Y("latency_ms:Q", axis=axis, scale=alt.Scale(type="log")))
+
     return alt.vconcat(
         finished(role_bars, bars, "Roles", width=WIDTH, height=22 * len({bar["server"] for bar in bars})),
         finished(throughput, rates, "Throughput", width=WIDTH, height=120),

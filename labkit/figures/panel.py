@@ -24,6 +24,7 @@ from labkit.figures.presets import preset_labels
 from labkit.figures.replicas import Element, replica_of
 from labkit.figures.ring import Snapshot, ring_layout
 from labkit.figures.theme import clip, node_colours
+from labkit.nodes.facts import Violation
 from labkit.nodes.program import ProgramError
 from labkit.nodes.system import Call
 from labkit.nodes.trace import Event
@@ -31,10 +32,17 @@ from labkit.state.replicas import Replica
 from labkit.state.text import readable
 from labkit.state.values import Text
 
-LINES_MAX, FLIGHTS_MAX, NEWS_MAX = 30, 12, 100
+__all__ = ["NEWS_MAX", "Panel", "Snapshot", "panel"]
+
+LINES_MAX = 30
+"""The number of lines in the event log."""
+FLIGHTS_MAX = 12
 """A real cluster is *busy* if at least FLIGHTS_MAX messages arrived or were lost since the last refresh."""
+NEWS_MAX = 100
+"""The number of recent events that a refresh asks a real cluster for."""
 TEXT_MAX = 240
 STATUS = {"start": "up", "crash": "down", "pause": "paused", "resume": "up"}
+"""A node's status after each kind of event that changes it."""
 
 
 class Panel(Refreshing):
@@ -55,26 +63,37 @@ class Panel(Refreshing):
         guard: Callable[[], AbstractContextManager[object]] = nullcontext,
     ) -> None:
         super().__init__(tick_s)
-        self.speed, self.playing = speed, True
-        self._shown, self._example, self._guard = shown, example, guard
+        self.speed = speed
+        self.playing = True
+        self._shown = shown
+        self._example = example
+        self._guard = guard
         self._attach(cluster)
 
     def _attach(self, cluster: Any) -> None:
-        self.cluster, system = cluster, getattr(cluster, "system", None)
+        """Show `cluster` from now on, and forget everything about the previous one."""
+        self.cluster = cluster
+        system = getattr(cluster, "system", None)
         self.members = tuple(cluster.trace.nodes)
         servers = tuple(getattr(system, "node_ids", self.members))
         self.nodes = tuple(self._shown) or servers
         self.clients = tuple(name for name in self.members if name not in servers)
         self.is_simulation = hasattr(cluster, "run") and hasattr(cluster, "now_us")
+
         self.status = dict.fromkeys(self.members, "up")
-        self._read, self._lines = 0, list[str]()
-        self._violation: Any = None
+        self._read = 0  # how far the trace has been read
+        self._lines: list[str] = []
+        self._violation: Violation | None = None
         self._failure = ""
+
         workload = {name: system.calls(name) for name in self.clients} if system else {}
         self._form = ClientForm(workload, self._example)
         default_name = "run" if self.is_simulation else "cluster"
         self._commands = Commands(cluster, self.nodes, self._form, self._leader, default_name)
-        self.actions, self.link = self._commands.actions, self._commands.link
+        self.actions = self._commands.actions
+        self.link = self._commands.link
+
+        # The messages to animate at the next refresh: (source, destination, type, whether it was lost).
         self._flights: list[tuple[str, str, str, bool]] = []
 
     # -- inspection ---------------------------------------------------------------------------
@@ -92,24 +111,33 @@ class Panel(Refreshing):
         pid_of = getattr(self.cluster, "pid_of", lambda _name: None)
         nodes = [node_summary(name, replica) | {"pid": pid_of(name)} for name, replica in replicas.items()]
         size, places = ring_layout(len(nodes))
-        flights, self._flights = self._flights[-FLIGHTS_MAX:], []
+        flights = self._flights[-FLIGHTS_MAX:]
+        self._flights = []
         # Cache the result: the first violation never changes, and finding it means scanning the whole run.
         violation = self._violation = self._violation or self.cluster.violation
         return {
-            "now": self.cluster.now_ms, "isOver": self.is_over,
-            "isSimulation": self.is_simulation, "playing": self.playing, "speed": self.speed,
-            "nodes": nodes, "ring": {"size": size, "places": places},
+            "now": self.cluster.now_ms,
+            "isOver": self.is_over,
+            "isSimulation": self.is_simulation,
+            "playing": self.playing,
+            "speed": self.speed,
+            "nodes": nodes,
+            "ring": {"size": size, "places": places},
             "presets": preset_labels(self.nodes, has_leader=any(node["leads"] for node in nodes)),
             "replicas": self._tables(replicas),
-            "clients": list(self.clients), "prefilled": self._form.prefilled(),
+            "clients": list(self.clients),
+            "prefilled": self._form.prefilled(),
             "colours": node_colours(self.nodes),
-            "cuts": sorted(self.cuts), "link": self.link, "actions": self.actions,
-            "flights": flights, "isBusy": not self.is_simulation and len(flights) == FLIGHTS_MAX,
+            "cuts": sorted(self.cuts),
+            "link": self.link,
+            "actions": self.actions,
+            "flights": flights,
+            "isBusy": not self.is_simulation and len(flights) == FLIGHTS_MAX,
             "lines": self._lines,
             "answers": self._form.lines(self.cluster.history.operations) if self.clients else [],
             "violation": violation.what if violation else self._failure,
             "isUnwritten": bool(violation and violation.is_unwritten),
-        }  # fmt: skip
+        }
 
     def _tables(self, replicas: dict[str, Replica]) -> Element | None:
         return state_tables(replicas, self.members)
@@ -124,19 +152,24 @@ class Panel(Refreshing):
         """True if a real cluster has been closed. Its state is then final, and commands are ignored."""
         return bool(getattr(self.cluster, "is_closed", False))
 
-    def _seen(self) -> dict[str, dict[str, Any]]:
+    def _observations(self) -> dict[str, dict[str, Any]]:
+        """Return the attributes of each node that is not down."""
         up = [name for name in self.nodes if self.status[name] != "down"]
         if hasattr(self.cluster, "observations"):  # query in parallel: a node may be slow to respond
             return dict(self.cluster.observations(*up))
         return {name: self.cluster.observe(name) for name in up}
 
     def _replicas(self) -> dict[str, Replica]:
-        seen = self._seen()
-        return {id: self._replica(id, seen.get(id) or {}) for id in self.nodes}
+        observed = self._observations()
+        return {node_id: self._replica(node_id, observed.get(node_id) or {}) for node_id in self.nodes}
 
-    def _replica(self, id: str, seen: dict[str, Any]) -> Replica:
-        has_not_booted = self.is_simulation and self.status[id] == "up" and not self.cluster.is_up(id)
-        return Replica({}) if has_not_booted else replica_of(self.cluster, id, seen, self.status[id])
+    def _replica(self, node_id: str, observed: dict[str, Any]) -> Replica:
+        has_not_booted = (
+            self.is_simulation and self.status[node_id] == "up" and not self.cluster.is_up(node_id)
+        )
+        if has_not_booted:
+            return Replica({})
+        return replica_of(self.cluster, node_id, observed, self.status[node_id])
 
     def _read_trace(self) -> None:
         for event in self._new_events():
@@ -146,14 +179,15 @@ class Panel(Refreshing):
             if event.kind in STATUS:
                 self.status[event.node] = STATUS[event.kind]
             if event.kind not in ("send", "set_timer", "cancel_timer"):
-                self._lines = [*self._lines[1 - LINES_MAX :], _line(event)]
+                self._lines = [*self._lines, _line(event)][-LINES_MAX:]
 
     def _new_events(self) -> list[Event]:
         """Return the events since the last call. For a busy cluster, return only the most recent ones."""
         if hasattr(self.cluster, "since"):
             events, self._read = self.cluster.since(self._read, NEWS_MAX)
             return list(events)
-        trace, first = self.cluster.trace, self._read
+        trace = self.cluster.trace
+        first = self._read
         self._read = len(trace)
         return [trace[index] for index in range(first, self._read)]
 
@@ -161,17 +195,18 @@ class Panel(Refreshing):
 
     def apply(self, command: dict[str, Any]) -> None:
         """Run a command from the widget. Ignore the command if it is unknown or the cluster is closed."""
-        name, given = command.get("do", ""), command.get("given", ())
+        name = command.get("do", "")
+        arguments = command.get("given", ())
         self._keep_refreshing()
-        if name == "alive" or self.is_over:
+        if name == "alive" or self.is_over:  # "alive" is only the widget's heartbeat
             return
         if name == "play":
-            self.playing = bool(*given)
+            self.playing = bool(*arguments)
         elif name == "speed":
-            self.speed = float(*given)
+            self.speed = float(*arguments)
         else:
             with self._running_handlers():
-                self._commands.run(name, given)
+                self._commands.run(name, arguments)
         self._refresh_soon()
 
     def step(self) -> dict[str, Any]:
@@ -191,7 +226,9 @@ class Panel(Refreshing):
             self._failure = str(error)
 
     def _leader(self) -> str:
-        return (self.leaders() or self.nodes[:1])[-1]
+        """Return the node to isolate: a leader, or the first node if none leads."""
+        leaders = self.leaders()
+        return leaders[-1] if leaders else self.nodes[0]
 
     # -- display ------------------------------------------------------------------------------
 
@@ -233,4 +270,5 @@ def _line(event: Event) -> str:
 
 def panel(cluster: Any, *, speed: float = 0.1, tick_s: float = 0.2) -> Panel:
     """Call ``labkit.panel``, which needs the watchdog and is therefore defined in a higher package."""
-    return import_module("labkit").panel(cluster, speed=speed, tick_s=tick_s)
+    guarded_panel: Panel = import_module("labkit").panel(cluster, speed=speed, tick_s=tick_s)
+    return guarded_panel

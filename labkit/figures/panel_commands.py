@@ -1,4 +1,7 @@
-"""The commands with which the cluster panel injects faults and sends client requests."""
+"""The commands with which the cluster panel injects faults and sends client requests.
+
+The widget sends a command's name and arguments, and the method ``_do_NAME`` carries it out.
+"""
 
 from __future__ import annotations
 
@@ -34,19 +37,23 @@ class Commands:
 
     def run(self, name: str, given: Sequence[Any]) -> None:
         """Run the command `name` with the arguments `given`. Ignore an unknown command."""
-        if act := getattr(self, f"_do_{name}", None):
-            act(*given)
+        if handler := getattr(self, f"_do_{name}", None):
+            handler(*given)
 
-    def _do_node(self, act: str, name: str) -> None:
-        if act in ("crash", "restart", "pause", "resume") and name in self.cluster.trace.nodes:
-            getattr(self.cluster, act)(name)
-            self._record(f"{act}({name!r})")
+    def _do_node(self, action: str, name: str) -> None:
+        if action in ("crash", "restart", "pause", "resume") and name in self.cluster.trace.nodes:
+            getattr(self.cluster, action)(name)
+            self._record(f"{action}({name!r})")
 
     def _do_link(self, a: str, b: str) -> None:
         """Cycle a link through four states: up, cut both ways, cut from a to b, cut from b to a."""
-        there, back = (a, b) in self.cuts, (b, a) in self.cuts
-        wanted = {(False, False): {(a, b), (b, a)}, (True, True): {(a, b)}, (True, False): {(b, a)}}
-        self._set_cuts((self.cuts - {(a, b), (b, a)}) | wanted.get((there, back), set()))
+        forward = (a, b)
+        backward = (b, a)
+        both = {forward, backward}
+        states = [set(), both, {forward}, {backward}]
+        current = states.index(both & self.cuts)
+        next_state = states[(current + 1) % len(states)]
+        self._set_cuts((self.cuts - both) | next_state)
 
     def _do_heal(self) -> None:
         self._set_cuts(())
@@ -61,20 +68,22 @@ class Commands:
             self._record("partition(" + ", ".join(map(str, groups)) + ")")
 
     def _do_tune(self, name: str, value: float) -> None:
+        """Apply a slider to all links. A delay becomes a range around the slider's value."""
         if name in self.link:
             self.link[name] = float(value)
-            given = (value * 0.5, value * 1.5) if name == "delay_ms" else value
-            self.cluster.set_link(**{name: given})
-            self._record(f"set_link({name}={given})")
+            setting = (value * 0.5, value * 1.5) if name == "delay_ms" else value
+            self.cluster.set_link(**{name: setting})
+            self._record(f"set_link({name}={setting})")
 
-    def _do_invoke(self, client: str, f: str, key: str, value: str) -> None:
-        given = self.form.request(client, (f, key, value), self.cluster.history.operations)
-        self.cluster.invoke(client, *given)
-        self._record(f"invoke({client!r}, " + ", ".join(map(repr, given)) + ")")
+    def _do_invoke(self, client: str, operation: str, key: str, value: str) -> None:
+        call = self.form.request(client, (operation, key, value), self.cluster.history.operations)
+        self.cluster.invoke(client, *call)
+        self._record(f"invoke({client!r}, " + ", ".join(map(repr, call)) + ")")
 
     def _set_cuts(self, wanted: Iterable[tuple[str, str]]) -> None:
         """Cut exactly the `wanted` links. ``heal`` restores all links, so some may need to be cut again."""
-        wanted, before = frozenset(wanted), self.cuts
+        wanted = frozenset(wanted)
+        before = self.cuts
         if before - wanted:
             self.cluster.heal()
             self._record("heal()")
@@ -84,9 +93,12 @@ class Commands:
             self._record(f"cut({source!r}, {destination!r})")
 
     def _record(self, call: str) -> None:
-        self.actions.append(f"{self._name()}.{call}  # at {self.cluster.now_ms:.0f} ms")
+        self.actions.append(f"{self._variable_name()}.{call}  # at {self.cluster.now_ms:.0f} ms")
 
-    def _name(self) -> str:
+    def _variable_name(self) -> str:
         """Return the name of the notebook variable that holds the cluster, or the default."""
-        names = [name for name, value in [*vars(sys.modules["__main__"]).items()] if value is self.cluster]
-        return next((name for name in names if name[0] != "_"), self.default_name)
+        variables = vars(sys.modules["__main__"]).copy()
+        for name, value in variables.items():
+            if value is self.cluster and not name.startswith("_"):
+                return name
+        return self.default_name

@@ -1,8 +1,12 @@
-"""How the cluster panel shows its nodes: a summary for each circle, and tables of their state."""
+"""How the cluster panel shows its nodes: a summary for each circle, and tables of their state.
+
+A ``Replica`` is a snapshot of one node's state. With a ``__display__`` method, a node *declares* which fields
+matter; their tables are *essential*, and start unfolded. `members` are the ids of all nodes and clients.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from labkit.figures.replicas import Element, elements
@@ -21,20 +25,36 @@ ROLE_MAX = 10
 
 def node_summary(name: str, replica: Replica) -> dict[str, Any]:
     """Return what a node's circle and its line in the text form show."""
-    seen, display = replica.attributes, replica.display
-    role = next((_word(seen[key]) for key in ("role", "state") if key in seen), "")
-    eras = (f"{key.removeprefix('current_')} {seen[key]}" for key in ERAS if isinstance(seen.get(key), int))
+    attributes = replica.attributes
+    display = replica.display
+    role = _role(attributes)
     leads = display.leads or (not display.fields and role in LEADERS)
-    log = seen.get("log")
+    log = attributes.get("log")
     return {
         "name": name,
         "status": replica.status,
         "role": role if len(role) <= ROLE_MAX else "",
-        "era": next(eras, ""),
+        "era": _era(attributes),
         "leads": leads and replica.status == "up",
         "entries": len(log) if isinstance(log, tuple | list) else None,
-        "committed": seen.get("commit_index"),
+        "committed": attributes.get("commit_index"),
     }
+
+
+def _role(attributes: Mapping[str, Any]) -> str:
+    for name in ("role", "state"):
+        if name in attributes:
+            return _role_name(attributes[name])
+    return ""
+
+
+def _era(attributes: Mapping[str, Any]) -> str:
+    """Return the node's term, view or ballot, such as "term 3", or ""."""
+    for name in ERAS:
+        if isinstance(attributes.get(name), int):
+            label = name.removeprefix("current_")
+            return f"{label} {attributes[name]}"
+    return ""
 
 
 def state_tables(
@@ -44,24 +64,29 @@ def state_tables(
     marked: Sequence[Conflict] = (),
 ) -> Element | None:
     """Compare the replicas. If they declare nothing, only their log, or else one table, is unfolded."""
-    readable = {id: _readable(replica, members) for id, replica in replicas.items()}
+    readable = {node_id: _readable(replica, members) for node_id, replica in replicas.items()}
     conflicts = [_readable_conflict(cell, members) for cell in marked]
-    found = comparison(heading, readable, evidence=Evidence(conflicts))
-    if found is None or any(table.is_essential for table in found.tables):
-        return found and elements(found)
-    ordered = sorted(found.tables, key=lambda table: "log" not in table.title.split("."))
-    tables = [table._replace(is_essential=place == 0) for place, table in enumerate(ordered)]
-    return elements(found._replace(tables=tables))
+    compared = comparison(heading, readable, evidence=Evidence(conflicts))
+    if compared is None:
+        return None
+    if any(table.is_essential for table in compared.tables):
+        return elements(compared)
+
+    log_first = sorted(compared.tables, key=lambda table: "log" not in table.title.split("."))
+    tables = [table._replace(is_essential=index == 0) for index, table in enumerate(log_first)]
+    return elements(compared._replace(tables=tables))
 
 
 def _readable(replica: Replica, members: Sequence[str]) -> Replica:
     """Rewrite collections of node ids, since a real process reports its sets and dicts as tuples."""
-    spread = {name for name, field in replica.display.fields.items() if field.kind != VALUE} | {"log"}
-    spread |= set(replica.storage)  # these are compared with their saved values
-    attributes = replica.attributes
-    return replica._replace(
-        attributes={k: v if k in spread else _readable_value(v, members) for k, v in attributes.items()}
-    )
+    # Logs and tables are compared entry by entry, and stored attributes with their saved values.
+    tabular = {name for name, field in replica.display.fields.items() if field.kind != VALUE}
+    unchanged = {"log", *tabular, *replica.storage}
+    attributes = {
+        name: value if name in unchanged else _readable_value(value, members)
+        for name, value in replica.attributes.items()
+    }
+    return replica._replace(attributes=attributes)
 
 
 def _readable_conflict(cell: Conflict, members: Sequence[str]) -> Conflict:
@@ -71,15 +96,20 @@ def _readable_conflict(cell: Conflict, members: Sequence[str]) -> Conflict:
 
 
 def _readable_value(value: Any, members: Sequence[str]) -> Any:
+    """Format ids as "n1, n2", and (id, value) pairs as "n1: 4, n2: 7". Return other values as they are."""
     if type(value) not in (tuple, list, frozenset) or not value:
         return value
     if all(item in members for item in value):
         return Text(", ".join(sorted(value) if isinstance(value, frozenset) else value))
-    if all(type(item) is tuple and len(item) == 2 and item[0] in members for item in value):
-        return Text(", ".join(f"{id}:\N{NO-BREAK SPACE}{brief(item)}" for id, item in value))
+    if all(_is_member_pair(item, members) for item in value):
+        return Text(", ".join(f"{node_id}:\N{NO-BREAK SPACE}{brief(item)}" for node_id, item in value))
     return value
 
 
-def _word(value: Any) -> str:
+def _is_member_pair(item: object, members: Sequence[str]) -> bool:
+    return type(item) is tuple and len(item) == 2 and item[0] in members
+
+
+def _role_name(value: Any) -> str:
     name = getattr(value, "name", None)  # an Enum member
     return name.lower() if isinstance(name, str) else brief(value)

@@ -17,7 +17,8 @@ class Refreshing(ABC):
 
     def __init__(self, tick_s: float) -> None:
         self.tick_s = tick_s
-        self._silence = self._ticks_left = 0
+        self._silent_ticks = 0
+        self._ticks_left = 0  # until the next refresh
         self._widget: Any = None
         self._task: asyncio.Task[None] | None = None
 
@@ -33,7 +34,7 @@ class Refreshing(ABC):
         """Start the refresh loop and return self. Raises RuntimeError if no event loop is running."""
         loop = asyncio.get_running_loop()
         self._widget = self._widget or self._new_widget()
-        self._silence = 0
+        self._silent_ticks = 0
         if self._task is None or self._task.done():
             self._task = loop.create_task(self._refresh())
         return self
@@ -53,12 +54,12 @@ class Refreshing(ABC):
             self._widget.state = self._widget.state | {"isStopped": True}
 
     async def _refresh(self) -> None:
-        while self._silence < SILENCE_MAX:
+        while self._silent_ticks < SILENCE_MAX:
             self._widget.state = state = self.step()
             if state["isOver"]:
                 return
             self._ticks_left = BUSY_TICKS if state["isBusy"] else 1
             while self._ticks_left > 0:
                 self._ticks_left -= 1
-                self._silence += 1
+                self._silent_ticks += 1
                 await asyncio.sleep(self.tick_s)

@@ -1,9 +1,14 @@
-"""The horizontal axis of a history figure: maps events and times to positions."""
+"""The horizontal axis of a history figure: maps events and times to positions.
+
+An *event* is the invocation or the response of an operation, and a history numbers its events in recorded
+order. A *position* is an event's number if events are evenly spaced, and otherwise a time in milliseconds.
+"""
 
 from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from labkit.figures.axis import round_ticks, uneven_ticks
 from labkit.nodes.history import Operation
@@ -12,6 +17,19 @@ IN_ORDER_MAX = 60
 """In a history with at most this many operations, events are evenly spaced."""
 AXIS_WIDTH = 660
 """The width in pixels for which the ticks of evenly spaced events are chosen."""
+
+
+class _AxisEvent(NamedTuple):
+    """An event's number in the history, and its time if the history has timestamps."""
+
+    number: int
+    time_us: int | None
+
+
+def _sorted_events(operations: Sequence[Operation]) -> list[_AxisEvent]:
+    events = [_AxisEvent(op.invoked, op.invoked_us) for op in operations]
+    events += [_AxisEvent(op.returned, op.returned_us) for op in operations if op.returned is not None]
+    return sorted(events, key=lambda event: event.number)
 
 
 class Places:
@@ -26,47 +44,60 @@ class Places:
     def __init__(self, operations: Sequence[Operation], *, to_scale: bool = False) -> None:
         self.timed = all(op.invoked_us is not None for op in operations) and bool(operations)
         self.to_scale = to_scale and self.timed
-        self.in_order = (len(operations) <= IN_ORDER_MAX and not self.to_scale) or not self.timed
-        self._events = sorted(
-            [(op.invoked, op.invoked_us) for op in operations]
-            + [(op.returned, op.returned_us) for op in operations if op.returned is not None],
-            key=lambda event: event[0],
-        )
+        is_short = len(operations) <= IN_ORDER_MAX
+        self.in_order = not self.timed or (is_short and not self.to_scale)
+        """Whether events are evenly spaced."""
+        self._events = _sorted_events(operations)
         self.first, self.last = self._range(operations)
+
         if not self.timed:
             self.caption = "event order"
+        elif self.in_order:
+            self.caption = "time (ms), not to scale"
         else:
-            self.caption = "time (ms), not to scale" if self.in_order else "time (ms)"
+            self.caption = "time (ms)"
 
     def _range(self, operations: Sequence[Operation]) -> tuple[float, float]:
         """Return the first and last position on the axis, including a margin at each end."""
         if self.in_order:
-            places = [place for place, _ in self._events]
-            return min(places, default=0) - 1.0, max(places, default=1) + 1.0
-        times_us = [at for _, at in self._events if at is not None]
+            numbers = [event.number for event in self._events]
+            return min(numbers, default=0) - 1.0, max(numbers, default=1) + 1.0
+
+        times_us = [event.time_us for event in self._events if event.time_us is not None]
         if self.to_scale:
             times_us += [op.returned_us for op in operations if op.returned_us is not None]
-        first, last = min(times_us) / 1000, max(times_us) / 1000
+        first = min(times_us) / 1000
+        last = max(times_us) / 1000
         margin = max(last - first, 1) * 0.01
         label_room = 5 * margin if self.to_scale else 0  # for a label beside the last bar
         return first - margin, last + margin + label_room
 
     def start(self, operation: Operation) -> float:
-        return float(operation.invoked if self.in_order else (operation.invoked_us or 0) / 1000)
+        """Return the position of the operation's invocation."""
+        if self.in_order:
+            return float(operation.invoked)
+        return (operation.invoked_us or 0) / 1000
 
     def end(self, operation: Operation) -> float | None:
+        """Return the position at which the operation ends, or None if it stays open."""
         has_given_up = self.to_scale and operation.returned_us is not None
         if operation.returned is None and not has_given_up:
             return None
-        return float((operation.returned or 0) if self.in_order else (operation.returned_us or 0) / 1000)
+        if self.in_order:
+            return float(operation.returned or 0)
+        return (operation.returned_us or 0) / 1000
 
     def of_moment(self, moment: float) -> float:
         """Return the position of a fractional event index, interpolating between the adjacent events."""
         if self.in_order:
             return moment
-        after = bisect_left(self._events, (moment, 0))
-        (n1, t1), (n2, t2) = self._events[after - 1], self._events[min(after, len(self._events) - 1)]
-        return ((t1 or 0) + (moment - n1) / max(n2 - n1, 1) * ((t2 or 0) - (t1 or 0))) / 1000
+        index = bisect_left(self._events, (moment, 0))
+        before = self._events[index - 1]
+        after = self._events[min(index, len(self._events) - 1)]
+        fraction = (moment - before.number) / max(after.number - before.number, 1)
+        before_us = before.time_us or 0
+        after_us = after.time_us or 0
+        return (before_us + fraction * (after_us - before_us)) / 1000
 
     def of_time(self, time_us: int) -> float:
         """Return the position of a timestamp.
@@ -75,16 +106,18 @@ class Places:
         """
         if not self.in_order:
             return min(max(time_us / 1000, self.first), self.last)
-        times = [at or 0 for _, at in self._events]
-        index = bisect_left(times, time_us)
-        return self._events[index][0] - 0.5 if index < len(times) else self.last
+        index = bisect_left(self._events, time_us, key=lambda event: event.time_us or 0)
+        if index == len(self._events):
+            return self.last
+        return self._events[index].number - 0.5
 
     def window(self, shown: Sequence[Operation], *, whole: bool) -> tuple[float, float]:
         """Return the axis range that covers the `shown` operations, or the full range if `whole` is true."""
         if whole:
             return self.first, self.last
-        ends = [self.start(op) for op in shown] + [self.end(op) or 0 for op in shown]
-        return min(map(self.start, shown)), max(ends)
+        starts = [self.start(op) for op in shown]
+        ends = [self.end(op) or 0 for op in shown]
+        return min(starts), max(starts + ends)
 
     def ticks(self) -> list[tuple[float, str]]:
         """Return the axis ticks as (position, label) pairs."""
@@ -92,17 +125,17 @@ class Places:
             return round_ticks(self.first, self.last)
         if not self.timed:
             return []
-        times = sorted((at or 0) / 1000 for _, at in self._events)
+        times = sorted((event.time_us or 0) / 1000 for event in self._events)
+        numbers = [event.number for event in self._events]
 
-        def place(at: float) -> float:
-            """Return the position of the first event at time `at`, or interpolate between its neighbours."""
-            index = min(bisect_left(times, at), len(times) - 1)
-            after = self._events[index][0]
-            if index == 0 or times[index] <= at:
-                return after
-            share = (times[index] - at) / (times[index] - times[index - 1])
-            return after - share * (after - self._events[index - 1][0])
+        def position(time: float) -> float:
+            """Return the position of the first event at `time`, or interpolate between its neighbours."""
+            index = min(bisect_left(times, time), len(times) - 1)
+            if index == 0 or times[index] <= time:
+                return numbers[index]
+            fraction = (times[index] - time) / (times[index] - times[index - 1])
+            return numbers[index] - fraction * (numbers[index] - numbers[index - 1])
 
-        scale = AXIS_WIDTH / (self.last - self.first)
-        ticks = uneven_ticks(times[0], times[-1], lambda at: scale * place(at))
-        return [(round(place(at), 2), label) for at, label in ticks]
+        pixels_per_event = AXIS_WIDTH / (self.last - self.first)
+        ticks = uneven_ticks(times[0], times[-1], lambda time: pixels_per_event * position(time))
+        return [(round(position(time), 2), label) for time, label in ticks]

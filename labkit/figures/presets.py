@@ -16,15 +16,19 @@ def groups_of(preset: str, nodes: Sequence[str], leader: str) -> Groups:
     In a bridge, the two halves are connected only through the middle node. With an even number of nodes there
     is no middle node, so a bridge is the same as a split.
     """
-    nodes, half = tuple(nodes), len(nodes) // 2
+    nodes = tuple(nodes)
+    half = len(nodes) // 2
     if preset == "isolate":
         return (leader,), tuple(name for name in nodes if name != leader)
-    return nodes[:half], nodes[half:] if preset == "split" else nodes[len(nodes) - half :]
+    if preset == "split":
+        return nodes[:half], nodes[half:]
+    return nodes[:half], nodes[len(nodes) - half :]
 
 
 def preset_labels(nodes: Sequence[str], *, has_leader: bool) -> dict[str, str]:
     """Return the button text of each preset that differs from the others in a cluster of this size."""
-    count, half = len(nodes), len(nodes) // 2
+    count = len(nodes)
+    half = len(nodes) // 2
     labels = {"isolate": "Isolate the leader" if has_leader else f"Isolate {nodes[0]}"}
     if count >= 2:
         labels["split"] = f"Split into {half} and {count - half}"
@@ -38,5 +42,8 @@ def preset_labels(nodes: Sequence[str], *, has_leader: bool) -> dict[str, str]:
 def cuts_of_ring(nodes: Sequence[str]) -> set[tuple[str, str]]:
     """Return the directed links to cut so that each node can reach only its two neighbours."""
     count = len(nodes)
-    turns = [(i, j) for i in range(count) for j in range(count) if 1 < (i - j) % count < count - 1]
-    return {(nodes[i], nodes[j]) for i, j in turns}
+    cuts = set()
+    for index, source in enumerate(nodes):
+        for distance in range(2, count - 1):  # the neighbours are at the distances 1 and count - 1
+            cuts.add((source, nodes[(index + distance) % count]))
+    return cuts

@@ -1,4 +1,9 @@
-"""Draw a replica comparison as HTML. It needs no script, so it also works on a feedback page."""
+"""Draw a replica comparison as HTML. It needs no script, so it also works on a feedback page.
+
+A ``Comparison`` (state/tables.py) holds tables of the nodes' state, with a row per node. A table is
+*essential* if a node's ``__display__`` method *declares* its field. A cell's *tag* is a label such as the
+term of a log entry, and a *conflict* is a cell whose value violates an invariant.
+"""
 
 from __future__ import annotations
 
@@ -17,6 +22,7 @@ from labkit.state.values import snapshot
 COLOURS = ("#E6B800", "#56B4E9", "#009E73", "#A080FF", "#A0C060", "#0072B2", "#8C96A0")
 """The colours of successive terms. None is close to red, which marks a violation."""
 NAMES_MAX = 8
+"""The heading of the folded state names at most this many fields."""
 
 
 class Element(NamedTuple):
@@ -51,36 +57,69 @@ def compare_replicas(source: Any, *names: str, around: Any = None) -> Replicas:
     shown, or those near the index `around`.
     """
     replicas = _replicas_in(source)
-    known = {name for one in replicas.values() for name in (*one.attributes, *one.storage)}
-    if unknown := [name for name in names if known and name.partition(".")[0] not in known]:
-        raise ValueError(f"no node has {unknown[0]!r}; they have {', '.join(sorted(known))}")
+    _require_known_names(replicas, names)
     tables = compare(replicas, around=around, names=names)
     if names:  # nothing that was asked for is folded
         tables = [table._replace(is_essential=False) for table in tables]
-    errors = [
-        f"{id}'s __display__ raised {one.display.error}" for id, one in replicas.items() if one.display.error
-    ]
+
+    errors = _display_errors(replicas)
+    title = f"Replicas: {errors[0]}" if errors else "Replicas"
+    return Replicas(Comparison(title, tables))
+
+
+def _require_known_names(replicas: Mapping[NodeId, Replica], names: Sequence[str]) -> None:
+    """Raise ValueError for a name that no node has, unless the nodes have no state at all."""
+    known: set[str] = set()
+    for replica in replicas.values():
+        known.update(replica.attributes, replica.storage)
+    if not known:
+        return
+    unknown = [name for name in names if name.partition(".")[0] not in known]
+    if unknown:
+        raise ValueError(f"no node has {unknown[0]!r}; they have {', '.join(sorted(known))}")
+
+
+def _display_errors(replicas: Mapping[NodeId, Replica]) -> list[str]:
+    """Describe the mistakes in the nodes' ``__display__`` methods."""
+    errors = []
+    for node_id, replica in replicas.items():
+        if replica.display.error:
+            errors.append(f"{node_id}'s __display__ raised {replica.display.error}")
     if missing := unknown_declarations(replicas):
-        errors.append(f"__display__ declares {', '.join(map(repr, missing))}, which no node's state contains")
-    return Replicas(Comparison(": ".join(["Replicas", *errors[:1]]), tables))
+        names = ", ".join(map(repr, missing))
+        errors.append(f"__display__ declares {names}, which no node's state contains")
+    return errors
 
 
 def _replicas_in(source: Any) -> Mapping[NodeId, Replica]:
     if hasattr(source, "replicas"):  # a debugger
         return dict(source.replicas())
     if isinstance(source, Mapping) and all(isinstance(state, Mapping) for state in source.values()):
-        named = {str(id): {str(name): value for name, value in state.items()} for id, state in source.items()}
-        return {id: Replica(snapshot(state, rules=RULES)) for id, state in named.items()}
+        return {str(node_id): _replica_of_dict(state) for node_id, state in source.items()}
     if hasattr(source, "observe") and hasattr(source, "system"):
-        up = {id: not hasattr(source, "is_up") or source.is_up(id) for id in source.system.node_ids}
-        return {
-            id: replica_of(source, id, source.observe(id)) if is_up else replica_of(source, id, {}, "down")
-            for id, is_up in up.items()
-        }
+        return _observed_replicas(source)
     raise TypeError(
         f"cannot compare the replicas of a {type(source).__name__}; pass a run, a cluster, a debugger, "
         'or a dict such as {"n1": {"log": [...]}, "n2": {"log": [...]}}'
     )
+
+
+def _replica_of_dict(state: Mapping[Any, Any]) -> Replica:
+    attributes = {str(name): value for name, value in state.items()}
+    return Replica(snapshot(attributes, rules=RULES))
+
+
+def _observed_replicas(source: Any) -> dict[NodeId, Replica]:
+    """Return each server's state in a simulation, a cluster or a recording."""
+    node_ids = source.system.node_ids
+    down = {node_id for node_id in node_ids if hasattr(source, "is_up") and not source.is_up(node_id)}
+    replicas = {}
+    for node_id in node_ids:
+        if node_id in down:
+            replicas[node_id] = replica_of(source, node_id, {}, "down")
+        else:
+            replicas[node_id] = replica_of(source, node_id, source.observe(node_id))
+    return replicas
 
 
 def replica_of(source: Any, id: NodeId, observed: Mapping[str, Any], status: str = "up") -> Replica:
@@ -106,8 +145,9 @@ def markup(part: Element | str) -> str:
     """Return the HTML of an element or a text."""
     if isinstance(part, str):
         return clean(part)
-    given = "".join(f' {name}="{clean(value)}"' for name, value in part.attributes.items())
-    return f"<{part.name}{given}>{''.join(map(markup, part.children))}</{part.name}>"
+    attributes = "".join(f' {name}="{clean(value)}"' for name, value in part.attributes.items())
+    content = "".join(map(markup, part.children))
+    return f"<{part.name}{attributes}>{content}</{part.name}>"
 
 
 def element(name: str, *children: Element | str, kind: str = "", **attributes: str) -> Element:
@@ -128,18 +168,22 @@ def elements(comparison: Comparison) -> Element:
     """
     declared = [table for table in comparison.tables if table.is_essential]
     others = [table for table in comparison.tables if not table.is_essential and table.cells]
+    # A single node that declares its state must not hide the replicas that declare none.
     has_undeclared_replicas = _most_rows(declared) <= 1 < _most_rows(others)
-    is_folded = bool(declared and others) and not has_undeclared_replicas
+
     title, colon, step = comparison.title.partition(":")
-    parts = [
-        element("p", element("b", title), colon + step),
-        *_tables(declared if is_folded else declared + others),
-    ]
-    if is_folded:
-        names = Comparison("", others).field_names
-        listed = ", ".join(names[:NAMES_MAX]) + (", …" if names[NAMES_MAX:] else "")
-        parts.append(element("details", element("summary", f"Other state: {listed}"), *_tables(others)))
-    return _root(*parts)
+    heading = element("p", element("b", title), colon + step)
+    if declared and others and not has_undeclared_replicas:
+        return _root(heading, *_tables(declared), _folded(others))
+    return _root(heading, *_tables(declared + others))
+
+
+def _folded(tables: list[Table]) -> Element:
+    names = Comparison("", tables).field_names
+    summary = "Other state: " + ", ".join(names[:NAMES_MAX])
+    if len(names) > NAMES_MAX:
+        summary += ", …"
+    return element("details", element("summary", summary), *_tables(tables))
 
 
 def _most_rows(tables: Sequence[Table]) -> int:
@@ -151,6 +195,7 @@ def _tables(tables: Sequence[Table]) -> list[Element]:
 
 
 def _legend(tables: Sequence[Table]) -> Element:
+    """Explain the signs that occur in the tables."""
     cells = [cell for table in tables for cell in table.cells]
     conflicts = sum(cell.is_conflict for cell in cells)
     tagged = next((cell for cell in cells if cell.short_tag), Cell())
@@ -167,34 +212,46 @@ def _legend(tables: Sequence[Table]) -> Element:
 
 
 def _table(table: Table) -> Element:
+    # ``table.differing`` does not count the first column, which holds the rows' labels.
     head = (
-        element("th", name, scope="col", kind="lk-differs" if place in table.differing else "")
-        for place, name in enumerate(table.headings, -1)
+        element("th", name, scope="col", kind="lk-differs" if column in table.differing else "")
+        for column, name in enumerate(table.headings, -1)
     )
     rows = [element("tr", *head)]
     for label, cells in table.rows:
-        places = (f"{label}, {table.title} {name}" for name in table.columns[1:])
-        rows.append(element("tr", element("th", label, scope="row"), *map(_cell, cells, places)))
+        locations = (f"{label}, {table.title} {name}" for name in table.columns[1:])
+        rows.append(element("tr", element("th", label, scope="row"), *map(_cell, cells, locations)))
+
     caption = element("div", element("b", table.title), " ", table.note, kind="lk-table-title")
     body = element("table", element("tbody", *rows))
     # A table that is too wide scrolls, so the keyboard must be able to reach it.
     return element("div", caption, body, kind="lk-strip" if table.title else "lk-values", tabindex="0")
 
 
-def _cell(cell: Cell, place: str) -> Element:
+def _cell(cell: Cell, location: str) -> Element:
     if not cell.text:
         return element("td")
-    states = {"lk-conflict": cell.is_conflict, "lk-committed": cell.is_committed, "lk-new": cell.is_changed}
     return element(
         "td",
         "✗ " if cell.is_conflict else "",
         element("b", f"{cell.short_tag} ") if cell.short_tag else "",
         f"{cell.text}*" if cell.is_changed else cell.text,
-        kind=" ".join(["lk-cell", *(name for name, is_on in states.items() if is_on)]),
+        kind=_cell_classes(cell),
         style=f"background: {_colour(cell.tag)}40" if cell.tag and not cell.is_conflict else "",
         tabindex="0" if cell.is_conflict else "-1",
-        title=f"{place}: {cell.detail or cell.text}",
+        title=f"{location}: {cell.detail or cell.text}",
     )
+
+
+def _cell_classes(cell: Cell) -> str:
+    classes = ["lk-cell"]
+    if cell.is_conflict:
+        classes.append("lk-conflict")
+    if cell.is_committed:
+        classes.append("lk-committed")
+    if cell.is_changed:
+        classes.append("lk-new")
+    return " ".join(classes)
 
 
 def _colour(tag: str) -> str:

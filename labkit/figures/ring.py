@@ -1,4 +1,8 @@
-"""A snapshot of a cluster's state, as an SVG ring of nodes and as a text table."""
+"""A snapshot of a cluster's state, as an SVG ring of nodes and as a text table.
+
+`state` is the dict that ``Panel.look`` returns. Its "nodes" are the summaries from panel_nodes.py, and its
+"cuts" are the (source, destination) links that drop all messages.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,8 @@ from labkit.figures.display import Figure
 from labkit.figures.svg import circle, cross, line, picture, text_at
 from labkit.figures.theme import FAINT, INK, PAPER, node_colours
 
-NODE_RADIUS, MARGIN = 34, 40
+NODE_RADIUS = 34
+MARGIN = 40
 CROSS_CLEARANCE = 14
 """The distance at which a cross no longer seems to cut another link."""
 CROSS_PARTS = (0.68, 0.72, 0.64, 0.76, 0.6, 0.8, 0.84)
@@ -27,7 +32,10 @@ def ring(state: dict[str, Any]) -> str:
     (width, height), centres = ring_layout(len(names))
     places = dict(zip(names, centres, strict=True))
     cuts = {tuple(ends) for ends in state["cuts"]}
-    links = [_link(places, a, b, cuts) for i, a in enumerate(names) for b in names[:i]]
+
+    links = []
+    for index, name in enumerate(names):
+        links += [_link(places, name, earlier, cuts) for earlier in names[:index]]
     nodes = map(_node, state["nodes"], places.values(), node_colours(names))
     title = "Cluster of " + ", ".join(names)
     return picture([*links, *nodes], width, height, title, as_table(state))
@@ -36,20 +44,26 @@ def ring(state: dict[str, Any]) -> str:
 def ring_layout(count: int) -> tuple[tuple[int, int], list[tuple[float, float]]]:
     """Return the size of a ring of `count` nodes, and their centres, clockwise from the top."""
     radius = max(115, 13 * count)
-    turns = [2 * math.pi * place / count for place in range(count)]
-    centres = [(MARGIN + radius * (1 + math.sin(t)), MARGIN + radius * (1 - math.cos(t))) for t in turns]
+    angles = [2 * math.pi * index / count for index in range(count)]
+    centres = [
+        (MARGIN + radius * (1 + math.sin(angle)), MARGIN + radius * (1 - math.cos(angle))) for angle in angles
+    ]
     lowest = max((y for _, y in centres), default=0)
     return (2 * (radius + MARGIN), round(lowest) + MARGIN), centres
 
 
-def _link(places: Any, a: str, b: str, cuts: set[tuple[Any, ...]]) -> str:
-    (x1, y1), (x2, y2) = places[a], places[b]
-    there, back = (a, b) in cuts, (b, a) in cuts
-    if not (there or back):
-        return line(x1, y1, x2, y2, FAINT, 1.5)
-    dashed = line(x1, y1, x2, y2, INK, 2, stroke_dasharray="4 5")
-    others = [(places[c], places[d]) for c, d in combinations(places, 2) if {c, d} != {a, b}]
-    crosses = cross_places((places[a], places[b]), others, there, back)
+def _link(centres: dict[str, Point], a: str, b: str, cuts: set[tuple[str, ...]]) -> str:
+    """Draw the link between the nodes `a` and `b`."""
+    start = centres[a]
+    end = centres[b]
+    is_cut_there = (a, b) in cuts
+    is_cut_back = (b, a) in cuts
+    if not (is_cut_there or is_cut_back):
+        return line(*start, *end, FAINT, 1.5)
+
+    dashed = line(*start, *end, INK, 2, stroke_dasharray="4 5")
+    other_links = [(centres[c], centres[d]) for c, d in combinations(centres, 2) if {c, d} != {a, b}]
+    crosses = cross_places((start, end), other_links, is_cut_there, is_cut_back)
     return dashed + "".join(cross(x, y, 5, 2.6) for x, y in crosses)
 
 
@@ -57,36 +71,51 @@ def cross_places(ends: Ends, others: Sequence[Ends], there: bool, back: bool) ->
     """Return the centres of the crosses on a cut link, clear of the `others`. js/panel.js does the same.
 
     Each direction that is cut gets a cross near the unreachable node. If both are cut and no other link
-    passes the middle, they share one cross there.
+    passes the middle, they share one cross there. `there` is true if the link is cut from its first end to
+    its second, and `back` if it is cut in the other direction.
     """
     (x1, y1), (x2, y2) = ends
 
-    def at(part: float) -> Point:
-        return x1 + (x2 - x1) * part, y1 + (y2 - y1) * part
+    def point_at(fraction: float) -> Point:
+        return x1 + (x2 - x1) * fraction, y1 + (y2 - y1) * fraction
 
-    def clearance(part: float) -> float:
-        return min([CROSS_CLEARANCE, *(distance_to_line(at(part), other) for other in others)])
+    def clearance(fraction: float) -> float:
+        return min([CROSS_CLEARANCE, *(distance_to_line(point_at(fraction), other) for other in others)])
 
     if there and back and clearance(0.5) == CROSS_CLEARANCE:
-        return [at(0.5)]
-    visible = [part for part in CROSS_PARTS if (1 - part) * math.dist(*ends) > NODE_RADIUS]
+        return [point_at(0.5)]
+    visible = [fraction for fraction in CROSS_PARTS if (1 - fraction) * math.dist(*ends) > NODE_RADIUS]
     best = max(visible, key=clearance, default=0.55)
-    return [at(part) for part, is_cut in ((best, there), (1 - best, back)) if is_cut]
+    crosses = []
+    if there:
+        crosses.append(point_at(best))
+    if back:
+        crosses.append(point_at(1 - best))
+    return crosses
 
 
 def distance_to_line(point: Point, ends: Ends) -> float:
     """Return the distance from `point` to the line through `ends`."""
-    (x, y), ((x1, y1), (x2, y2)) = point, ends
+    x, y = point
+    (x1, y1), (x2, y2) = ends
     return abs((x2 - x1) * (y - y1) - (y2 - y1) * (x - x1)) / math.dist(*ends)
 
 
-def _node(node: dict[str, Any], place: tuple[float, float], colour: str) -> str:
-    x, y = place
-    is_up, leads = node["status"] == "up", node.get("leads")
-    rim = {"stroke": colour, "stroke_width": 6 if leads else 2, "stroke_dasharray": "" if is_up else "5 4"}
+def _node(node: dict[str, Any], centre: tuple[float, float], colour: str) -> str:
+    x, y = centre
+    is_up = node["status"] == "up"
+    leads = node.get("leads")
     disc = circle(
-        x, y, NODE_RADIUS, colour if is_up else PAPER, fill_opacity="0.35" if leads else "0.1", **rim
+        x,
+        y,
+        NODE_RADIUS,
+        colour if is_up else PAPER,
+        fill_opacity="0.35" if leads else "0.1",
+        stroke=colour,
+        stroke_width=6 if leads else 2,
+        stroke_dasharray="" if is_up else "5 4",
     )
+
     details = [text for text in (_status(node), node["era"]) if text]
     top = y + 5 - 7 * len(details)
     labels = [text_at(x, top + 14 * row, text, "middle") for row, text in enumerate(details, 1)]
@@ -95,7 +124,9 @@ def _node(node: dict[str, Any], place: tuple[float, float], colour: str) -> str:
 
 
 def _status(node: dict[str, Any]) -> str:
-    return node["role"] if node["status"] == "up" else node["status"]
+    """Return the role of a running node, and otherwise "down" or "paused"."""
+    status: str = node["role"] if node["status"] == "up" else node["status"]
+    return status
 
 
 def as_table(state: dict[str, Any]) -> str:
@@ -103,10 +134,14 @@ def as_table(state: dict[str, Any]) -> str:
     lines = []
     for node in state["nodes"]:
         log = "" if node.get("entries") is None else f"log {node['entries']}, committed {node['committed']}"
-        lines.append(f"{node['name']:<6} {_status(node) or 'up':<10} {node['era']:<8} {log}".rstrip())
+        status = _status(node) or "up"
+        lines.append(f"{node['name']:<6} {status:<10} {node['era']:<8} {log}".rstrip())
+
     cuts = ", ".join(f"{a} ✗ {b}" for a, b in state["cuts"])
     lines.append(f"links cut: {cuts}" if cuts else "all links are up")
-    return "\n".join([*lines, *filter(None, [state["violation"]])])
+    if state["violation"]:
+        lines.append(state["violation"])
+    return "\n".join(lines)
 
 
 class Snapshot(Figure):

@@ -10,15 +10,22 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from labkit.nodes.message import is_message
 from labkit.nodes.plain import counted
 
 Change = tuple[str, str, str]
 """A change to a node's state, formatted for display: (variable name, old value, new value)."""
+NETWORK = -1
+"""The node index of an event or a fault that belongs to no node."""
+NO_MOMENT = -1
+"""The moment index of a send or a delivery that is not in the scene."""
+TEXT_MAX = 400
+"""The maximum length of a message's or a value's text in a scene."""
 
 
 @dataclass(slots=True)
 class Moment:
-    """An event and its effects at `node` (an index into ``Scene.nodes``, or -1 for the network).
+    """An event and its effects, at time `at` on `node` (an index into ``Scene.nodes``, or NETWORK).
 
     ``marks`` contains one letter for each marker to draw at the event:
 
@@ -45,8 +52,8 @@ class Moment:
 class Arrow(NamedTuple):
     """A message.
 
-    ``start`` and ``end`` are the indexes of its send and delivery events in ``Scene.moments``. An index is -1
-    if the scene has no such event.
+    ``start`` and ``end`` are the indexes of its send and delivery events in ``Scene.moments``, or NO_MOMENT.
+    ``source`` and ``destination`` are indexes into ``Scene.nodes``. ``sent`` and ``received`` are times.
 
     ``fate`` is "arrived", "again" (a duplicate arrived), "lost" or "open" (still in flight).
     """
@@ -62,8 +69,13 @@ class Arrow(NamedTuple):
     fate: str
 
 
+def arrow_type(message: object) -> str:
+    """Return the ``Arrow.type`` of something that a node sent."""
+    return type(message).__name__ if is_message(message) else "message"
+
+
 class Span(NamedTuple):
-    """An interval in which a node is "down" or "paused" or "leads", or links are "cut" (node -1)."""
+    """An interval in which a node is "down" or "paused" or "leads", or links are "cut" (node NETWORK)."""
 
     kind: str
     node: int
@@ -74,7 +86,10 @@ class Span(NamedTuple):
 
 @dataclass(slots=True)
 class Scene:
-    """The contents of a space-time diagram, in chronological order. ``spans`` holds only the faults."""
+    """The contents of a space-time diagram, in chronological order. ``spans`` holds only the faults.
+
+    ``unit`` is the unit of all its times: "ms" or "step".
+    """
 
     title: str
     unit: str
@@ -88,7 +103,8 @@ class Scene:
     def ends(self) -> tuple[float, float]:
         """The scene's start and end times."""
         times = [moment.at for moment in self.moments] or [0.0]
-        return min(times), max(*times, *(arrow.received for arrow in self.arrows), times[0])
+        arrivals = [arrow.received for arrow in self.arrows]
+        return min(times), max(times + arrivals)
 
     @property
     def types(self) -> list[str]:
@@ -97,25 +113,36 @@ class Scene:
 
     def summary(self) -> str:
         """Return a one-line summary: the numbers of nodes, messages and faults, and the duration."""
-        first, last = self.ends
-        lost = sum(arrow.fate == "lost" for arrow in self.arrows)
-        crashes = sum("C" in moment.marks for moment in self.moments)
-        steps, stretch = counted(len(self.moments), "step"), f"{first:.1f} to {last:.1f} ms"
         parts = [counted(len(self.nodes), "node"), counted(len(self.arrows), "message")]
-        parts += [f"{lost} lost"] * (lost > 0) + [counted(crashes, "crash")] * (crashes > 0)
-        return ", ".join([*parts, steps if self.unit == "step" else stretch])
+        if lost := sum(arrow.fate == "lost" for arrow in self.arrows):
+            parts.append(f"{lost} lost")
+        if crashes := sum("C" in moment.marks for moment in self.moments):
+            parts.append(counted(crashes, "crash"))
+
+        if self.unit == "step":
+            parts.append(counted(len(self.moments), "step"))
+        else:
+            first, last = self.ends
+            parts.append(f"{first:.1f} to {last:.1f} ms")
+        return ", ".join(parts)
 
     def between(self, first: int, last: int) -> Scene:
         """Return a scene of ``moments[first:last]``, the messages they send and the spans they overlap."""
         part = Scene(self.title, self.unit, self.nodes, self.moments[first:last])
         if not part.moments:
             return part
-        opens, closes = part.moments[0].at, part.moments[-1].at
-        part.arrows = [
-            arrow._replace(start=arrow.start - first, end=arrow.end - first if arrow.end >= 0 else -1)
-            for arrow in self.arrows
-            if first <= arrow.start < last
-        ]
-        part.spans = [span for span in self.spans if span.end >= opens and span.start <= closes]
-        part.leaders = [span for span in self.leaders if span.end >= opens and span.start <= closes]
+
+        for arrow in self.arrows:
+            if first <= arrow.start < last:
+                end = arrow.end - first if arrow.end >= 0 else NO_MOMENT
+                part.arrows.append(arrow._replace(start=arrow.start - first, end=end))
+
+        start_time = part.moments[0].at
+        end_time = part.moments[-1].at
+        part.spans = _overlapping(self.spans, start_time, end_time)
+        part.leaders = _overlapping(self.leaders, start_time, end_time)
         return part
+
+
+def _overlapping(spans: list[Span], start: float, end: float) -> list[Span]:
+    return [span for span in spans if span.end >= start and span.start <= end]

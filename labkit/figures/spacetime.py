@@ -17,7 +17,7 @@ from labkit.figures.labels import notes_of, step_labels
 from labkit.figures.lanes import as_text
 from labkit.figures.picture import Picture
 from labkit.figures.reading import Notes, scene_of
-from labkit.figures.scene import Scene
+from labkit.figures.scene import Arrow, Moment, Scene, Span
 from labkit.figures.theme import message_lines, node_colours
 from labkit.nodes.trace import Trace
 
@@ -31,7 +31,9 @@ class SpaceTime(Figure):
     scripts = DIAGRAM_SCRIPTS
 
     def __init__(self, scene: Scene, nothing: str = "") -> None:
-        self.scene, self.title, self.nothing = scene, scene.title, nothing
+        self.scene = scene
+        self.title = scene.title
+        self.nothing = nothing
 
     def text(self) -> str:
         return as_text(self.scene)
@@ -43,7 +45,8 @@ class SpaceTime(Figure):
         return Picture(_part_that_fits(self.scene), self.scene).svg()
 
     def data(self) -> dict[str, Any]:
-        scene, types = self.scene, self.scene.types
+        scene = self.scene
+        types = self.scene.types
         is_small = len(scene.moments) <= ARROWS_MAX
         return {
             "title": scene.title,
@@ -57,16 +60,36 @@ class SpaceTime(Figure):
             "notes": notes_of(scene),
             "ends": [round(end, 3) for end in scene.ends],
             "even": Axis.of(scene).knots if is_small else None,
-            "moments": [
-                [round(m.at, 3), m.node, m.kind, m.text, m.marks, m.changes, m.effects] for m in scene.moments
-            ],
-            "arrows": [
-                [*a[:4], round(a.sent, 3), round(a.received, 3), types.index(a.type), a.text, a.fate]
-                for a in scene.arrows
-            ],
-            "spans": [[s.kind, s.node, round(s.start, 3), round(s.end, 3), s.text] for s in scene.spans],
-            "leaders": [[s.node, round(s.start, 3), round(s.end, 3)] for s in scene.leaders],
+            "moments": [_moment_data(moment) for moment in scene.moments],
+            "arrows": [_arrow_data(arrow, types) for arrow in scene.arrows],
+            "spans": [[span.kind, span.node, *_interval(span), span.text] for span in scene.spans],
+            "leaders": [[span.node, *_interval(span)] for span in scene.leaders],
         }
+
+
+def _moment_data(moment: Moment) -> list[object]:
+    """Return an event's fields, in the order in which the interactive view unpacks them."""
+    time = round(moment.at, 3)
+    return [time, moment.node, moment.kind, moment.text, moment.marks, moment.changes, moment.effects]
+
+
+def _arrow_data(arrow: Arrow, types: list[str]) -> list[object]:
+    """Return a message's fields, in the order in which the interactive view unpacks them."""
+    return [
+        arrow.start,
+        arrow.end,
+        arrow.source,
+        arrow.destination,
+        round(arrow.sent, 3),
+        round(arrow.received, 3),
+        types.index(arrow.type),
+        arrow.text,
+        arrow.fate,
+    ]
+
+
+def _interval(span: Span) -> tuple[float, float]:
+    return round(span.start, 3), round(span.end, 3)
 
 
 def spacetime(
@@ -95,8 +118,13 @@ def counterexample_picture(source: Any, last: int = 12) -> str:
     scene = scene_of(source, "Counterexample", last)
     if not scene.moments or nothing_yet(source):
         return ""
-    end = next((i + 1 for i, moment in enumerate(scene.moments) if "V" in moment.marks), len(scene.moments))
-    part = scene if len(scene.moments) <= last else scene.between(max(0, end - last), end)
+
+    part = scene
+    if len(scene.moments) > last:
+        violations = _violation_indexes(scene)
+        end = violations[0] + 1 if violations else len(scene.moments)
+        part = scene.between(max(0, end - last), end)
+
     final = part.moments[-1]
     ending = "The violating step" if "V" in final.marks else "The last step"
     leading = "".join(f" {span.text}." for span in part.leaders if span.end >= final.at)
@@ -112,7 +140,11 @@ def _part_that_fits(scene: Scene) -> Scene:
     """
     if len(scene.arrows) <= ARROWS_MAX:
         return scene
-    broken = [index for index, moment in enumerate(scene.moments) if "V" in moment.marks]
-    if broken:
-        return scene.between(max(0, broken[-1] - ARROWS_MAX), broken[-1] + 10)
+    if violations := _violation_indexes(scene):
+        return scene.between(max(0, violations[-1] - ARROWS_MAX), violations[-1] + 10)
     return scene.between(0, ARROWS_MAX)
+
+
+def _violation_indexes(scene: Scene) -> list[int]:
+    """Return the indexes of the events that are marked "V", for violating an invariant."""
+    return [index for index, moment in enumerate(scene.moments) if "V" in moment.marks]

@@ -2,6 +2,8 @@
 
 Attribute values and text are escaped here, so callers must not escape them. The exceptions are the `content`
 of `tag` and the `parts` of `picture`, which must already be markup.
+
+A primitive's `look` holds further SVG attributes, such as ``fill_opacity=0.5``.
 """
 
 from __future__ import annotations
@@ -22,13 +24,13 @@ def tag(name: str, content: Iterable[str] | str = "", /, **attributes: Any) -> s
 
     Underscores in attribute names become hyphens: ``stroke_width=2``.
     """
-    given = "".join(
-        f' {key.strip("_").replace("_", "-")}="{_attribute(value)}"'
-        for key, value in attributes.items()
-        if value is not None and value != ""
-    )
+    opening = name
+    for key, value in attributes.items():
+        if value is not None and value != "":
+            attribute_name = key.strip("_").replace("_", "-")
+            opening += f' {attribute_name}="{_attribute(value)}"'
     inner = content if isinstance(content, str) else "".join(content)
-    return f"<{name}{given}>{inner}</{name}>" if inner else f"<{name}{given}/>"
+    return f"<{opening}>{inner}</{name}>" if inner else f"<{opening}/>"
 
 
 def picture(parts: Iterable[str], width: int, height: float, title: str, about: str) -> str:
@@ -86,8 +88,8 @@ def circle(x: float, y: float, radius: float, fill: str = INK, **look: Any) -> s
 
 def text_at(x: float, y: float, text: object, anchor: str = "", **look: Any) -> str:
     """Draw one line of text at (x, y). The text is left-aligned unless `anchor` is "middle" or "end"."""
-    given = {"fill": INK, "font_size": 11, "text_anchor": anchor, **look}
-    return tag("text", clean(text), x=float(x), y=float(y), **given)
+    attributes = {"fill": INK, "font_size": 11, "text_anchor": anchor, **look}
+    return tag("text", clean(text), x=float(x), y=float(y), **attributes)
 
 
 def _attribute(value: object) -> str:

@@ -20,22 +20,33 @@ CLIENT_COLOUR = "#6B6B6B"
 """The grey of all clients."""
 VIOLATION = "#C8102E"
 """The red that is reserved for invariant violations."""
-INK, FAINT, PAPER, BAND = "#222222", "#8A8A8A", "#FFFFFF", "#E4E4E4"
-"""The colours of text and lines, of grey details, of the background, and of fault bands."""
-WASH, HIGHLIGHT = "#EEF2F6", "#CFE6F7"
-"""The backgrounds of a partition and of the current step in a space-time diagram."""
+INK = "#222222"
+"""The colour of text and lines."""
+FAINT = "#8A8A8A"
+"""The grey of minor details."""
+PAPER = "#FFFFFF"
+"""The colour of the background."""
+BAND = "#E4E4E4"
+"""The colour of a fault band, which shades the interval of a fault."""
+WASH = "#EEF2F6"
+"""The background of a partition in a space-time diagram."""
+HIGHLIGHT = "#CFE6F7"
+"""The background of the current step in a space-time diagram."""
 TINT = 0.22
 """The opacity of a node's colour behind its line while it leads."""
 DIM = 0.45
 """The opacity of de-emphasized elements."""
 DASHES = ("", "7 3", "2 3", "9 3 2 3", "14 4", "2 2 2 2 8 2", "4 4", "5 2 5 6")
 """The dash patterns of message types."""
+CHARACTER_WIDTH = 6.5
+"""The approximate width of a label's character, in pixels."""
 
 _UNPRINTABLE = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\x7f\ud800-\udfff\ufffe\uffff]")
 _PALETTE = (*NODE_COLOURS, "#007C89", "#C2569B", "#50688C", "#7A4A21")
 _UNNUMBERED = ("#8A8A00", *_PALETTE[8:])
 # With these salts, few of the names that occur together in a lab have the same hash.
-_NODE_SALT, _MESSAGE_SALT = 182, 3634
+_NODE_SALT = 182
+_MESSAGE_SALT = 3634
 _ON_DARK = {
     PAPER: "#14171B",
     INK: "#E9EDF1",
@@ -72,7 +83,8 @@ def node_colours(nodes: Sequence[str]) -> list[str]:
     free = [colour for colour in (*_PALETTE, _UNNUMBERED[0]) if colour not in colours.values()]
     family_sizes = Counter(map(_family, colours))
     taken = set()
-    for name in sorted(colours, key=lambda name: (-family_sizes[_family(name)], len(name), name)):
+    by_priority = sorted(colours, key=lambda name: (-family_sizes[_family(name)], len(name), name))
+    for name in by_priority:
         if colours[name] in taken and free:
             colours[name] = free.pop(0)
         elif colours[name] != CLIENT_COLOUR:
@@ -81,6 +93,7 @@ def node_colours(nodes: Sequence[str]) -> list[str]:
 
 
 def _family(name: str) -> str:
+    """Return a node's name without its number."""
     return name.rstrip("0123456789")
 
 
@@ -117,11 +130,13 @@ def _hash(name: str, salt: int) -> int:
 
 def stacked(labels: Iterable[tuple[float, str]]) -> list[int]:
     """Assign a row to each (x in pixels, text) label so that no labels overlap."""
-    ends: list[float] = []
+    row_ends: dict[int, float] = {}  # the x coordinate from which each row is free
     rows = []
     for start, text in labels:
-        row = next((row for row, end in enumerate(ends) if end <= start), len(ends))
-        ends[row : row + 1] = [start + 6.5 * len(text) + 6]
+        row = 0
+        while row in row_ends and row_ends[row] > start:
+            row += 1
+        row_ends[row] = start + CHARACTER_WIDTH * len(text) + 6
         rows.append(row)
     return rows
 

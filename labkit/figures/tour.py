@@ -18,7 +18,8 @@ class Slides(Figure):
     styles = TOUR_STYLES
 
     def __init__(self, snapshots: Sequence[dict[str, Any]], narration: str) -> None:
-        self._snapshots, self._narration = snapshots, narration
+        self._snapshots = snapshots
+        self._narration = narration
 
     def svg(self) -> str:
         return ring(self._snapshots[-1])

@@ -15,8 +15,10 @@ from typing import Any
 
 from labkit.figures.theme import BAND, FAINT, INK, NODE_COLOURS
 
-WIDTH, HEIGHT, TABLE_ROWS = 540, 200, 12
-"""A chart's size in pixels, and the number of rows in its text alternative."""
+WIDTH = 540
+HEIGHT = 200
+TABLE_ROWS = 12
+"""The number of rows in a chart's text alternative."""
 V5 = "application/vnd.vegalite.v5+json"
 Record = Mapping[str, Any]
 LINES = {"symbolType": "stroke", "symbolSize": 600, "symbolStrokeWidth": 2, "symbolOpacity": 1}
@@ -42,37 +44,42 @@ def rendered(spec: dict[str, Any], **_: Any) -> tuple[dict[str, Any], dict[str, 
 
     JupyterLab hangs on the legend of an empty data set, so Vega-Lite is omitted for such a chart.
     """
-    drawn = {**spec, "$schema": "https://vega.github.io/schema/vega-lite/v5.json"}
-    bundle: dict[str, Any] = {} if re.search(r"'(values|data-\w+)': \[\]", str(spec)) else {V5: drawn}
+    bundle: dict[str, Any] = {}
+    has_empty_data = re.search(r"'(values|data-\w+)': \[\]", str(spec))
+    if not has_empty_data:
+        bundle[V5] = {**spec, "$schema": "https://vega.github.io/schema/vega-lite/v5.json"}
+
     with suppress(ImportError):  # vl-convert is unavailable when Python runs in the browser
         import vl_convert
 
         picture = vl_convert.vegalite_to_svg(spec)
         # An empty legend puts near-infinite numbers into the SVG, so such an image is left out.
-        bundle |= {} if "e+308" in picture else {"image/svg+xml": picture}
+        if "e+308" not in picture:
+            bundle["image/svg+xml"] = picture
+
     bundle["text/plain"] = _description(spec)
     return bundle, EMBEDDED
 
 
 def _description(spec: Mapping[str, Any]) -> str:
     """Return the chart's text description, or the joined descriptions of a concatenated chart's parts."""
-    several = spec.get("hconcat") or spec.get("vconcat") or ()
-    return spec.get("description") or "\n".join(map(_description, several)) or "<Altair chart>"
+    parts = spec.get("hconcat") or spec.get("vconcat") or ()
+    return spec.get("description") or "\n".join(map(_description, parts)) or "<Altair chart>"
 
 
 def _theme() -> Any:
-    words = {"labelFontSize": 11, "titleFontSize": 12, "titleFontWeight": "normal"}
+    fonts = {"labelFontSize": 11, "titleFontSize": 12, "titleFontWeight": "normal"}
     ink = {"labelColor": INK, "titleColor": INK}  # JupyterLab's dark theme would make the text white
     return {
         "config": {
             "background": "white",
             "view": {"continuousWidth": WIDTH, "continuousHeight": HEIGHT},
             "title": {"anchor": "start", "fontSize": 13, "offset": 16, "color": INK},
-            "axis": {**words, **ink, "gridColor": BAND, "domainColor": FAINT, "tickColor": FAINT},
+            "axis": {**fonts, **ink, "gridColor": BAND, "domainColor": FAINT, "tickColor": FAINT},
             "axisQuantitative": {"labelFlush": False, "labelOverlap": True, "labelSeparation": 8},
             "scale": {"rectBandPaddingInner": 0.06},  # leaves a gap between the cells of a heat map
             "header": ink,
-            "legend": {**words, **ink, "orient": "bottom"},
+            "legend": {**fonts, **ink, "orient": "bottom"},
             "range": {"category": list(NODE_COLOURS)},
         }
     }
@@ -90,12 +97,17 @@ def finished(chart: Any, rows: Sequence[Record], title: str, **size: Any) -> Any
 
 
 def _table(rows: Sequence[Record]) -> str:
+    """Format the first rows as aligned columns, below the fields' names."""
     names = list(rows[0]) if rows else []
-    cells = [names, *([_cell(row[name]) for name in names] for row in rows[:TABLE_ROWS])]
-    widths = [max(len(line[column]) for line in cells) for column in range(len(names))]
+    cells = [names]
+    for row in rows[:TABLE_ROWS]:
+        cells.append([_cell(row[name]) for name in names])
+
+    widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
     lines = ["  ".join(map(str.ljust, line, widths)).rstrip() for line in cells]
-    more = len(rows) - TABLE_ROWS
-    return "\n".join([*lines, *([f"... {more} more rows"] if more > 0 else [])])
+    if len(rows) > TABLE_ROWS:
+        lines.append(f"... {len(rows) - TABLE_ROWS} more rows")
+    return "\n".join(lines)
 
 
 def _cell(value: Any) -> str:
@@ -105,4 +117,9 @@ def _cell(value: Any) -> str:
 def tooltip(rows: Sequence[Record]) -> list[str]:
     """Return a tooltip encoding that lists every field of the rows."""
     first = rows[0] if rows else {}
-    return [f"{name}:{'Q' if isinstance(first[name], int | float) else 'N'}" for name in first]
+    return [f"{name}:{_field_type(first[name])}" for name in first]
+
+
+def _field_type(value: object) -> str:
+    """Return Altair's code for the type of a value: quantitative or nominal."""
+    return "Q" if isinstance(value, int | float) else "N"

@@ -1,0 +1,167 @@
+"""Convert a counterexample, the numbered steps that made a check fail, to a ``Scene``.
+
+Each step becomes one moment, whose time is the step's number. Anything that happens between two steps gets a
+fractional time. ``Moment`` in scene.py lists the letters that stand for markers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from labkit.figures.scene import NO_MOMENT, TEXT_MAX, Arrow, Change, Moment, Scene, Span, arrow_type
+from labkit.nodes.counterexample import Counterexample, FormattedStep
+from labkit.nodes.effect_lines import EffectLine
+from labkit.nodes.facts import STORM
+from labkit.nodes.formatted_step import INPUT
+from labkit.nodes.legacy_text import released_text
+from labkit.nodes.wording import CRASHES_IN_HANDLER
+from labkit.state.text import brief, readable
+
+DETAIL_MAX = 2_000
+"""The maximum length of a message in the details of a counterexample's step."""
+_STEP_MARKS = {"start": "R", "timer": "t", "invoke": "i"}
+
+
+def scene_of_steps(example: Counterexample, title: str | None, last: int) -> Scene:
+    """Build the scene of the `last` steps. The default title is the first line of the violation."""
+    shown = example.numbered(last)
+    steps = [formatted for _, formatted in shown]
+    if title is None:
+        title = example.what.splitlines()[0]
+    scene = Scene(title, "step", _nodes_in(steps))
+
+    for index, (number, formatted) in enumerate(shown):
+        _add_step(scene, number, formatted, steps[:index], example.is_unit_test)
+    has_violating_step = example.setup.get("broke", True) and example.rule != STORM
+    if scene.moments and has_violating_step:
+        scene.moments[-1].marks += "V"
+
+    for node_index, name in enumerate(scene.nodes):
+        scene.leaders += _leading(shown, node_index, name)
+    return scene
+
+
+def _nodes_in(steps: list[FormattedStep]) -> tuple[str, ...]:
+    """Return the nodes that act, send, or lead at the end. Clients (c1, c2, ...) come last."""
+    names: set[str] = set()
+    for formatted in steps:
+        names.update(name for name in (formatted.step.node, formatted.step.source) if name)
+    if steps:
+        names.update(steps[-1].leaders_after)
+    return tuple(sorted(names, key=lambda name: (name.startswith("c"), name)))
+
+
+def _leading(shown: list[tuple[int, FormattedStep]], node_index: int, name: str) -> Iterator[Span]:
+    """Yield the intervals in which the node `name` leads."""
+    margin = 0.6  # in steps
+    samples = []  # (time, whether the node leads)
+    for number, formatted in shown:
+        samples.append((number - margin, name in formatted.leaders_before))
+        samples.append((number, name in formatted.leaders_after))
+    final_number, _ = shown[-1]
+    samples.append((final_number + margin, False))
+
+    start = None
+    for time, leads in samples:
+        if leads and start is None:
+            start = time
+        elif not leads and start is not None:
+            yield Span("leads", node_index, start, time, f"{name} leads")
+            start = None
+
+
+def _add_step(
+    scene: Scene, number: int, formatted: FormattedStep, before: list[FormattedStep], is_unit_test: bool
+) -> None:
+    """Add a counterexample's step, `formatted`, to the scene. `before` holds the steps already added.
+
+    `is_unit_test` is true if the counterexample comes from a node harness. That node's messages are never
+    delivered, so they are listed beside the step instead of being drawn as arrows.
+    """
+    step = formatted.step
+    time = float(number)
+    node_index = scene.nodes.index(step.node)
+    changes: list[Change] = list(formatted.changes)
+    effects = formatted.change_texts()[len(changes) :] + formatted.effect_texts
+
+    if step.kind == "start" and step.data is None:  # a restart
+        scene.spans.append(Span("down", node_index, number - 0.7, number - 0.1, f"{step.node} is down"))
+    if step.source is not None and not formatted.application:
+        scene.arrows.append(_delivery_arrow(scene, time, step.source, formatted, before))
+        if "…" in brief(step.data):
+            effects.append(f"the message is {readable(step.data, DETAIL_MAX, is_exact=True)}")
+
+    sentence, label = _step_words(formatted)
+    moment = Moment(time, node_index, step.kind, sentence, _step_marks(formatted), changes, effects, label)
+    if is_unit_test:
+        moment.sent = [("→", "", f"{', '.join(line.peers)} {line.message}") for line in formatted.sendings]
+    scene.moments.append(moment)
+
+
+def _delivery_arrow(
+    scene: Scene, time: float, sender: str, delivery: FormattedStep, before: list[FormattedStep]
+) -> Arrow:
+    """Return the arrow of a delivered message. If its send is not shown, it starts just before this step."""
+    start = _sending_step(before, delivery)
+    if start != NO_MOMENT:
+        sent = scene.moments[start].at
+    elif before:
+        sent = time - 0.8
+    else:
+        sent = time - 0.5
+
+    message = delivery.step.data
+    return Arrow(
+        start=start,
+        end=len(before),
+        source=scene.nodes.index(sender),
+        destination=scene.nodes.index(delivery.step.node),
+        sent=sent,
+        received=time,
+        type=arrow_type(message),
+        text=readable(message, TEXT_MAX, is_exact=True),
+        fate="arrived",
+    )
+
+
+def _step_words(formatted: FormattedStep) -> tuple[str, str]:
+    """Return a step's description in the debugger's wording, and its label in the diagram."""
+    step = formatted.step
+    if step.kind == "start" or formatted.application:
+        return str(formatted), formatted.application.partition("(")[0]
+    if step.kind == "invoke":
+        return str(formatted), INPUT.call(step.data)
+    crash = "" if step.cut is None else CRASHES_IN_HANDLER
+    label = INPUT.firing(step.data) if step.kind == "timer" else ""
+    return f"{step.sentence}{crash}{formatted.when}", label
+
+
+def _step_marks(formatted: FormattedStep) -> str:
+    """Return a step's markers: see ``Moment.marks``."""
+    step = formatted.step
+    marks = "" if step.is_first_start else _STEP_MARKS.get(step.kind, "")
+    if formatted.application:
+        marks = "n"
+    if formatted.changes and step.kind != "start":
+        marks += "d"
+    if step.cut is not None:  # the node crashed in the handler
+        marks += "C"
+    return marks
+
+
+def _sending_step(before: list[FormattedStep], delivery: FormattedStep) -> int:
+    """Return the index of the step in `before` that sent the delivered message, or NO_MOMENT if none did."""
+    for index, sender in reversed(list(enumerate(before))):
+        is_source = sender.step.node == delivery.step.source
+        if is_source and any(_is_delivered(line, delivery) for line in sender.sendings):
+            return index
+    return NO_MOMENT
+
+
+def _is_delivered(line: EffectLine, delivery: FormattedStep) -> bool:
+    """Return True if the send effect `line` sent the message that `delivery` delivers."""
+    if delivery.message_id:
+        return delivery.message_id in line.ids
+    # Unit tests and released counterexamples do not number their messages.
+    step = delivery.step
+    return step.node in line.peers and line.message in (brief(step.data), released_text(step.data))
