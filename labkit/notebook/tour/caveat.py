@@ -1,4 +1,8 @@
-"""Warn that a tour runs answers that have not passed their checks, since one run can miss their bugs."""
+"""Warn that a tour runs answers that have not passed their checks, since one run can miss their bugs.
+
+A *bundle* is the learner's program as source text, and its *bases* are the programs of the earlier labs that
+it builds on. An exercise's *standing* says whether the answer in the bundle has passed its check.
+"""
 
 from __future__ import annotations
 
@@ -23,14 +27,14 @@ def caveat(lab: Lab, bundle: Bundle, exercises: Sequence[str]) -> str:
     """Return the warning for a tour that runs these exercises or milestones, or "" if all have passed."""
     if is_under_nbgrader():  # no results are saved there
         return ""
-    standings = {id: _standing(lab, bundle, id) for id in exercises}
-    doubtful = [id for id in exercises if standings[id] is not Standing.PASSED]
+    standings = {exercise: _standing(lab, bundle, exercise) for exercise in exercises}
+    doubtful = [exercise for exercise in exercises if standings[exercise] is not Standing.PASSED]
     if not doubtful:
         return ""
     sentences = []
     for kind, sentence in SENTENCES.items():
-        if ids := [id for id in doubtful if standings[id] is kind]:
-            sentences.append(sentence.format(listed(ids)))
+        if affected := [exercise for exercise in doubtful if standings[exercise] is kind]:
+            sentences.append(sentence.format(listed(affected)))
     sentences.append(f'A tour can miss bugs that the checks find, so start with check("{doubtful[0]}").')
     return " ".join(sentences)
 
@@ -43,10 +47,13 @@ def is_outdated(lab: Lab, bundle: Bundle, exercises: Sequence[str]) -> bool:
         return True
     if current.bases != bundle.bases:
         return True
-    return any(fingerprint(lab, current, id) != fingerprint(lab, bundle, id) for id in exercises)
+    return any(
+        fingerprint(lab, current, exercise) != fingerprint(lab, bundle, exercise) for exercise in exercises
+    )
 
 
 def _standing(lab: Lab, bundle: Bundle, exercise: str) -> Standing:
+    """Return an exercise's standing. A solution that was loaded in place of earlier work counts as passed."""
     owner = lab_of(exercise)
     is_from_earlier_lab = owner.id != lab.id
     if is_from_earlier_lab:

@@ -26,17 +26,19 @@ def start_of_step(trace: Trace, began_us: float) -> SpaceTime:
 
 
 def _excerpt(trace: Trace, start: int, end: int, title: str) -> SpaceTime:
+    """Draw the events from index `start` to `end`, with the earlier faults that still affect them."""
     rows = trace.rows[start:end]
-    earlier_faults = _lasting(trace.rows[:start])
+    earlier_faults = _lasting_faults(trace.rows[:start])
     if rows and earlier_faults:
         left_edge = rows[0][TIME]
-        rows = [(left_edge, *fault[1:]) for fault in earlier_faults] + rows
+        rows = [(left_edge, *fields) for _time, *fields in earlier_faults] + rows
         title += " (earlier faults are drawn at the left edge)"
     return spacetime(Trace(trace.nodes, rows), title=title)
 
 
-def _lasting(rows: list[tuple[Any, ...]]) -> list[tuple[Any, ...]]:
+def _lasting_faults(rows: list[tuple[Any, ...]]) -> list[tuple[Any, ...]]:
     """Return the link changes among `rows`, and the crashes and pauses that have not been undone."""
     latest = {row[NODE]: row for row in rows if row[KIND] in ("start", "crash", "pause", "resume")}
     stopped = [row for row in latest.values() if row[KIND] in ("crash", "pause")]
-    return [*(row for row in rows if row[KIND] == "net"), *stopped]
+    link_changes = [row for row in rows if row[KIND] == "net"]
+    return link_changes + stopped

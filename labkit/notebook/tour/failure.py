@@ -11,6 +11,7 @@ from labkit.state.text import cut_message
 
 ERROR_MAX = 400
 NAMED_MAX = 4
+"""A list of more checks or exercises than this is shortened to its first and last."""
 
 
 class StepFailed(Exception):
@@ -42,10 +43,10 @@ def violated(violation: Violation) -> StepFailed:
     """Return the failure for a violation that the script does not explain in its own words."""
     if violation.rule == RAISED:
         return raised(violation.what)
-    what = cut_message(violation.what, ERROR_MAX)
+    message = cut_message(violation.what, ERROR_MAX)
     if violation.is_unwritten:
-        return StepFailed(what)
-    return StepFailed(f"An invariant was violated: {what}", marks=violation.marks)
+        return StepFailed(message)
+    return StepFailed(f"An invariant was violated: {message}", marks=violation.marks)
 
 
 def advice(checks: Sequence[str]) -> str:
@@ -54,7 +55,7 @@ def advice(checks: Sequence[str]) -> str:
     >>> advice(["8.6", "8.7"])
     'To look for the bug, run check("8.6") and check("8.7").'
     """
-    calls = [f'check("{id}")' for id in checks]
+    calls = [f'check("{check_id}")' for check_id in checks]
     if len(calls) > NAMED_MAX:
         return f"To look for the bug, run the checks from {calls[0]} to {calls[-1]}."
     return f"To look for the bug, run {listed(calls)}."

@@ -1,4 +1,8 @@
-"""Notice the faults that a learner injects between the steps of a tour, and undo them."""
+"""Notice the faults that a learner injects between the steps of a tour, and undo them.
+
+A *member* is a node or a client. The *script* is the tour's own steps, whose faults must stay. A cluster logs
+each *link change* as a call on its network: (method name, arguments, keyword arguments).
+"""
 
 from __future__ import annotations
 
@@ -18,23 +22,23 @@ class Faults(NamedTuple):
 
     status: dict[NodeId, str]
     pids: dict[NodeId, int]
-    link_changes: int
+    link_changes: int  # how many there have been
     cuts: frozenset[tuple[NodeId, NodeId]]
 
     @classmethod
     def of(cls, cluster: Cluster) -> Faults:
         """Return the cluster's current faults."""
-        ids = [id for id, _ in cluster.system.members]
-        status = {id: _status(cluster, id) for id in ids}
-        pids = {id: cluster.pid_of(id) for id in ids}
+        members = [member for member, _ in cluster.system.members]
+        status = {member: _status(cluster, member) for member in members}
+        pids = {member: cluster.pid_of(member) for member in members}
         return cls(status, pids, len(cluster.link_changes), frozenset(cluster.network.cuts))
 
     def changes_since(self, before: Faults) -> list[str]:
         """Describe the differences from `before`, as clauses."""
         clauses = []
-        for id, status in self.status.items():
-            if status != before.status[id] or self.pids[id] != before.pids[id]:
-                clauses.append(f"{id} (process {self.pids[id]}) {CHANGES[status]}")
+        for member, status in self.status.items():
+            if status != before.status[member] or self.pids[member] != before.pids[member]:
+                clauses.append(f"{member} (process {self.pids[member]}) {CHANGES[status]}")
         if self.link_changes != before.link_changes:
             clauses.append("the links have changed")
         return clauses
@@ -50,30 +54,30 @@ def restore(cluster: Cluster, wanted: Faults, link: Link, script_changes: Sequen
     if now.link_changes != wanted.link_changes:
         _restore_links(cluster, wanted, link, script_changes)
         clauses.append("restored the links")
-    for id, status in wanted.status.items():
-        if status != now.status[id]:
-            clauses.append(_restore_member(cluster, id, status))
+    for member, status in wanted.status.items():
+        if status != now.status[member]:
+            clauses.append(_restore_member(cluster, member, status))
     return clauses
 
 
-def _status(cluster: Cluster, id: NodeId) -> str:
-    if cluster.is_paused(id):
+def _status(cluster: Cluster, member: NodeId) -> str:
+    if cluster.is_paused(member):
         return "paused"
-    return "up" if cluster.is_up(id) else "down"
+    return "up" if cluster.is_up(member) else "down"
 
 
-def _restore_member(cluster: Cluster, id: NodeId, status: str) -> str:
+def _restore_member(cluster: Cluster, member: NodeId, status: str) -> str:
     if status == "down":
-        cluster.crash(id)
-        return f"killed {id}"
-    if cluster.is_paused(id):
-        cluster.resume(id)
-        return f"resumed {id}"
-    cluster.restart(id)
+        cluster.crash(member)
+        return f"killed {member}"
+    if cluster.is_paused(member):
+        cluster.resume(member)
+        return f"resumed {member}"
+    cluster.restart(member)
     if status == "paused":
-        cluster.pause(id)
-        return f"paused {id}"
-    return f"restarted {id}"
+        cluster.pause(member)
+        return f"paused {member}"
+    return f"restarted {member}"
 
 
 def _restore_links(cluster: Cluster, wanted: Faults, link: Link, script_changes: Sequence[Any]) -> None:

@@ -2,6 +2,10 @@
 
 Between steps, the learner may inject faults. The next step first undoes them, so that it starts from the
 faults that the script left. The panel's fault controls are disabled while a step runs.
+
+The *script* (script.py) declares the steps, and each step acts through a ``Run`` (run.py). The *guide* is the
+bar with the narration and the button. A script's *monitor*, if it has one, derives the nodes' state from
+their messages. A *reveal* is the outcome of a question that the learner was asked to predict.
 """
 
 from __future__ import annotations
@@ -38,7 +42,7 @@ from labkit.notebook.tour.tables import displayed, labelled_as_disk, marked_cell
 from labkit.state.conflicts import Conflict
 from labkit.state.replicas import Replica
 
-PATIENCE_S = 2
+LONG_WAIT_S = 2
 """A step that has waited this long says what it is waiting for."""
 FATAL = (RAISED, STORM, UNWRITTEN)
 """The violations after which no tour can continue."""
@@ -71,9 +75,9 @@ class LiveTour(Panel):
         self._cells_run = _cells_run()
         self._loop = asyncio.get_running_loop()
         self._action: asyncio.Task[None] | None = None
-        self._stage = 0
+        self._stage = 0  # counts the button's actions, so that a stale click can be recognized
         super().__init__(self._new_cluster(), shown=script.shown, example=script.example)
-        self._begin()
+        self._reset()
 
     @property
     def steps(self) -> list[Narration]:
@@ -99,7 +103,7 @@ class LiveTour(Panel):
             while self._guide.has_next:
                 await (asyncio.sleep(self.tick_s) if self._guide.is_running else self.next())
         finally:
-            self._is_played = True
+            self._was_played = True
             self.close()
 
     def diagram(self) -> SpaceTime:
@@ -111,16 +115,16 @@ class LiveTour(Panel):
     def close(self) -> None:
         """Stop the processes."""
         self.cluster.close()
-        self._push()
+        self._update_widget()
 
     # -- what a Run uses ------------------------------------------------------------------------
 
     def states(self, ids: Iterable[NodeId] = ()) -> dict[NodeId, State]:
         """Return the state of the members that are up, from the monitor if there is one."""
-        up = [id for id in ids or self.nodes if self.cluster.is_up(id)]
+        up = [node_id for node_id in ids or self.nodes if self.cluster.is_up(node_id)]
         monitor = self._script.monitor
-        seen = monitor(self.cluster) if monitor else self.cluster.observations(*up)
-        return {id: seen[id] for id in up if seen.get(id)}
+        observed = monitor(self.cluster) if monitor else self.cluster.observations(*up)
+        return {node_id: observed[node_id] for node_id in up if observed.get(node_id)}
 
     def require_healthy(self) -> None:
         """Raise StepFailed if the processes have stopped, or the program has violated an invariant."""
@@ -139,27 +143,41 @@ class LiveTour(Panel):
     def report_wait(self, what: str, waited_s: float) -> None:
         """Keep the panel current while a step waits, and say what a long wait is for."""
         self._refresh_soon()
-        if waited_s > PATIENCE_S:
+        if waited_s > LONG_WAIT_S:
             self._guide.begin(f"Waiting for {what}…")
 
     # -- steps ----------------------------------------------------------------------------------
 
     def _new_cluster(self) -> Cluster:
-        script, bundle = self._script, self._program()
+        script = self._script
+        bundle = self._program()
         options = {"link": script.link, "seed": script.seed, "time_scale": script.time_scale}
-        return only_cluster(bundle, script.system, launcher="either", derive=script.derive, **options)
+        cluster: Cluster = only_cluster(
+            bundle, script.system, launcher="either", derive=script.derive, **options
+        )
+        return cluster
 
-    def _begin(self) -> None:
+    def _reset(self) -> None:
+        """Put the tour before its first step, on a cluster that has just started."""
         script = self._script
         self._close_when_idle(self.cluster)
         caveat = self._caveat(self.cluster.bundle)
         self._guide = script.new_guide(Narration(script.title, script.introduction), caveat)
-        self._run, self._faults = Run(self.cluster, self), Faults.of(self.cluster)
-        self._script_changes: list[Any] = []
+        self._run = Run(self.cluster, self)
+        self._began_ms = 0.0  # when the latest step began
+        self._has_stopped = False
+        self._was_played = False  # by ``play``, after which the tour displays as a recording
+
+        # The cluster as the latest step left it. Any difference from this is the learner's doing.
+        self._faults = Faults.of(self.cluster)
+        self._script_link_changes: list[tuple[Any, ...]] = []
+        self._actions_seen = 0
+        self._learner_interfered = False
+
         self._first_failure: StepFailed | None = None
-        self._marked: list[Conflict] = []
-        self._is_disturbed = self._expects_violation = self._has_stopped = self._is_played = False
-        self._began_ms, self._actions_seen = 0.0, 0
+        self._marked_cells: list[Conflict] = []
+        self._expects_violation = False
+
         self.snapshots: list[dict[str, Any]] = [{"panel": self._snapshot(), "caveat": caveat}]
 
     async def _advance(self) -> None:
@@ -171,15 +189,17 @@ class LiveTour(Panel):
         if wants_step and self._guide.has_next:
             await self._run_step()
         self._stage += 1
-        self._push()
+        self._update_widget()
 
     async def _run_step(self) -> None:
+        """Run the next step, narrate its outcome, and add a snapshot for the recording."""
         guide = self._guide
         step = self._script.steps[len(self.steps)]
         guide.begin()
         self._expects_violation |= step.expects_violation
         self._began_ms = self.cluster.now_ms
-        self._push()
+        self._update_widget()
+
         notes: list[str] = []
         reveals: list[tuple[str, Any]] = []
         try:
@@ -194,6 +214,7 @@ class LiveTour(Panel):
         except BaseException:
             guide.abandon(Narration(guide.shown.title, "This step was interrupted.", "notice"))
             raise
+
         self._update_caveat()
         self._faults = Faults.of(self.cluster)
         self._actions_seen = len(self.actions)
@@ -209,7 +230,7 @@ class LiveTour(Panel):
             self.require_healthy()
             return text
         finally:
-            self._script_changes += self.cluster.link_changes[first_change:]
+            self._script_link_changes += self.cluster.link_changes[first_change:]
 
     def _succeed(self, text: str, notes: list[str]) -> None:
         is_last = len(self.steps) + 1 == len(self._script.steps)
@@ -230,8 +251,8 @@ class LiveTour(Panel):
         failure.checks = failure.checks or step.checks or self._script.exercises
         self._first_failure = self._first_failure or failure
         self._expects_violation = True  # the later steps are there to show the harm
-        self._marked += marked_cells(failure.marks, self._replicas())
-        if self._is_disturbed:
+        self._marked_cells += marked_cells(failure.marks, self._replicas())
+        if self._learner_interfered:
             notes.append("Your own faults may have caused this. Restart the tour to run it without them.")
         self._guide.finish(self._narrated(failure), "failed", notes, continues=failure.continues)
 
@@ -241,6 +262,7 @@ class LiveTour(Panel):
         return f"{failure}\n{advice(failure.checks)}"
 
     def _as_failure(self, error: Exception) -> StepFailed:
+        """Explain an exception from a step by its most basic cause."""
         if self.is_over:
             return Stopped("The processes were stopped before this step ended.")
         if self._violation and self._violation.rule in FATAL:
@@ -255,7 +277,7 @@ class LiveTour(Panel):
 
     def _undo_faults(self) -> list[str]:
         """Undo the learner's faults. Return a note about that, if there were any."""
-        undone = restore(self.cluster, self._faults, self._script.link, self._script_changes)
+        undone = restore(self.cluster, self._faults, self._script.link, self._script_link_changes)
         return [f"Before this step, the tour {listed(undone)}."] if undone else []
 
     def _update_caveat(self) -> None:
@@ -268,23 +290,31 @@ class LiveTour(Panel):
     def _notice_changes(self) -> None:
         """Replace a narration that no longer describes the cluster."""
         guide = self._guide
-        if guide.is_running or self._is_played or self._has_stopped:
+        if guide.is_running or self._was_played or self._has_stopped:
             return
         if self.is_over:
-            self._stop("The cluster was closed, or another cell started a new one.")
+            self._announce_stop("The cluster was closed, or another cell started a new one.")
             return
-        changes = Faults.of(self.cluster).changes_since(self._faults)
-        if not changes and len(self.actions) == self._actions_seen and guide.shown.title != FREE_PLAY_TITLE:
-            return
-        self._is_disturbed = True
-        text = f"Since the {'last step' if self.steps else 'start'}, {listed(changes)}." * bool(changes)
-        if changes and guide.has_next:
-            text += " The next step first undoes your faults."
-        guide.shown = Narration(FREE_PLAY_TITLE, text or "The panel shows the effect of your actions.")
 
-    def _stop(self, reason: str) -> None:
+        changes = Faults.of(self.cluster).changes_since(self._faults)
+        has_used_panel = len(self.actions) != self._actions_seen
+        if changes or has_used_panel or guide.shown.title == FREE_PLAY_TITLE:
+            self._learner_interfered = True
+            guide.shown = Narration(FREE_PLAY_TITLE, self._free_play_text(changes))
+
+    def _free_play_text(self, changes: list[str]) -> str:
+        if not changes:
+            return "The panel shows the effect of your actions."
+        since = "last step" if self.steps else "start"
+        text = f"Since the {since}, {listed(changes)}."
+        if self._guide.has_next:
+            text += " The next step first undoes your faults."
+        return text
+
+    def _announce_stop(self, reason: str) -> None:
         self._has_stopped = True
-        guide, script = self._guide, self._script
+        guide = self._guide
+        script = self._script
         if guide.has_next and not self.steps:  # as after Run All, if a later cell starts a cluster
             note = f"{reason} The processes below have stopped, so the button first starts new ones."
             guide.shown = Narration(script.title, script.introduction, notes=(note,))
@@ -295,19 +325,20 @@ class LiveTour(Panel):
     def _close_when_idle(self, cluster: Cluster) -> None:
         def expire(reason: str) -> None:
             if not cluster.is_closed:
-                self._stop(reason)
+                self._announce_stop(reason)
                 self.close()
 
         when_idle(lambda: cluster.used_at, expire)
 
     async def _restart(self) -> None:
         self._guide.abandon(Narration(self._script.title, "Starting new processes…"))
-        self._has_stopped = self._guide.is_running = True
-        self._push()
+        self._has_stopped = True
+        self._guide.is_running = True
+        self._update_widget()
         await asyncio.sleep(self.tick_s)  # let the widget show that, since starting blocks the event loop
         try:
             self._attach(self._new_cluster())
-            self._begin()
+            self._reset()
         except Exception as error:
             self._guide.abandon(Narration("The processes did not start", str(error), "failed"))
         self._show_progress()
@@ -316,19 +347,21 @@ class LiveTour(Panel):
 
     def look(self) -> dict[str, Any]:
         """Return the panel's state, with the guide. This does not count as using the cluster."""
-        used_at, guide = self.cluster.used_at, self._guide
+        used_at = self.cluster.used_at
+        guide = self._guide
         if self._cells_run != _cells_run():
             self._update_caveat()
         with stops.ignored():
             self._notice_changes()
             state = super().look()
         self.cluster.used_at = used_at
+
         has_failed = guide.shown.tone == "failed" and bool(self.steps)
-        others = [("Show the run's diagram", "diagram")] if has_failed or self._violation else []
+        extra_buttons = [("Show the run's diagram", "diagram")] if has_failed or self._violation else []
         state["link"] = self._link_settings()
         state["caption"] = "Live, on Ray" if self.cluster.is_on_ray else "Live, on plain processes"
         return state | {
-            "guide": guide.bar(others=others, invitation=self._invitation()),
+            "guide": guide.bar(others=extra_buttons, invitation=self._invitation()),
             "stage": self._stage,
             "isRunning": guide.is_running,
         }
@@ -366,24 +399,28 @@ class LiveTour(Panel):
     def _shown_replicas(self, with_own_state: bool) -> dict[str, Replica]:
         self._read_trace()
         script = self._script
-        empty = {id: Replica({}, status=self.status[id]) for id in self.nodes}
+        empty = {node_id: Replica({}, status=self.status[node_id]) for node_id in self.nodes}
         replicas = super()._replicas() if with_own_state else empty
         if script.monitor:
             derived = script.monitor(self.cluster)
-            replicas = {id: monitored(replica, derived.get(id, {})) for id, replica in replicas.items()}
+            replicas = {
+                node_id: monitored(replica, derived.get(node_id, {})) for node_id, replica in replicas.items()
+            }
         if script.display:
-            replicas = {id: displayed(id, replica, script.display) for id, replica in replicas.items()}
+            replicas = {
+                node_id: displayed(node_id, replica, script.display) for node_id, replica in replicas.items()
+            }
         return replicas
 
     def _tables(self, replicas: dict[str, Replica]) -> Element | None:
         if self._script.monitor_reads_disks:
-            replicas = {id: labelled_as_disk(replica) for id, replica in replicas.items()}
-        return state_tables(replicas, self.members, self._script.heading, self._marked)
+            replicas = {node_id: labelled_as_disk(replica) for node_id, replica in replicas.items()}
+        return state_tables(replicas, self.members, self._script.heading, self._marked_cells)
 
     def apply(self, command: dict[str, Any]) -> None:
         """Run a command from the widget."""
         name = command.get("do")
-        if name == "alive":
+        if name == "alive":  # the widget's heartbeat does not count as using the cluster
             super().apply(command)
             return
         self.cluster.used_at = time.monotonic()
@@ -403,7 +440,7 @@ class LiveTour(Panel):
             self._widget.diagram = {}
             self.start()
 
-    def _push(self) -> None:
+    def _update_widget(self) -> None:
         if self._widget is not None:
             picture = self._picture()
             self._widget.state = picture.state
@@ -421,8 +458,10 @@ class LiveTour(Panel):
         notice = "This is a recording of the run that this cell made."
         return RecordedTour(self._script, self.snapshots, self.cluster, notice)
 
-    def _repr_mimebundle_(self, **given: Any) -> Any:
-        return self._recorded()._repr_mimebundle_() if self._is_played else super()._repr_mimebundle_(**given)
+    def _repr_mimebundle_(self, **options: Any) -> Any:
+        if self._was_played:
+            return self._recorded()._repr_mimebundle_()
+        return super()._repr_mimebundle_(**options)
 
     def __repr__(self) -> str:
         introduction = "" if self.steps else self._script.introduction

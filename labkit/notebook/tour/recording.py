@@ -17,7 +17,7 @@ from labkit.notebook.start_cluster import Recorded
 from labkit.notebook.study.predictions import reveal
 from labkit.notebook.tour.script import Script
 
-KEPT = ("start", "crash", "pause", "resume", "net", "invoke", *ENDS)
+RECORDED_KINDS = ("start", "crash", "pause", "resume", "net", "invoke", *ENDS)
 """The events in a tour's recording. The others are bulky, and could reveal a project's solution."""
 
 
@@ -34,16 +34,23 @@ class RecordedTour(Slides):
         self.cluster = cluster
         introduction = Narration(f"{script.title} (a recording)", script.introduction, "", (notice,))
         guide = script.new_guide(introduction, snapshots[0].get("caveat", ""))
+        first_sentence = notice.partition(". ")[0].rstrip(".")
+        recording_fields = {"isRecorded": True, "isRunning": False, "caption": first_sentence}
+
+        # Take the guide through the steps again, and keep its bar for each slide.
         slides = []
         for stage, snapshot in enumerate(snapshots):
-            if stage:
+            extra_buttons = []
+            if stage > 0:  # the first snapshot is from before the first step
                 guide.begin()
                 notes = revealed(snapshot["reveals"])
                 guide.finish(snapshot["text"], snapshot["tone"], notes, continues=stage + 1 < len(snapshots))
-            bar = guide.bar("Replay the recording", [("Back", "back")] if stage else [])
-            marks = {"isRecorded": True, "isRunning": False, "caption": notice.partition(". ")[0].rstrip(".")}
-            slides.append({**snapshot["panel"], **marks, "guide": bar, "stage": stage})
-        self.steps, self.passed = guide.steps, guide.shown.tone == "passed"
+                extra_buttons.append(("Back", "back"))
+            bar = guide.bar("Replay the recording", extra_buttons)
+            slides.append({**snapshot["panel"], **recording_fields, "guide": bar, "stage": stage})
+
+        self.steps = guide.steps
+        self.passed = guide.shown.tone == "passed"
         super().__init__(slides, f"{script.title}. {notice}\n{guide.text()}")
 
     def close(self) -> None:
@@ -70,12 +77,21 @@ def save_tour(tour: Any, path: Path) -> None:
     """Save a live tour that has passed. The file has no answers, messages, timers or storage."""
     if not tour.passed:
         raise CourseError(f"{path.name} was not recorded, because the tour failed:\n{tour!r}")
-    whole = tour.cluster.recording()
-    trace = Trace(whole.trace.nodes, [tuple(event) for event in whole.trace.of_kind(*KEPT)])
-    kept = replace(whole, bundle=_given(whole.bundle), trace=trace, observations={}, snapshots=tour.snapshots)
+    recording = tour.cluster.recording()
+    trace = Trace(recording.trace.nodes, [tuple(event) for event in recording.trace.of_kind(*RECORDED_KINDS)])
+    stripped = replace(
+        recording,
+        bundle=_without_answers(recording.bundle),
+        trace=trace,
+        observations={},
+        snapshots=tour.snapshots,
+    )
     path.parent.mkdir(exist_ok=True)
-    kept.save(path)
+    stripped.save(path)
 
 
-def _given(bundle: Bundle) -> Bundle:
-    return Bundle(bundle.given, bases=tuple((id, _given(base)) for id, base in bundle.bases))
+def _without_answers(bundle: Bundle) -> Bundle:
+    """Keep only the code that the labs provide, in a program and in the earlier labs that it builds on."""
+    return Bundle(
+        bundle.given, bases=tuple((lab_id, _without_answers(base)) for lab_id, base in bundle.bases)
+    )

@@ -1,4 +1,8 @@
-"""``Run``: what the steps of a tour observe, act on and wait for."""
+"""``Run``: what the steps of a tour observe, act on and wait for.
+
+A tour shows the learner's program on a cluster of real processes. Each of its steps is an ``async`` function
+that takes the ``Run``. A *call* is an (f, key, value) tuple, where f is the name of a client operation.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +10,7 @@ import asyncio
 import os
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any, Protocol, TypeVar
 
 from labkit.figures.guide import duration
 from labkit.nodes.history import Operation, call_text
@@ -19,38 +23,55 @@ from labkit.state.conflicts import Mark
 T = TypeVar("T")
 State = Mapping[str, Any]
 
-POLL_S, TIMEOUT_S = 0.04, 15
+POLL_S = 0.04
+TIMEOUT_S = 15
 POLL_MAX_S = 1
 """A poll counts at most this much towards a timeout. In a longer one, the kernel was busy or frozen."""
 LINK_CHANGE_S = 0.06
 """A cluster applies a link change slightly in the future, so that all processes apply it at once."""
 SLOWDOWN_MAX = 8
+"""On a busy machine, a timeout grows by at most this factor."""
+
+
+class _RunningTour(Protocol):
+    """The part of ``LiveTour`` that a ``Run`` uses, declared here to avoid a circular import."""
+
+    def states(self, ids: Iterable[NodeId]) -> dict[NodeId, State]: ...
+    def leaders(self) -> list[NodeId]: ...
+    def require_healthy(self) -> None: ...
+    def report_wait(self, what: str, waited_s: float) -> None: ...
 
 
 class Batch:
-    """Operations that one client runs in order. They have at least `position` among its operations."""
+    """Operations that one client runs in order, after at least `position` earlier operations."""
 
     def __init__(self, cluster: Any, client: NodeId, calls: Sequence[Call], position: int) -> None:
-        self._cluster, self.client, self.calls, self.position = cluster, client, calls, position
+        self._cluster = cluster
+        self.client = client
+        self.calls = calls
+        self.position = position
 
     @property
     def operations(self) -> list[Operation]:
         """The operations that the client has invoked so far."""
-        found: list[Operation] = []
-        for one in _operations_of(self._cluster, self.client)[self.position :]:
-            if len(found) < len(self.calls) and (one.f, one.key, one.value) == self.calls[len(found)]:
-                found.append(one)
-        return found
+        invoked: list[Operation] = []
+        for operation in _operations_of(self._cluster, self.client)[self.position :]:
+            if len(invoked) == len(self.calls):
+                break
+            next_call = self.calls[len(invoked)]
+            if (operation.f, operation.key, operation.value) == next_call:
+                invoked.append(operation)
+        return invoked
 
     @property
     def acknowledged(self) -> list[Operation]:
         """The operations that have succeeded so far."""
-        return [one for one in self.operations if one.outcome == "ok"]
+        return [operation for operation in self.operations if operation.outcome == "ok"]
 
     @property
     def is_done(self) -> bool:
         """Whether every operation has succeeded, failed or been given up."""
-        return sum(one.returned_us is not None for one in self.operations) == len(self.calls)
+        return sum(operation.returned_us is not None for operation in self.operations) == len(self.calls)
 
 
 class Run:
@@ -59,10 +80,13 @@ class Run:
     Inject faults through ``cluster``. Times are real milliseconds, whatever the tour's time scale.
     """
 
-    def __init__(self, cluster: Any, view: Any) -> None:
-        self.cluster, self._view = cluster, view
-        self._batches: dict[tuple[NodeId, int], Batch] = {}
-        self._links_seen, self._step_ms, self._began = 0, 0.0, time.monotonic()
+    def __init__(self, cluster: Any, view: _RunningTour) -> None:
+        self.cluster = cluster
+        self._tour = view
+        self._latest_batches: dict[tuple[NodeId, int], Batch] = {}  # by (client, process id)
+        self._link_changes_seen = 0
+        self._step_start_ms = 0.0  # on the cluster's clock
+        self._step_started_at = time.monotonic()
         self._reveals: list[tuple[str, Any]] = []
 
     def __getattr__(self, name: str) -> Any:
@@ -76,11 +100,11 @@ class Run:
 
     def states(self, *ids: NodeId) -> dict[NodeId, State]:
         """Return the state of those nodes or clients that are up. By default, ask all that are shown."""
-        return dict(self._view.states(ids))
+        return dict(self._tour.states(ids))
 
     def leaders(self) -> list[NodeId]:
         """Return the running nodes that are drawn as leaders."""
-        return list(self._view.leaders())
+        return list(self._tour.leaders())
 
     def pid(self, id: NodeId) -> int:
         """Return the id of the latest process of a node or client, even if it has been killed."""
@@ -88,7 +112,7 @@ class Run:
 
     def events(self, *kinds: str) -> list[Event]:
         """Return this step's events of these kinds, such as "deliver" and "drop"."""
-        return [event for event in self.cluster.events_since(self._step_ms) if event.kind in kinds]
+        return [event for event in self.cluster.events_since(self._step_start_ms) if event.kind in kinds]
 
     def sent(self, *names: str) -> list[Event]:
         """Return this step's sends: of the message classes with these names, or else all."""
@@ -97,7 +121,7 @@ class Run:
     @property
     def elapsed_ms(self) -> float:
         """The time since this step began, including any pause of the kernel. See also ``ms_until``."""
-        return (time.monotonic() - self._began) * 1000
+        return (time.monotonic() - self._step_started_at) * 1000
 
     def ms_until(self, end: Event | Operation, *, since: Event | None = None) -> float:
         """Return the time from this step's start, or from `since`, to an event or an operation's end.
@@ -105,7 +129,7 @@ class Run:
         The times come from the trace, so it does not matter how late the step notices the outcome.
         """
         end_us = end.returned_us if isinstance(end, Operation) else end.time_us
-        start_us = since.time_us if since else self._step_ms * 1000 * self.cluster.time_scale
+        start_us = since.time_us if since else self._step_start_ms * 1000 * self.cluster.time_scale
         if end_us is None or start_us is None:
             raise ValueError(f"{end} has not ended; wait for it first")
         return max(0, end_us - start_us) / 1000
@@ -119,32 +143,38 @@ class Run:
 
     def submit(self, client: NodeId, calls: Iterable[Sequence[Any]]) -> Batch:
         """Queue operations, each an (f, key, value) or a prefix of that, and return without waiting."""
-        if self._links_seen != len(self.cluster.link_changes):
-            self._links_seen = len(self.cluster.link_changes)
+        if self._link_changes_seen != len(self.cluster.link_changes):
+            self._link_changes_seen = len(self.cluster.link_changes)
             time.sleep(LINK_CHANGE_S)
-        whole = System.of(1, workload={"client": list(calls)}).calls("client")
+
+        # A System pads the calls of its workload to (f, key, value).
+        full_calls = System.of(1, workload={"client": list(calls)}).calls("client")
         position = len(_operations_of(self.cluster, client))
-        if before := self._batches.get((client, self.pid(client))):
-            position = max(position, before.position + len(before.calls))
-        batch = self._batches[client, self.pid(client)] = Batch(self.cluster, client, whole, position)
-        for call in whole:
+        if previous := self._latest_batches.get((client, self.pid(client))):  # it may still be queued
+            position = max(position, previous.position + len(previous.calls))
+        batch = Batch(self.cluster, client, full_calls, position)
+        self._latest_batches[client, self.pid(client)] = batch
+
+        for call in full_calls:
             self.cluster.invoke(client, *call)
         return batch
 
     async def finish(self, *batches: Batch, timeout_s: float = TIMEOUT_S) -> list[Operation]:
         """Wait until the batches are done, and return their operations, whether they succeeded or not."""
         for batch in batches:
-            first = call_text(Operation(0, batch.client, None, *batch.calls[0]))
-            what = first if len(batch.calls) == 1 else f"{len(batch.calls)} requests"
-            await self._finish(batch, f"the client {batch.client} to complete {what}", timeout_s)
-        return [one for batch in batches for one in batch.operations]
+            first_call = call_text(Operation(0, batch.client, None, *batch.calls[0]))
+            requests = first_call if len(batch.calls) == 1 else f"{len(batch.calls)} requests"
+            await self._finish(batch, f"the client {batch.client} to complete {requests}", timeout_s)
+        return [operation for batch in batches for operation in batch.operations]
 
     async def _finish(self, batch: Batch, what: str, timeout_s: float) -> None:
         await self.until(lambda: batch.is_done, what, timeout_s=timeout_s)
 
     async def call(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> Operation:
         """Run one operation to its end, and return it. Its ``outcome`` may be "ok", "fail" or "info"."""
-        return (await self.finish(self.submit(client, [(f, key, value)])))[0]
+        batch = self.submit(client, [(f, key, value)])
+        operations = await self.finish(batch)
+        return operations[0]
 
     # -- waiting and judging --------------------------------------------------------------------
 
@@ -158,12 +188,12 @@ class Run:
         waited_s = 0.0
         while True:
             polled_at = time.monotonic()
-            self._view.require_healthy()
-            if found := condition():
-                return found
+            self._tour.require_healthy()
+            if result := condition():
+                return result
             if waited_s > timeout_s * _slowdown():
                 raise StepFailed(f"The tour waited {duration(waited_s * 1000)} for {what}, and gave up.")
-            self._view.report_wait(what, waited_s)
+            self._tour.report_wait(what, waited_s)
             await asyncio.sleep(POLL_S)
             waited_s += min(time.monotonic() - polled_at, POLL_MAX_S)
 
@@ -191,16 +221,19 @@ class Run:
 
     def begin_step(self) -> list[tuple[str, Any]]:
         """Start a step's clock. Return the list that collects its reveals. Only the tour calls this."""
-        self._step_ms, self._began, self._reveals = self.cluster.now_ms, time.monotonic(), []
+        self._step_start_ms = self.cluster.now_ms
+        self._step_started_at = time.monotonic()
+        self._reveals = []
         return self._reveals
 
 
 def _operations_of(cluster: Any, client: NodeId) -> list[Operation]:
-    return [one for one in cluster.history if one.client == client]
+    return [operation for operation in cluster.history if operation.client == client]
 
 
 def _slowdown() -> float:
     """Estimate how many times slower than an idle machine this one is."""
     if not hasattr(os, "getloadavg"):  # Windows
         return 2
-    return min(max(1, os.getloadavg()[0] / (os.cpu_count() or 1)), SLOWDOWN_MAX)
+    load_per_cpu = os.getloadavg()[0] / (os.cpu_count() or 1)
+    return min(max(1, load_per_cpu), SLOWDOWN_MAX)

@@ -72,7 +72,9 @@ class Script:
     @property
     def exercises(self) -> Sequence[str]:
         """The exercises that the tour runs or, for a project, the milestones that its steps name."""
-        return self.needs or sorted({id for step in self.steps for id in step.checks})
+        if self.needs:
+            return self.needs
+        return sorted({check_id for step in self.steps for check_id in step.checks})
 
     def new_guide(self, introduction: Narration, caveat: str) -> Guide:
         """Return a guide through the steps."""

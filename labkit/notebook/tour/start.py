@@ -57,12 +57,14 @@ class Tour(Script):
             return self.recorded(lab, "" if recorded else NO_PROCESSES)
         if reason := self._unsolved(lab):
             return self.recorded(lab, reason)
+
         from labkit.notebook.tour.live import LiveTour
 
         warn = partial(caveat, lab, exercises=self.exercises)
         was_edited = partial(is_outdated, lab, exercises=self.exercises)
         with interruptible():
             tour = LiveTour(self, lambda: current_program(lab).bundle(), warn, was_edited)
+
         is_recording = os.environ.get("LABKIT_RECORD") == "1"
         if is_strict() or is_recording:
             await tour.play()
@@ -80,15 +82,21 @@ class Tour(Script):
         if program.code and program.code.unwritten:
             return "Once you have written and run your program, run this cell again to watch it instead."
         written = set(_written(program.bundle()))
-        if not (missing := [id for id in self.needs if id not in written]):
+        missing = [exercise for exercise in self.needs if exercise not in written]
+        if not missing:
             return ""
-        names = f"exercise{'s' * (len(missing) > 1)} {listed(missing)}"
-        if len(missing) > NAMED_MAX:
+
+        if len(missing) == 1:
+            names = f"exercise {missing[0]}"
+        elif len(missing) <= NAMED_MAX:
+            names = f"exercises {listed(missing)}"
+        else:
             names = f"the {len(missing)} exercises that this needs, from {missing[0]} to {missing[-1]}"
         return f"Once you have solved {names}, run this cell again to watch your own code."
 
 
 def _written(bundle: Bundle) -> Iterator[str]:
+    """Yield the exercises that have an answer in the program, or in the earlier labs that it builds on."""
     for section in bundle.sections:
         yield from written_in(Cell(section.name, section.source))
     for _, base in bundle.bases:

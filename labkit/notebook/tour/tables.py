@@ -1,4 +1,8 @@
-"""Apply a tour's declarations to the state of its members, for the tables beside the ring."""
+"""Prepare the state of a tour's nodes and clients for the tables in the cluster panel.
+
+A ``Replica`` is a snapshot of one node's state, and a ``Show`` collects the fields to display. A tour may
+choose those fields with a `display` function, or derive the state from the messages with a *monitor*.
+"""
 
 from __future__ import annotations
 
@@ -30,18 +34,20 @@ def labelled_as_disk(replica: Replica) -> Replica:
 def marked_cells(marks: Iterable[Mark], replicas: Mapping[NodeId, Replica]) -> list[Conflict]:
     """Return the cells that `marks` name, with the values that they hold now."""
     moments = [
-        Moment(0, 0, id, Snapshot({**replica.storage, **replica.attributes}, replica.display))
-        for id, replica in replicas.items()
+        Moment(0, 0, node_id, Snapshot({**replica.storage, **replica.attributes}, replica.display))
+        for node_id, replica in replicas.items()
     ]
     return list(evidence_for(list(marks), moments).conflicts)
 
 
 def displayed(id: NodeId, replica: Replica, display: Callable[[NodeId, State, Show], None]) -> Replica:
     """Apply a script's `display` to a replica. A process reports a dict as pairs, so those are converted."""
-    show, state = Show(), dict(replica.attributes)
+    show = Show()
+    state = dict(replica.attributes)
     # A node that is down or still starting lacks attributes, and a wrong program may have any value in them.
     with suppress(LookupError, AttributeError, TypeError, ValueError):
         display(id, {**replica.storage, **state}, show)
+
     for field in show.display().fields.values():
         if field.is_dict and field.name in state:
             with suppress(TypeError, ValueError):
