@@ -3,6 +3,10 @@
 The *controller* is the process that owns the ``Cluster``, usually a notebook kernel. Each node and client (a
 *member*) runs in its own process, where a ``host.Host`` object calls its handlers.
 
+Start reading at ``cluster``, the public API. It controls the processes through ``fleet``, and follows their
+logs through ``watch``. ``process`` defines the interface of the two back ends that start processes,
+``launch_ray`` and ``launch_subprocess``. ``session`` cleans up files and processes.
+
 Names are imported lazily, because every member's process imports this package to reach ``host``.
 """
 
@@ -17,7 +21,7 @@ if TYPE_CHECKING:
     from labkit.cluster.recording import Recording as Recording
     from labkit.cluster.recording import load_recording as load_recording
 
-_HOME = {
+_MODULE_OF = {
     "Cluster": "cluster",
     "ClusterError": "process",
     "Recording": "recording",
@@ -26,6 +30,6 @@ _HOME = {
 
 
 def __getattr__(name: str) -> Any:
-    if name not in _HOME:
+    if name not in _MODULE_OF:
         raise AttributeError(f"labkit.cluster has no {name!r}")
-    return getattr(import_module(f"labkit.cluster.{_HOME[name]}"), name)
+    return getattr(import_module(f"labkit.cluster.{_MODULE_OF[name]}"), name)

@@ -16,14 +16,14 @@ from labkit.cluster.session import session
 COMMANDS: dict[str, Callable[..., Any]] = {
     "ping": lambda: True,
     "folder": lambda: str(session().folder),
-    "adopt": lambda pid, since: session().belongs(pid, since),
-    **SERVICES,  # type: ignore[dict-item]
+    "adopt": lambda pid, started_at: session().register_process(pid, started_at),
+    **SERVICES,
 }
 
 
 class Agent:
     """Carries out a controller's commands on this machine."""
 
-    def ask(self, command: str, given: list[Any]) -> Any:
+    def ask(self, command: str, args: list[Any]) -> Any:
         """Run one of ``COMMANDS`` and return its result."""
-        return COMMANDS[command](*given)
+        return COMMANDS[command](*args)

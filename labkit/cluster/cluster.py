@@ -5,6 +5,10 @@ runs in real time once constructed. Wait with ``await cluster.until(...)``, whic
 responsive. Inspect the cluster or inject faults at any time, then ``close`` it (or use ``with``).
 
 ``launcher`` is "ray", "subprocess" or "either" (LABKIT_CLUSTER if it is set, or else Ray if it can start).
+
+``Cluster`` delegates to two objects. A ``Fleet`` controls the processes of the *members* (nodes and clients).
+A ``Watch`` reads their logs to build the *trace* (all events) and the *history* (the clients' operations),
+and to check the *facts*: claims such as "the leader of term 3 is n1", which must not contradict each other.
 """
 
 from __future__ import annotations
@@ -15,7 +19,7 @@ import itertools
 import time
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from labkit.cluster.fleet import Fleet, program_of
 from labkit.cluster.host.record import pack
@@ -38,7 +42,16 @@ from labkit.runs.runtime import Derive
 
 __all__ = ["Cluster", "ClusterError", "Recording", "load_recording"]
 
-TICK_S = 0.05
+POLL_INTERVAL_S = 0.05
+
+
+class _ScheduledAction(NamedTuple):
+    """A call that ``Cluster.at`` has scheduled. Actions sort by time, and then in the order of scheduling."""
+
+    time_us: int
+    sequence_number: int
+    action: Callable[..., Any]
+    args: tuple[Any, ...]
 
 
 class Cluster:
@@ -63,17 +76,28 @@ class Cluster:
         classes: Mapping[str, type] | None = None,
         address: str | None = None,
     ) -> None:
-        self.bundle, known = program_of(program, system)
-        self.system, self.time_scale, self._derive = system, time_scale, tuple(derive)
-        self._plan: list[tuple[int, int, Callable[..., Any], tuple[Any, ...]]] = []
-        self._serial = itertools.count()
-        classes = known if classes is None else classes
+        self.bundle, program_classes = program_of(program, system)
+        self.system = system
+        self.time_scale = time_scale
+        self._derive = tuple(derive)
+        self._schedule: list[_ScheduledAction] = []  # a heap
+        self._sequence_numbers = itertools.count()
+
+        if classes is None:
+            classes = program_classes
         self._fleet = Fleet(
-            self.bundle, system, launcher, address, classes=classes,
-            seed=str(seed), link=link or Link(delay_ms=(0, 0)), time_scale=time_scale,
-        )  # fmt: skip
+            self.bundle,
+            system,
+            launcher,
+            address,
+            classes=classes,
+            seed=str(seed),
+            link=link or Link(delay_ms=(0, 0)),
+            time_scale=time_scale,
+        )
         self._watch = Watch(self._fleet, system, Decoder(classes), self._derive)
-        self.facts, self.faults = self._watch.facts, self._watch.faults
+        self.facts = self._watch.facts
+        self.faults = self._watch.faults
         self.used_at = time.monotonic()
         """When the cluster was last given a command, awaited or observed, by ``time.monotonic``."""
 
@@ -110,7 +134,7 @@ class Cluster:
     @property
     def history(self) -> History:
         """The client operations so far."""
-        return history_of(self._watch.client_events(), self._watch.unwritten)
+        return history_of(self._watch.client_events(), self._watch.unwritten_exercise)
 
     @property
     def violation(self) -> Violation | None:
@@ -120,11 +144,12 @@ class Cluster:
     @property
     def finished(self) -> bool:
         """Whether every client has finished its workload, not counting operations added by ``invoke``."""
-        self._watch.pull()
-        return all(
-            sum(row[KIND] in ENDS for row in self._fleet.members[id].rows) >= len(self.system.calls(id))
-            for id in self.system.client_ids
-        )
+        self._watch.poll()
+        for client in self.system.client_ids:
+            completed = sum(row[KIND] in ENDS for row in self._fleet.members[client].rows)
+            if completed < len(self.system.calls(client)):
+                return False
+        return True
 
     @property
     def lag_ms(self) -> float:
@@ -146,7 +171,7 @@ class Cluster:
 
     def is_up(self, id: NodeId) -> bool:
         """Return True unless the node has crashed. A paused node counts as up."""
-        self._watch.pull()
+        self._watch.poll()
         return self._fleet.members[id].up
 
     def is_paused(self, id: NodeId) -> bool:
@@ -169,7 +194,7 @@ class Cluster:
     @property
     def network(self) -> Links:
         """The cluster's links, with the same interface as a simulation's ``network``."""
-        return Links(self, self._fleet.network, self._change)
+        return Links(self, self._fleet.network, self._heal_link)
 
     @property
     def link_changes(self) -> list[tuple[Any, ...]]:
@@ -178,8 +203,11 @@ class Cluster:
 
     def recording(self) -> Recording:
         """Return a recording of the run so far."""
-        seen, client_events = self.observations(), self._watch.client_events()
-        return Recording(self.bundle, self.system, self.trace, client_events, seen, self.lag_ms, self._derive)
+        observations = self.observations()
+        client_events = self._watch.client_events()
+        return Recording(
+            self.bundle, self.system, self.trace, client_events, observations, self.lag_ms, self._derive
+        )
 
     def save_recording(self, path: str | Path) -> None:
         """Save the run so far to a file that ``load_recording`` can read."""
@@ -193,79 +221,83 @@ class Cluster:
 
         Returns False as soon as an invariant is violated.  Raises TimeoutError after `timeout_s` seconds.
         """
-        give_up = time.monotonic() + timeout_s
+        deadline = time.monotonic() + timeout_s
         while not condition():
             if self._step():
                 return False
-            self._open()  # raises if closed: the condition could never become true
-            if time.monotonic() >= give_up:
+            self._running_fleet()  # raises if closed: the condition could never become true
+            if time.monotonic() >= deadline:
                 raise TimeoutError(
                     f"timed out after {timeout_s:g} s waiting for {text_of(condition)}. "
                     "Inspect the cluster's trace, or pass a larger timeout_s."
                 )
-            await asyncio.sleep(TICK_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
         return True
 
     @waiting
     async def run(self, until_ms: float) -> Cluster:
         """Wait until scenario time `until_ms` or the first violation, and return self. Use with ``await``."""
         while self.now_ms < until_ms and not self._step():
-            await asyncio.sleep(min(TICK_S, max(0, until_ms - self.now_ms) / 1000 * self.time_scale))
+            remaining_s = max(0, until_ms - self.now_ms) / 1000 * self.time_scale
+            await asyncio.sleep(min(POLL_INTERVAL_S, remaining_s))
         return self
 
     def at(self, time_ms: float, action: Callable[..., Any], *given: Any) -> Cluster:
         """Schedule ``action(*given)`` for `time_ms`. It runs only while ``run`` or ``until`` is waiting."""
         if time_ms < self.now_ms:
-            past = f"at({time_ms} ms) is in the past: the time is now {self.now_ms:.0f} ms. Use a later time."
-            raise ValueError(past)
-        heapq.heappush(self._plan, (round(time_ms * 1000), next(self._serial), action, given))
+            raise ValueError(
+                f"at({time_ms} ms) is in the past: the time is now {self.now_ms:.0f} ms. Use a later time."
+            )
+        scheduled = _ScheduledAction(round(time_ms * 1000), next(self._sequence_numbers), action, given)
+        heapq.heappush(self._schedule, scheduled)
         return self
 
     def _step(self) -> bool:
         """Run the actions that are due and read the logs. Return True if an invariant was violated."""
         self.used_at = time.monotonic()
-        while self._plan and self._plan[0][0] <= self.now_ms * 1000:
-            _, _, action, given = heapq.heappop(self._plan)
-            action(*given)
-        self._watch.pull()
-        return self._watch.broken
+        while self._schedule and self._schedule[0].time_us <= self.now_ms * 1000:
+            due = heapq.heappop(self._schedule)
+            due.action(*due.args)
+        self._watch.poll()
+        return self._watch.has_violation
 
     # -- faults ---------------------------------------------------------------------------------
 
     def crash(self, id: NodeId) -> None:
         """Kill the node with SIGKILL. It loses its attributes and timers, and keeps its storage."""
-        if self._open().members[id].up:
-            self._watch.add(self._fleet.kill(id))
+        if self._running_fleet().members[id].up:
+            self._watch.add_rows(self._fleet.kill(id))
 
     def crash_within(self, id: NodeId, effects: int | None) -> None:
         """Crash the node after `effects` effects (sends, saves) of its next handler. Pass None to cancel."""
-        if self._open().members[id].up:
-            self._fleet.tell(id, "crash_within", effects)
+        if self._running_fleet().members[id].up:
+            self._fleet.call(id, "crash_within", effects)
 
     def restart(self, id: NodeId) -> None:
         """Restart a crashed node in a new process, with its stable storage intact."""
-        self._watch.pull()
-        if not self._open().members[id].up:
+        self._watch.poll()
+        if not self._running_fleet().members[id].up:
             self.faults["restart"] += 1
-            self._watch.add(self._fleet.restart(id))
+            self._watch.add_rows(self._fleet.restart(id))
 
     def pause(self, id: NodeId) -> None:
         """Pause the node with SIGSTOP. Its messages and timers wait until ``resume``."""
-        member = self._open().members[id]
+        member = self._running_fleet().members[id]
         if member.up and not member.paused:
-            self._fleet.stop(id, "SIGSTOP")
-            self._watch.mark("pause", id)
+            self._fleet.pause(id)
+            self._watch.record_fault("pause", id)
 
     def resume(self, id: NodeId) -> None:
         """Resume a paused node with SIGCONT. It then handles the waiting messages and timers."""
-        if self._open().members[id].paused:
-            self._watch.mark("resume", id)
-            self._fleet.stop(id, "SIGCONT")
+        if self._running_fleet().members[id].paused:
+            self._watch.record_fault("resume", id)
+            self._fleet.resume(id)
 
     def partition(self, *groups: Iterable[NodeId]) -> None:
         """Partition the network: cut the links between different groups in both directions."""
         sides = sides_of(groups)
-        self._change("partition", network_change.partition(sides), "partition", *sides)
+        self._change_links(network_change.partition(sides), "partition", *sides)
+        self.faults["partition"] += 1
 
     def isolate(self, id: NodeId) -> None:
         """Cut all links of one node, including those to clients."""
@@ -273,35 +305,39 @@ class Cluster:
 
     def cut(self, source: NodeId, destination: NodeId) -> None:
         """Drop all messages from `source` to `destination` until ``heal``."""
-        self._change("cut link", network_change.cut(source, destination), "cut", source, destination)
+        self._change_links(network_change.cut(source, destination), "cut", source, destination)
+        self.faults["cut link"] += 1
 
     def slow(self, id: NodeId, delay_ms: tuple[float, float]) -> None:
         """Set the latency of this node's links to the range `delay_ms`, until ``heal``."""
-        self._change("slow", network_change.slow(id, delay_ms), "slow", id, delay_ms)
+        self._change_links(network_change.slow(id, delay_ms), "slow", id, delay_ms)
+        self.faults["slow"] += 1
 
     def heal(self, *ids: NodeId) -> None:
         """Undo cuts, partitions and ``slow`` for `ids` (default: all nodes). ``set_link`` is not undone."""
-        for id in ids or (None,):
-            self._change("", network_change.heal_link(id, None), "heal", id)
+        for node_id in ids or (None,):  # None stands for all nodes
+            self._change_links(network_change.heal_link(node_id, None), "heal", node_id)
 
     def set_link(
         self, source: NodeId | None = None, destination: NodeId | None = None, **changes: Any
     ) -> None:
         """Configure one direction of a link, or all links: ``set_link(loss=0.1, delay_ms=(5, 9))``."""
-        change = network_change.set_link((source, destination) if source and destination else (), changes)
-        self._change("link", change, "set_link", source, destination, **changes)
+        endpoints = (source, destination) if source and destination else ()
+        change = network_change.set_link(endpoints, changes)
+        self._change_links(change, "set_link", source, destination, **changes)
+        self.faults["link"] += 1
 
     def set_clock(self, id: NodeId, *, skew_ms: float = 0, drift_ppm: int = 0) -> None:
         """Offset the node's clock by `skew_ms`, and make it run fast by `drift_ppm` parts per million."""
-        member = self._open().members[id]
+        member = self._running_fleet().members[id]
         member.clock = round(skew_ms * 1000), drift_ppm
         if member.up:  # otherwise the clock setting takes effect at the next restart
-            self._fleet.tell(id, "set_clock", *member.clock)
+            self._fleet.call(id, "set_clock", *member.clock)
         self.faults["clock"] += 1
 
     def invoke(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> None:
         """Queue an operation for a client, to run after its earlier operations."""
-        self._open().tell(client, "invoke", pack((f, key, value)))
+        self._running_fleet().call(client, "invoke", pack((f, key, value)))
 
     # -- shutdown -------------------------------------------------------------------------------
 
@@ -324,14 +360,17 @@ class Cluster:
 
     # -- helpers --------------------------------------------------------------------------------
 
-    def _open(self) -> Fleet:
+    def _running_fleet(self) -> Fleet:
+        """Record that the cluster is in use, and return its fleet. Raises ClusterError if it is closed."""
         if self._watch.is_closed:
             raise ClusterError("this cluster is closed. Start a new one.")
         self.used_at = time.monotonic()
         return self._fleet
 
-    def _change(self, fault: str, change: NetworkChange, method: str, *given: Any, **named: Any) -> None:
-        at_us = self._open().change_links(method, *given, **named)
-        self._watch.mark("net", "", change.encoded(), at_us)
-        if fault:
-            self.faults[fault] += 1
+    def _heal_link(self, source: NodeId | None, destination: NodeId | None) -> None:
+        self._change_links(network_change.heal_link(source, destination), "heal", source, destination)
+
+    def _change_links(self, change: NetworkChange, method: str, *args: Any, **kwargs: Any) -> None:
+        """Call a ``Network`` method in every process, and record it in the trace as `change`."""
+        at_us = self._running_fleet().change_links(method, *args, **kwargs)
+        self._watch.record_fault("net", "", change.encoded(), at_us)

@@ -23,6 +23,9 @@ def played(program: Bundle, system: System, play: Callable[[Cluster], Any], **op
     `options` are passed to ``Cluster``. The scenario runs in its own thread, because a notebook's event loop
     is busy running the calling cell.
     """
-    with ThreadPoolExecutor(1) as aside, Cluster(program, system, launcher="subprocess", **options) as run:
-        aside.submit(asyncio.run, play(run)).result()
-    return run
+    with (
+        ThreadPoolExecutor(1) as executor,
+        Cluster(program, system, launcher="subprocess", **options) as cluster,
+    ):
+        executor.submit(asyncio.run, play(cluster)).result()
+    return cluster

@@ -2,6 +2,9 @@
 
 A *member* is a node or a client. Every call to a process has a timeout. Link changes are numbered and
 broadcast with a start time slightly in the future, so that all members apply them at the same time.
+
+A *launcher* (Ray or subprocesses) creates the processes, and a *place* is its id for a machine. The commands
+are listed in ``host.COMMANDS``. A member's log has one *row* for each event (see ``host.record``).
 """
 
 from __future__ import annotations
@@ -17,7 +20,7 @@ from pathlib import Path
 from typing import Any
 
 from labkit.cluster.host.machine import machine_name
-from labkit.cluster.host.record import Clock, Row, log_name, monotonic_ns, unpack
+from labkit.cluster.host.record import Clock, Row, log_name, monotonic_ns
 from labkit.cluster.launchers import hold, launcher_for
 from labkit.cluster.members import LiveMember
 from labkit.cluster.process import ClusterError, Launcher, Process, answers, clock_offset, wait_in_halves
@@ -31,134 +34,199 @@ from labkit.nodes.system import Members, System
 from labkit.nodes.trace import KIND
 from labkit.runs.network import Link, Network
 
-BOOT_S = 60
-ANSWER_S = 2
-OBSERVE_S = 0.5
-LEAD_US = 50_000
+BOOT_TIMEOUT_S = 60
+RESPONSE_TIMEOUT_S = 2
+OBSERVE_TIMEOUT_S = 0.5
+LINK_CHANGE_LEAD_US = 50_000
+"""How far in the future a link change takes effect, so that every member receives it in time."""
+SECRET_BYTES = 32
 
 
 class Fleet:
     """Manages one process for each member of `system`, and tracks each member's last known state."""
 
     def __init__(
-        self, bundle: Bundle, system: System, launcher: str, address: str | None, *,
-        seed: str, link: Link, time_scale: float, classes: Mapping[str, type],
-    ) -> None:  # fmt: skip
+        self,
+        bundle: Bundle,
+        system: System,
+        launcher: str,
+        address: str | None,
+        *,
+        seed: str,
+        link: Link,
+        time_scale: float,
+        classes: Mapping[str, type],
+    ) -> None:
         refuse_while_loading()
-        self.network, self.changes = Network(link=link, fifo=system.fifo), list[tuple[Any, ...]]()
+        self.network = Network(link=link, fifo=system.fifo)
+        self.changes: list[tuple[Any, ...]] = []
+        """The link changes so far, as (method, args, kwargs). A restarted member replays them."""
+
         self._launcher = launcher_for(launcher, address)
-        self._classes, self._folder = classes, str(session().cluster_folder())
+        self._classes = classes
+        self._folder = str(session().cluster_folder())
+
         self.clock = Clock(monotonic_ns() // 1000)
-        self.skew_us = self.late_us = 0
-        self._program = {
-            "bundle": bundle.encoded(), "system": system.encoded(), "link": asdict(link),
-        }  # fmt: skip
-        self._settings = {
-            "seed": seed, "secret": secrets.token_bytes(32), "time_scale": time_scale,
-        }  # fmt: skip
+        self.skew_us = 0
+        """An upper bound on the difference between ``clock`` and the clock of any member."""
+        self.late_us = 0
+        """The longest delay with which a member has applied a link change."""
+
+        self._program = {"bundle": bundle.encoded(), "system": system.encoded(), "link": asdict(link)}
+        self._settings = {"seed": seed, "secret": secrets.token_bytes(SECRET_BYTES), "time_scale": time_scale}
         self._processes: dict[NodeId, Process] = {}
-        leave = hold(self._launcher)
-        self._finish = weakref.finalize(self, _end, self._processes, self._launcher, self._folder, leave)
+
+        release_launcher = hold(self._launcher)
+        self._finalizer = weakref.finalize(
+            self, _clean_up, self._processes, self._launcher, self._folder, release_launcher
+        )
         try:
-            places, ids = self._launcher.places(), [id for id, _ in system.members]
-            self.members = Members({id: self._member(system, id, n, places) for n, id in enumerate(ids)})
+            self.members = self._assign_machines(system)
             self._launcher.preload(self._program["bundle"])
             self._boot(self.members.values())
         except BaseException:
-            self._finish()
+            self._finalizer()
             raise
 
-    def _member(self, system: System, id: NodeId, number: int, places: list[str]) -> LiveMember:
-        """Assign a member to a machine.
+    def _assign_machines(self, system: System) -> dict[NodeId, LiveMember]:
+        """Create the members, and assign each to a machine.
 
         Nodes are assigned round-robin. All clients run on the first machine, so that they share a clock.
         """
-        place = places[number % len(places)] if id in system.node_ids else places[0]
-        return LiveMember(id, place, f"{self._launcher.folder_on(place, self._folder)}/{log_name(id)}")
+        places = self._launcher.places()
+        members: dict[NodeId, LiveMember] = Members()
+        for index, (member_id, _) in enumerate(system.members):
+            place = places[index % len(places)] if member_id in system.node_ids else places[0]
+            folder = self._launcher.folder_on(place, self._folder)
+            members[member_id] = LiveMember(member_id, place, f"{folder}/{log_name(member_id)}")
+        return members
 
     @property
     def is_on_ray(self) -> bool:
         """Whether the processes are Ray actors."""
         return type(self._launcher).__module__.endswith("launch_ray")  # importing that module would load Ray
 
-    def host_of(self, id: NodeId) -> str:
-        """Return the IP address of the machine that runs member `id`."""
-        return self._launcher.name_of(self.members[id].place)
+    def host_of(self, member_id: NodeId) -> str:
+        """Return the IP address of the machine that runs member `member_id`."""
+        return self._launcher.address_of(self.members[member_id].place)
 
     # -- process lifecycle ----------------------------------------------------------------------
 
     def _boot(self, members: Iterable[LiveMember]) -> None:
         """Give each member a process, distribute the addresses, and start the members."""
-        born = {member.id: member for member in members}
-        for id, member in born.items():
-            member.process = self._processes[id] = self._launcher.take(member.place)
-        hellos = self._ask(born, "hello", within_s=BOOT_S)
-        for id, member in born.items():
-            member.incarnation, member.asked = member.incarnation + 1, None
-            member.pid = hellos[id]["pid"]
-            self._launcher.adopt(member.place, member.pid, hellos[id]["started"])
-        configs = {id: self._config(member, hellos[id]["machine"]) for id, member in born.items()}
-        asked = {id: member.process.ask("prepare", configs[id]) for id, member in born.items()}
-        for id, address in answers(asked, BOOT_S, "prepare").items():
-            born[id].address = tuple(address)
-        running = {id for id, member in self.members.items() if member.up} | born.keys()
-        addresses = {id: self.members[id].address for id in running}
+        starting = {member.id: member for member in members}
+        machine_names = self._create_processes(starting)
+        self._load_program(starting, machine_names)
+
+        already_up = {member_id for member_id, member in self.members.items() if member.up}
+        running = already_up | starting.keys()
+        addresses = {member_id: self.members[member_id].address for member_id in running}
         self._broadcast(running, "locate", addresses)
-        self._ask(born, "start")
-        for member in born.values():
+
+        self._call_all(starting, "start")
+        for member in starting.values():
             member.up = True
-        self._launcher.warm(next(iter(self.members.values())).place)
+
+        first_member = next(iter(self.members.values()))
+        self._launcher.warm(first_member.place)  # a spare process makes the next restart fast
+
+    def _create_processes(self, members: Mapping[NodeId, LiveMember]) -> dict[NodeId, str]:
+        """Give each member a new process. Return the machine name that each process reports."""
+        for member_id, member in members.items():
+            member.process = self._launcher.take(member.place)
+            self._processes[member_id] = member.process
+
+        hellos = self._call_all(members, "hello", timeout_s=BOOT_TIMEOUT_S)
+        for member_id, member in members.items():
+            member.incarnation += 1
+            member.state_request = None
+            member.pid = hellos[member_id]["pid"]
+            self._launcher.register_process(member.place, member.pid, hellos[member_id]["started"])
+        return {member_id: hello["machine"] for member_id, hello in hellos.items()}
+
+    def _load_program(
+        self, members: Mapping[NodeId, LiveMember], machine_names: Mapping[NodeId, str]
+    ) -> None:
+        """Send each member its program and settings, and record the address at which it then listens."""
+        configs = {
+            member_id: self._config(member, machine_names[member_id]) for member_id, member in members.items()
+        }
+        requests = {
+            member_id: member.process.ask("prepare", configs[member_id])
+            for member_id, member in members.items()
+        }
+        for member_id, address in answers(requests, BOOT_TIMEOUT_S, "prepare").items():
+            members[member_id].address = tuple(address)
 
     def _config(self, member: LiveMember, machine: str) -> dict[str, Any]:
+        """Build the argument of the "prepare" command. For a remote `machine`, measure its clock offset."""
         epoch_us = self.clock.epoch_us
         if machine != machine_name():
-            offset_us, error_us = clock_offset(member.process, self.clock.now_us)
-            epoch_us, self.skew_us = offset_us, max(self.skew_us, error_us)
+            # Our clock reads 0 at the epoch, so the offset is the remote clock's reading at the epoch.
+            epoch_us, error_us = clock_offset(member.process, self.clock.now_us)
+            self.skew_us = max(self.skew_us, error_us)
+
         settings = {
-            **self._settings, "id": member.id, "number": member.incarnation, "epoch_us": epoch_us,
-            "clock": member.clock, "sent": sum(row[KIND] == "send" for row in member.rows),
+            **self._settings,
+            "id": member.id,
+            "number": member.incarnation,
+            "epoch_us": epoch_us,
+            "clock": member.clock,
+            "sent": sum(row[KIND] == "send" for row in member.rows),
             "folder": str(Path(member.log).parent),
-        }  # fmt: skip
+        }
         return {**self._program, "changes": self.changes, "incarnation": settings}
 
-    def kill(self, id: NodeId) -> list[Row]:
+    def kill(self, member_id: NodeId) -> list[Row]:
         """Kill a member with SIGKILL, and return its unread log rows."""
-        member = self.members[id]
-        member.process.strike(member.pid, "SIGKILL")
-        wait_in_halves(member.process.dead.wait, ANSWER_S)
+        member = self.members[member_id]
+        member.process.send_signal(member.pid, "SIGKILL")
+        wait_in_halves(member.process.dead.wait, RESPONSE_TIMEOUT_S)
         if not member.process.dead.is_set():
-            raise ClusterError(f"{id} (process {member.pid}) is still alive {ANSWER_S} s after SIGKILL.")
+            raise ClusterError(
+                f"{member_id} (process {member.pid}) is still alive {RESPONSE_TIMEOUT_S} s after SIGKILL."
+            )
         return self._reap(member)
 
-    def restart(self, id: NodeId) -> list[Row]:
+    def restart(self, member_id: NodeId) -> list[Row]:
         """Start a new process on the member's existing storage. Return the old process's unread rows."""
-        rows = self.kill(id) if id in self._processes else []
-        self._boot([self.members[id]])
+        rows = self.kill(member_id) if member_id in self._processes else []
+        self._boot([self.members[member_id]])
         return rows
 
-    def stop(self, id: NodeId, signal_name: str) -> None:
-        """Pause ("SIGSTOP") or resume ("SIGCONT") a member."""
-        member = self.members[id]
-        member.process.strike(member.pid, signal_name)
-        member.paused = signal_name == "SIGSTOP"
+    def pause(self, member_id: NodeId) -> None:
+        """Pause a member with SIGSTOP."""
+        member = self.members[member_id]
+        member.process.send_signal(member.pid, "SIGSTOP")
+        member.paused = True
+
+    def resume(self, member_id: NodeId) -> None:
+        """Resume a member with SIGCONT."""
+        member = self.members[member_id]
+        member.process.send_signal(member.pid, "SIGCONT")
+        member.paused = False
 
     def read(self) -> list[Row]:
         """Return the new rows of all logs. Record and report members whose processes died unexpectedly."""
-        found, lost = list[Row](), dict[str, list[NodeId]]()
+        rows: list[Row] = []
+        crashed_by_reason: dict[str, list[NodeId]] = {}
         for member in self.members.values():
+            # Check this before reading, so that the log of a dead process is known to be complete.
             is_dead = member.id in self._processes and member.process.dead.is_set()
-            if member.incarnation:
-                found += member.read()
-            if is_dead and member.up:  # killed by the OS or by an error: its log has no crash row
-                lost.setdefault(member.process.why, []).append(member.id)
+            if member.incarnation > 0:
+                rows += member.read()
             if is_dead:
-                found += self._reap(member)
-        for why, ids in lost.items():
-            print(f"{', '.join(ids)} crashed unexpectedly: {why}.")
-        return found
+                if member.up:  # killed by the OS or by an error: its log has no crash row
+                    crashed_by_reason.setdefault(member.process.exit_reason, []).append(member.id)
+                rows += self._reap(member)
+
+        for reason, ids in crashed_by_reason.items():
+            names = ", ".join(ids)
+            print(f"{names} crashed unexpectedly: {reason}.")
+        return rows
 
     @property
-    def is_lost(self) -> bool:
+    def is_folder_deleted(self) -> bool:
         """Whether the cluster's folder has been deleted."""
         return not Path(self._folder).is_dir()
 
@@ -170,99 +238,118 @@ class Fleet:
         """Stop all processes, and return their unread log rows."""
         for process in self._processes.values():
             process.end()
-        rows = [row for member in self.members.values() if member.incarnation for row in member.read()]
-        self._finish()
+
+        rows: list[Row] = []
+        for member in self.members.values():
+            if member.incarnation > 0:
+                rows += member.read()
+
+        self._finalizer()
         return rows
 
     # -- commands -------------------------------------------------------------------------------
 
-    def change_links(self, method: str, *given: Any, **named: Any) -> int:
-        """Call a ``Network`` method on all members at the same time, and return that time.
-
-        ``late_us`` records the longest delay with which a member has applied a change.
-        """
-        getattr(self.network, method)(*given, **named)
-        change = (method, list(given), named)
+    def change_links(self, method: str, *args: Any, **kwargs: Any) -> int:
+        """Call a ``Network`` method on all members at the same time, and return that time."""
+        getattr(self.network, method)(*args, **kwargs)
+        change = (method, list(args), kwargs)
         self.changes.append(change)
-        at_us = self.clock.now_us() + LEAD_US
-        up = [id for id, member in self.members.items() if member.up]
-        done = self._broadcast(up, "change_links", len(self.changes), change, at_us)
-        self.late_us = max([self.late_us, *(there_us - at_us for there_us in done.values())])
+
+        at_us = self.clock.now_us() + LINK_CHANGE_LEAD_US
+        running = [member_id for member_id, member in self.members.items() if member.up]
+        responses = self._broadcast(running, "change_links", len(self.changes), change, at_us)
+        for applied_us in responses.values():
+            self.late_us = max(self.late_us, applied_us - at_us)
         return at_us
 
-    def tell(self, id: NodeId, command: str, *given: Any) -> None:
+    def call(self, member_id: NodeId, command: str, *args: Any) -> None:
         """Send a command to one member, and wait for its response. A paused member runs it on resuming."""
-        member = self.members[id]
-        response = member.process.ask(command, *given)
+        member = self.members[member_id]
+        response = member.process.ask(command, *args)
         if not member.paused:
-            answers({id: response}, ANSWER_S, command)
+            answers({member_id: response}, RESPONSE_TIMEOUT_S, command)
 
     def observe(self, ids: Iterable[NodeId]) -> dict[NodeId, dict[str, Any]]:
         """Return each member's public state.
 
         The state of a crashed member is empty. If a member does not respond, its last known state is used.
         """
-        members = [self.members[id] for id in ids]
-        for member in members if self._finish.alive else ():
-            if member.up and (member.asked is None or member.asked.done()):
-                member.asked = member.process.ask("observe")
-        wait([m.asked for m in members if m.asked and m.up and not m.paused], OBSERVE_S)
+        members = [self.members[member_id] for member_id in ids]
+        if self._finalizer.alive:  # the fleet has not been closed
+            for member in members:
+                member.request_state()
+
+        responsive = [member for member in members if member.up and not member.paused]
+        wait([member.state_request for member in responsive if member.state_request], OBSERVE_TIMEOUT_S)
+
         for member in members:
-            if member.asked and member.asked.done():
-                answer, member.asked = member.asked, None
-                if not answer.exception():
-                    member.seen = dict(unpack(answer.result(), self._classes))
-        return {member.id: member.seen if member.up else {} for member in members}
+            member.receive_state(self._classes)
+        return {member.id: member.last_state if member.up else {} for member in members}
 
-    def _broadcast(self, ids: Iterable[NodeId], command: str, *given: Any) -> dict[NodeId, Any]:
+    def _broadcast(self, ids: Iterable[NodeId], command: str, *args: Any) -> dict[NodeId, Any]:
         """Send a command to the members in `ids`. Paused or unreachable members run the command later."""
-        asked = {id: self.members[id].process.ask(command, *given) for id in ids}
-        awaited = {id: future for id, future in asked.items() if not self.members[id].paused}
-        wait(awaited.values(), ANSWER_S)
-        for id, future in list(awaited.items()):
-            has_answered = future.done() and not future.exception()
-            if not has_answered and not self.members[id].process.is_reachable():
-                del awaited[id]
-        return answers(awaited, ANSWER_S, command)
+        awaited = {}
+        for member_id in ids:
+            member = self.members[member_id]
+            future = member.process.ask(command, *args)
+            if not member.paused:
+                awaited[member_id] = future
+        wait(awaited.values(), RESPONSE_TIMEOUT_S)
 
-    def _ask(
-        self, members: Mapping[NodeId, LiveMember], command: str, *given: Any, within_s: float = ANSWER_S
+        for member_id, future in list(awaited.items()):
+            has_responded = future.done() and not future.exception()
+            if not has_responded and not self.members[member_id].process.is_reachable():
+                del awaited[member_id]
+        return answers(awaited, RESPONSE_TIMEOUT_S, command)
+
+    def _call_all(
+        self,
+        members: Mapping[NodeId, LiveMember],
+        command: str,
+        *args: Any,
+        timeout_s: float = RESPONSE_TIMEOUT_S,
     ) -> dict[NodeId, Any]:
-        asked = {id: member.process.ask(command, *given) for id, member in members.items()}
-        return answers(asked, within_s, command)
+        """Send a command to `members`, and return their responses. Raises ClusterError unless all respond."""
+        requests = {member_id: member.process.ask(command, *args) for member_id, member in members.items()}
+        return answers(requests, timeout_s, command)
 
 
-def _end(
-    processes: dict[NodeId, Process], launcher: Launcher, folder: str, leave: Callable[[], None]
+def _clean_up(
+    processes: dict[NodeId, Process], launcher: Launcher, folder: str, release_launcher: Callable[[], None]
 ) -> None:
+    """Release a fleet's resources when it is closed or garbage-collected, or when this process exits."""
     try:
         for process in processes.values():
             process.end()
         processes.clear()
-        launcher.forget(folder)
+        launcher.remove_folder(folder)
     finally:
-        leave()
+        release_launcher()
 
 
 def program_of(program: Bundle | type[Node], system: System) -> tuple[Bundle, Mapping[str, type]]:
     """Return the program's bundle and message classes. Raises ProgramError if a node class is missing."""
     bundle = program if isinstance(program, Bundle) else _bundle_of(program)
     loaded = bundle.load()
-    here = LocalProgram(loaded.namespace)
-    for id, role in system.members:
+    local_program = LocalProgram(loaded.namespace)
+    for member_id, class_name in system.members:
         try:
-            here.handle(role, id, (), (), "")
+            local_program.handle(class_name, member_id, (), (), "")  # only to check that the class exists
         except ProgramError as error:
             raise ProgramError("; ".join([str(error), *loaded.problems])) from None
-    return bundle, here.classes if isinstance(program, Bundle) else LocalProgram.of(program).classes
+
+    if isinstance(program, Bundle):
+        return bundle, local_program.classes
+    return bundle, LocalProgram.of(program).classes
 
 
-def _bundle_of(role: type[Node]) -> Bundle:
+def _bundle_of(node_class: type[Node]) -> Bundle:
+    """Return a bundle (a program as source text) of the module that defines `node_class`."""
     try:
-        source = inspect.getsource(sys.modules[role.__module__])
+        source = inspect.getsource(sys.modules[node_class.__module__])
     except (KeyError, OSError, TypeError):
         raise ClusterError(
-            f"{role.__name__} was defined at a prompt or in a notebook, so a separate process "
+            f"{node_class.__name__} was defined at a prompt or in a notebook, so a separate process "
             "cannot load its source. Pass Cluster a Bundle, or a class from a module."
         ) from None
-    return Bundle(sections=(Section(role.__module__, source),))
+    return Bundle(sections=(Section(node_class.__module__, source),))

@@ -19,11 +19,13 @@ from collections.abc import Mapping
 from typing import Any
 
 from labkit.cluster.host.fork_server import FORK, PID_BYTES, PRELOAD
-from labkit.cluster.host.machine import started
+from labkit.cluster.host.machine import start_time
 from labkit.cluster.process import ClusterError
-from labkit.cluster.session import Session, end
+from labkit.cluster.session import Session
+from labkit.cluster.session import end as kill_processes
 
-RESPONSE_S = 120
+RESPONSE_TIMEOUT_S = 120
+EXIT_POLL_INTERVAL_S = 0.002
 
 
 def is_enabled() -> bool:
@@ -35,16 +37,20 @@ class ForkServer:
     """A running fork server. The hosts that it forks inherit `environment`."""
 
     def __init__(self, session: Session, environment: Mapping[str, str]) -> None:
-        self._socket, theirs = socket.socketpair()
-        self._socket.settimeout(RESPONSE_S)
+        self._socket, server_socket = socket.socketpair()
+        self._socket.settimeout(RESPONSE_TIMEOUT_S)
         self._lock = threading.Lock()
-        with theirs:
+        with server_socket:
             self._child = subprocess.Popen(
                 [sys.executable, "-P", "-m", "labkit.cluster.host.fork_server", str(session.folder)],
-                stdin=theirs.fileno(), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                cwd=session.folder, env=environment, start_new_session=True,
-            )  # fmt: skip
-        session.belongs(self._child.pid, started(self._child.pid))
+                stdin=server_socket.fileno(),
+                stdout=subprocess.DEVNULL,
+                stderr=subprocess.DEVNULL,
+                cwd=session.folder,
+                env=environment,
+                start_new_session=True,
+            )
+        session.register_process(self._child.pid, start_time(self._child.pid))
 
     def is_alive(self) -> bool:
         """Whether the server's process is still running."""
@@ -59,16 +65,18 @@ class ForkServer:
 
     def fork(self, stderr: int) -> ForkedHost:
         """Start a host that writes its errors to the file descriptor `stderr`."""
-        (their_input, stdin), (stdout, their_output) = os.pipe(), os.pipe()
+        host_stdin, to_host = os.pipe()
+        from_host, host_stdout = os.pipe()
         try:
-            return ForkedHost(self._request(FORK, their_input, their_output, stderr), stdin, stdout)
+            pid = self._request(FORK, host_stdin, host_stdout, stderr)
+            return ForkedHost(pid, to_host, from_host)
         except ClusterError:
-            os.close(stdin)
-            os.close(stdout)
+            os.close(to_host)
+            os.close(from_host)
             raise
         finally:
-            os.close(their_input)
-            os.close(their_output)
+            os.close(host_stdin)
+            os.close(host_stdout)
 
     def close(self) -> None:
         """Stop the server. The hosts that it has forked keep running."""
@@ -77,6 +85,7 @@ class ForkServer:
         self._child.wait()
 
     def _request(self, request: bytes, *descriptors: int) -> int:
+        """Send a request with file descriptors attached. Return the response, which for FORK is a pid."""
         try:
             with self._lock:
                 socket.send_fds(self._socket, [request], descriptors)
@@ -93,17 +102,19 @@ class ForkedHost:
     """A forked host, with the part of ``subprocess.Popen``'s interface that the launcher uses."""
 
     def __init__(self, pid: int, stdin: int, stdout: int) -> None:
-        self.pid, self._since = pid, started(pid)
-        self.stdin, self.stdout = os.fdopen(stdin, "wb"), os.fdopen(stdout, "rb")
+        self.pid = pid
+        self._started_at = start_time(pid)
+        self.stdin = os.fdopen(stdin, "wb")
+        self.stdout = os.fdopen(stdout, "rb")
 
     def kill(self) -> None:
         """Send SIGKILL, unless the host has already exited."""
-        end([(self.pid, self._since)])
+        kill_processes([(self.pid, self._started_at)])
 
     def wait(self, timeout: float) -> None:
         """Wait until the host has exited. Raises TimeoutExpired after `timeout` seconds."""
         deadline = time.monotonic() + timeout
-        while self._since and started(self.pid) == self._since:
+        while self._started_at and start_time(self.pid) == self._started_at:
             if time.monotonic() > deadline:
                 raise subprocess.TimeoutExpired(f"host {self.pid}", timeout)
-            time.sleep(0.002)
+            time.sleep(EXIT_POLL_INTERVAL_S)

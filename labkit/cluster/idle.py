@@ -10,7 +10,10 @@ from collections.abc import Callable
 from queue import Empty, SimpleQueue
 
 TOUR_IDLE_S: float = 600
-"""A tour that is not used for this long stops its processes."""
+"""A tour (a guided demo on a cluster) that is not used for this long stops its processes."""
+
+LONGEST_WAIT_S = 3600
+"""The limit on a single wait of the timer's thread, because a timeout cannot be infinite."""
 
 
 def when_idle(used_at: Callable[[], float], expire: Callable[[str], None]) -> None:
@@ -18,9 +21,9 @@ def when_idle(used_at: Callable[[], float], expire: Callable[[str], None]) -> No
 
     Unlike ``IdleTimer``, this uses the running event loop, so `expire` cannot race with a cell or a click.
     """
-    left_s = used_at() + TOUR_IDLE_S - time.monotonic()
-    if left_s > 0:
-        asyncio.get_running_loop().call_later(left_s, when_idle, used_at, expire)
+    remaining_s = used_at() + TOUR_IDLE_S - time.monotonic()
+    if remaining_s > 0:
+        asyncio.get_running_loop().call_later(remaining_s, when_idle, used_at, expire)
     else:
         expire(f"The tour was not used for {TOUR_IDLE_S / 60:g} minutes.")
 
@@ -33,10 +36,11 @@ class IdleTimer:
     """
 
     def __init__(self, expire: Callable[[], None]) -> None:
-        self.lock, self._expire = threading.RLock(), expire
+        self.lock = threading.RLock()
+        self._expire = expire
         self._users: set[object] = set()
         self._deadline = math.inf
-        self._changes: SimpleQueue[None] = SimpleQueue()
+        self._wakeups: SimpleQueue[None] = SimpleQueue()
         self._thread: threading.Thread | None = None
 
     def cancel(self) -> None:
@@ -52,20 +56,22 @@ class IdleTimer:
                 self._thread = threading.Thread(target=self._run, name="labkit idle timer", daemon=True)
                 self._thread.start()
 
-        def leave() -> None:  # takes no lock, because the garbage collector may call it from any thread
+        def release() -> None:  # takes no lock, because the garbage collector may call it from any thread
             self._deadline = time.monotonic() + timeout_s
             self._users.discard(user)
-            self._changes.put(None)
+            self._wakeups.put(None)
 
-        return leave
+        return release
 
     def _remaining_s(self) -> float:
         return math.inf if self._users else self._deadline - time.monotonic()
 
     def _run(self) -> None:
+        """Sleep until the deadline, and then expire. Each release wakes the thread to read the new one."""
         while True:
+            remaining_s = max(0, self._remaining_s())
             try:
-                self._changes.get(timeout=min(max(0, self._remaining_s()), 3600))
+                self._wakeups.get(timeout=min(remaining_s, LONGEST_WAIT_S))
             except Empty:
                 with self.lock:
                     if self._remaining_s() <= 0:

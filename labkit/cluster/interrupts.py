@@ -1,4 +1,4 @@
-"""Control when Stop (SIGINT) takes effect while a cluster starts."""
+"""Control when Jupyter's Stop button (SIGINT) takes effect while a cluster starts."""
 
 from __future__ import annotations
 

@@ -19,7 +19,7 @@ import secrets
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
@@ -29,12 +29,14 @@ from typing import Any
 from labkit.cluster.host import Host
 from labkit.cluster.host.machine import remove
 from labkit.cluster.interrupts import uninterrupted
+from labkit.cluster.leftovers import users_of
 from labkit.cluster.limits import cores
 from labkit.cluster.process import LOOPBACK, ClusterError, Spares, Unreachable
-from labkit.cluster.ray_actors import ACTOR, RayProcess, RemoteMachine, live_nodes
+from labkit.cluster.ray_actors import ACTOR_OPTIONS, RayProcess, RemoteMachine, live_nodes
 from labkit.cluster.ray_actors import END_S as END_S  # re-exported for compatibility
 from labkit.cluster.ray_refusals import WITHOUT, explained, look_before, require_membership, stop
-from labkit.cluster.session import Session, end, users_of
+from labkit.cluster.session import Session
+from labkit.cluster.session import end as kill_processes
 
 UV_HOOK = "RAY_ENABLE_UV_RUN_RUNTIME_ENV"
 """The environment variable that controls Ray's uv integration, which labkit turns off.
@@ -73,77 +75,91 @@ which queries the metadata endpoints of three cloud providers before it checks w
 enabled (``ray/dashboard/modules/usage_stats/usage_stats_head.py``, ``run``).
 """
 
-EXPECTED = ("worker_died", "worker_pool_large")
+EXPECTED_ERRORS = ("worker_died", "worker_pool_large")
 """Ray's error types (``ray/_private/ray_constants.py``) that are normal here and should not be printed."""
+
+RAY_FOLDER = "r"
+"""Ray's subfolder of the session folder. Its name is short because socket paths have a length limit."""
+RETRY_FOLDER = "s"
+"""The subfolder for a second attempt to start Ray."""
 
 
 class RayLauncher:
-    """A launcher that creates actors in a local Ray, or in the Ray cluster at `address`."""
+    """Implements ``process.Launcher`` with actors in a local Ray, or in the Ray cluster at `address`.
+
+    A *place* identifies a machine. It is "" for a local Ray, or else "0", "1", ... in order of discovery.
+    """
 
     def __init__(self, session: Session, address: str | None) -> None:
-        look_before(address)
+        look_before(address)  # preflight checks
         self.is_borrowed = "ray" in sys.modules and sys.modules["ray"].is_initialized()
-        doing = f"connecting to Ray at {address}" if address else "starting Ray (5 to 15 s)"
-        print(f"{doing} ...", end="", flush=True)
-        began = time.monotonic()
-        try:
-            ray = _joined(address) if address else _started(session)
-        except KeyboardInterrupt:
-            print(" interrupted")
-            _shut_down(session)
-            raise
-        except BaseException:
-            print(" failed")
-            raise
-        print(f" ready in {time.monotonic() - began:.1f} s", flush=True)
+        """Whether other code had already connected this process to Ray."""
+
+        ray = _start_or_connect(session, address)
         atexit.register(self.close)  # atexit is last in, first out, so this runs before Ray's own handler
-        self._actor, self._session, self._is_local = ray.remote(Host), session, not address
+
+        self._actor_class = ray.remote(Host)
+        self._session = session
+        self._is_local = not address
         # ``is_alive`` checks this path. For a local Ray it is Ray's subfolder, because a deleted session
         # folder can be recreated under the same name without Ray's files.
-        self._files = session.folder if address else session.folder / "r"
+        self._required_folder = session.folder if address else session.folder / RAY_FOLDER
         self._machines: dict[str, RemoteMachine] = {}
         self._is_closed = False
+
         self._spares = Spares(self._spawn)
-        self.take, self.warm = self._spares.take, self._spares.warm
+        self.take = self._spares.take
+        self.warm = self._spares.warm
 
     def places(self) -> list[str]:
         """Return the reachable machines in the Ray cluster, with the head node first."""
         if self._is_local:
             return [""]
-        known = {one.node_id: place for place, one in self._machines.items() if not one.is_lost}
-        for node_id, address in (nodes := live_nodes()).items():
-            if node_id not in known:
-                known[node_id] = str(len(self._machines))
-                self._machines[known[node_id]] = RemoteMachine(node_id, address)
-        places = [known[node_id] for node_id in nodes if self._machines[known[node_id]].is_reachable()]
-        if not places:
-            raise Unreachable("No host of the Ray cluster responds. Check the network.", alternative=WITHOUT)
-        return places
 
-    def name_of(self, place: str) -> str:
+        places = [self._place_of(node_id, address) for node_id, address in live_nodes().items()]
+        reachable = [place for place in places if self._machines[place].is_reachable()]
+        if not reachable:
+            raise Unreachable("No host of the Ray cluster responds. Check the network.", alternative=WITHOUT)
+        return reachable
+
+    def _place_of(self, node_id: str, address: str) -> str:
+        """Return the place of a Ray node. A machine that is new, or whose agent was lost, gets a new one."""
+        for place, machine in self._machines.items():
+            if machine.node_id == node_id and not machine.is_lost:
+                return place
+
+        new_place = str(len(self._machines))
+        self._machines[new_place] = RemoteMachine(node_id, address)
+        return new_place
+
+    def address_of(self, place: str) -> str:
         return self._machines[place].address if place else LOOPBACK
 
     def folder_on(self, place: str, folder: str) -> str:
-        return f"{self._machines[place].start()}/{Path(folder).name}" if place else folder
+        if not place:
+            return folder
+        remote_session_folder = self._machines[place].start()
+        return f"{remote_session_folder}/{Path(folder).name}"
 
-    def adopt(self, place: str, pid: int, since: str) -> None:
+    def register_process(self, place: str, pid: int, started_at: str) -> None:
         if place:
-            self._machines[place].request("adopt", pid, since)
+            self._machines[place].request("adopt", pid, started_at)
         else:
-            self._session.belongs(pid, since)
+            self._session.register_process(pid, started_at)
 
-    def preload(self, bundle: Any) -> None:
+    def preload(self, bundle: Mapping[str, Any]) -> None:
         """Do nothing: each Ray worker is a fresh interpreter, and cannot inherit a loaded program."""
 
     def is_alive(self) -> bool:
         import ray
 
-        return not self._is_closed and self._files.is_dir() and bool(ray.is_initialized())
+        return not self._is_closed and self._required_folder.is_dir() and bool(ray.is_initialized())
 
-    def forget(self, folder: str) -> None:
+    def remove_folder(self, folder: str) -> None:
         remove(folder)
-        for machine in self._machines.values() if self.is_alive() else ():
-            machine.remove(Path(folder).name)
+        if self.is_alive():
+            for machine in self._machines.values():
+                machine.remove(Path(folder).name)
 
     def close(self) -> None:
         if self._is_closed:
@@ -152,22 +168,45 @@ class RayLauncher:
         atexit.unregister(self.close)
         self._spares.close()
         _shut_down(self._session)
-        for name in ("r", "s"):
+        for name in (RAY_FOLDER, RETRY_FOLDER):
             remove(str(self._session.folder / name))
 
     def _spawn(self, place: str) -> RayProcess:
         machine = self._machines.get(place)
         if machine is None:
-            return RayProcess(self._actor.options(**ACTOR).remote(LOOPBACK), place, None)
-        machine.request("ping")
-        return RayProcess(self._actor.options(**machine.options).remote(machine.address), place, machine)
+            actor = self._actor_class.options(**ACTOR_OPTIONS).remote(LOOPBACK)
+        else:
+            machine.request("ping")  # raises if the machine is unreachable
+            actor = self._actor_class.options(**machine.actor_options).remote(machine.address)
+        return RayProcess(actor, place, machine)
+
+
+def _start_or_connect(session: Session, address: str | None) -> Any:
+    """Start a local Ray or connect to `address`, and print the progress. Return the ``ray`` module."""
+    activity = f"connecting to Ray at {address}" if address else "starting Ray (5 to 15 s)"
+    print(f"{activity} ...", end="", flush=True)
+
+    began = time.monotonic()
+    try:
+        ray = _connect(address) if address else _started(session)
+    except KeyboardInterrupt:
+        print(" interrupted")
+        _shut_down(session)
+        raise
+    except BaseException:
+        print(" failed")
+        raise
+
+    elapsed_s = time.monotonic() - began
+    print(f" ready in {elapsed_s:.1f} s", flush=True)
+    return ray
 
 
 def _import_ray() -> Any:
     with uninterrupted():  # after half an import, Ray cannot be imported again in this process
         import ray
 
-        _silence_deaths()
+        _silence_expected_errors()
     return ray
 
 
@@ -180,20 +219,20 @@ def _started(session: Session) -> Any:
         ray = _import_ray()
         with _without_extras():
             try:
-                ray.init(address="local", _temp_dir=str(session.folder / "r"), **LOCAL_OPTIONS)
+                ray.init(address="local", _temp_dir=str(session.folder / RAY_FOLDER), **LOCAL_OPTIONS)
             except Exception as error:
                 if "timed out" not in str(error):  # Ray has no exception type for a startup timeout
                     raise
                 print(" this machine is busy; retrying ...", end="", flush=True)
                 _shut_down(session)
-                ray.init(address="local", _temp_dir=str(session.folder / "s"), **LOCAL_OPTIONS)
+                ray.init(address="local", _temp_dir=str(session.folder / RETRY_FOLDER), **LOCAL_OPTIONS)
     return ray
 
 
 def _shut_down(session: Session) -> None:
     """Shut down Ray, and kill any processes left by a failed start. Ray would keep them until we exit."""
     stop()
-    end([*users_of(session.folder / "r"), *users_of(session.folder / "s")])
+    kill_processes([*users_of(session.folder / RAY_FOLDER), *users_of(session.folder / RETRY_FOLDER)])
 
 
 @contextmanager
@@ -201,25 +240,25 @@ def _without_extras() -> Iterator[None]:
     """Temporarily disable ``EXTRAS``, so that Ray contacts no address outside the machine during startup."""
     from ray._private.node import Node
 
-    theirs = {name: getattr(Node, name, None) for name in EXTRAS}
-    if None in theirs.values():
+    original_methods = {name: getattr(Node, name, None) for name in EXTRAS}
+    if None in original_methods.values():
         raise ClusterError(
             "labkit cannot stop this version of Ray from contacting addresses outside this machine. "
             "Install the version pinned in constraints.txt.",
             alternative=WITHOUT,
         )
     for name in EXTRAS:
-        setattr(Node, name, lambda *_given, **_options: None)
+        setattr(Node, name, lambda *_args, **_options: None)
     try:
         yield
     finally:
-        for name, method in theirs.items():
+        for name, method in original_methods.items():
             setattr(Node, name, method)
 
 
-def _joined(address: str) -> Any:
+def _connect(address: str) -> Any:
     """Connect to the existing Ray cluster at `address`. Return the ``ray`` module."""
-    if {"RAY_AUTH_TOKEN", "RAY_AUTH_TOKEN_PATH"} & os.environ.keys():
+    if "RAY_AUTH_TOKEN" in os.environ or "RAY_AUTH_TOKEN_PATH" in os.environ:
         os.environ.setdefault("RAY_AUTH_MODE", "token")
     os.environ.setdefault(UV_HOOK, "0")
     with explained():
@@ -231,21 +270,27 @@ def _joined(address: str) -> Any:
 
 
 @cache
-def _silence_deaths() -> None:
+def _silence_expected_errors() -> None:
     """Suppress Ray's errors about dead workers and large worker pools. Both are normal in the labs."""
     from ray._private import worker
 
     module: Any = worker
-    theirs: Any = getattr(module, "listen_error_messages", None)
+    original_listen: Any = getattr(module, "listen_error_messages", None)
 
     def listen(driver: Any, stopped: threading.Event) -> None:
-        errors, job = driver.gcs_error_subscriber, driver.current_job_id
+        """Run Ray's error listener on a stand-in for `driver`, which never reports the expected errors."""
+        subscriber = driver.gcs_error_subscriber
+        job_id = driver.current_job_id
 
         def poll() -> tuple[Any, Any]:
-            key, error = errors.poll()
-            return key, error if error and error["type"] not in EXPECTED else None
+            key, error = subscriber.poll()
+            if error and error["type"] not in EXPECTED_ERRORS:
+                return key, error
+            return key, None
 
-        others = SimpleNamespace(subscribe=errors.subscribe, poll=poll)
-        theirs(SimpleNamespace(gcs_error_subscriber=others, current_job_id=job), stopped)
+        filtered_subscriber = SimpleNamespace(subscribe=subscriber.subscribe, poll=poll)
+        original_listen(
+            SimpleNamespace(gcs_error_subscriber=filtered_subscriber, current_job_id=job_id), stopped
+        )
 
     module.listen_error_messages = listen

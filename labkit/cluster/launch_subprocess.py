@@ -1,6 +1,8 @@
 """The subprocess launcher: runs nodes as child processes, for tests, grading, and systems without Ray.
 
-It is lightweight and starts in about a third of a second, but uses only this machine.
+It is lightweight and starts in about a third of a second, but uses only this machine. Each child runs a
+*host* (``host.piped``), an RPC server for one node or client. ``process`` documents the two interfaces that
+this module implements.
 """
 
 from __future__ import annotations
@@ -11,19 +13,21 @@ import os
 import subprocess
 import sys
 import threading
+from collections.abc import Mapping
 from concurrent.futures import Future
 from pathlib import Path
 from typing import IO, Any
 
 from labkit.cluster import forking
 from labkit.cluster.host import windows
-from labkit.cluster.host.machine import remove, started, strike
+from labkit.cluster.host.machine import remove, send_signal, start_time
 from labkit.cluster.host.record import read
 from labkit.cluster.process import KILLED, LOOPBACK, HostError, ProcessDied, Spares
 from labkit.cluster.session import Session
 
-END_S = 5
-ERRORS_SHOWN = 3
+EXIT_TIMEOUT_S = 5
+STDERR_LINES_SHOWN = 3
+PIPE_READ_BYTES = 64 * 1024
 
 
 def _start_python(arguments: list[str], **options: Any) -> subprocess.Popen[bytes]:
@@ -34,98 +38,119 @@ def _start_python(arguments: list[str], **options: Any) -> subprocess.Popen[byte
 
 
 def _environment() -> dict[str, str]:
-    path = [str(Path(__file__).parents[2]), os.environ.get("PYTHONPATH", "")]
+    """Return an environment in which a child imports this copy of labkit."""
+    labkit_parent = Path(__file__).parents[2]
+    path = [str(labkit_parent), os.environ.get("PYTHONPATH", "")]
     return {**os.environ, "PYTHONPATH": os.pathsep.join(path)}
 
 
-def _start_host(session: Session, errors: IO[bytes]) -> subprocess.Popen[bytes]:
+def _start_host(session: Session, stderr: IO[bytes]) -> subprocess.Popen[bytes]:
     return _start_python(
         ["-P", "-m", "labkit.cluster.host.piped", str(session.folder)],
-        stdout=subprocess.PIPE, stderr=errors, cwd=session.folder, env=_environment(),
-    )  # fmt: skip
+        stdout=subprocess.PIPE,
+        stderr=stderr,
+        cwd=session.folder,
+        env=_environment(),
+    )
 
 
 class Piped:
     """A ``Process`` that is a child process, controlled through its standard input and output."""
 
-    place = ""
+    place = ""  # the local machine
 
     def __init__(self, session: Session, server: forking.ForkServer | None = None) -> None:
         import msgpack
 
-        self._errors = session.folder / f"errors{id(self)}"
-        with self._errors.open("ab") as errors:
-            self._child = server.fork(errors.fileno()) if server else _start_host(session, errors)
-        session.belongs(self._child.pid, started(self._child.pid))
-        self.dead, self.why = threading.Event(), ""
-        self._pack, self._unpacker = msgpack.packb, msgpack.Unpacker(max_buffer_size=0)
-        self._numbers, self._pending = itertools.count(), dict[int, Future[Any]]()
-        self._reader = threading.Thread(target=self._listen, name="labkit answers", daemon=True)
-        self._reader.start()
-        self.ask("live").add_done_callback(lambda reply: self._ended(reply.exception()))
+        self._stderr_path = session.folder / f"errors{id(self)}"
+        with self._stderr_path.open("ab") as stderr:
+            self._child = server.fork(stderr.fileno()) if server else _start_host(session, stderr)
+        session.register_process(self._child.pid, start_time(self._child.pid))
 
-    def ask(self, command: str, *given: Any) -> Future[Any]:
-        number, future = next(self._numbers), Future[Any]()
-        self._pending[number] = future
+        self.dead = threading.Event()
+        self.exit_reason = ""
+        self._pack = msgpack.packb
+        self._unpacker = msgpack.Unpacker(max_buffer_size=0)
+        self._request_ids = itertools.count()
+        self._pending: dict[int, Future[Any]] = {}
+
+        self._reader = threading.Thread(target=self._read_responses, name="labkit answers", daemon=True)
+        self._reader.start()
+        # The "live" command never returns. It fails when the host exits or cannot continue.
+        self.ask("live").add_done_callback(lambda reply: self._mark_dead(reply.exception()))
+
+    def ask(self, command: str, *args: Any) -> Future[Any]:
+        request_id = next(self._request_ids)
+        future = Future[Any]()
+        self._pending[request_id] = future
+
         stdin = self._child.stdin
         assert stdin is not None
         try:
-            stdin.write(self._pack([number, command, given]))
+            stdin.write(self._pack([request_id, command, args]))
             stdin.flush()
         except (OSError, ValueError):  # the pipe is broken or closed
-            self._fail(number)
-        if self.dead.is_set():
-            self._fail(number)
+            self._fail_request(request_id)
+
+        if self.dead.is_set():  # the reader thread may have finished before this request was added
+            self._fail_request(request_id)
         return future
 
     def is_reachable(self) -> bool:
         return True
 
-    def strike(self, pid: int, signal_name: str) -> None:
-        strike(pid, signal_name)
+    def send_signal(self, pid: int, signal_name: str) -> None:
+        send_signal(pid, signal_name)
 
     def read(self, path: str, offset: int) -> bytes:
         return read(path, offset)
 
     def end(self) -> None:
         self._child.kill()
-        self._child.wait(END_S)
-        self._reader.join(END_S)
+        self._child.wait(EXIT_TIMEOUT_S)
+        self._reader.join(EXIT_TIMEOUT_S)
         with contextlib.suppress(PermissionError):  # on Windows, a virus scanner may have the file open
-            self._errors.unlink(missing_ok=True)
+            self._stderr_path.unlink(missing_ok=True)
         for pipe in (self._child.stdin, self._child.stdout):
+            assert pipe is not None
             with contextlib.suppress(OSError):  # unflushed data cannot be written to a dead process
-                pipe.close()  # type: ignore[union-attr]
+                pipe.close()
 
-    def _listen(self) -> None:
+    def _read_responses(self) -> None:
+        """In the reader thread, complete requests until the child exits. Then fail the pending ones."""
         stdout = self._child.stdout
-        while data := os.read(stdout.fileno(), 1 << 16):  # type: ignore[union-attr]
+        assert stdout is not None
+        while data := os.read(stdout.fileno(), PIPE_READ_BYTES):
             self._unpacker.feed(data)
-            for number, error, answer in self._unpacker:
-                self._answered(number, error, answer)
-        self._ended(self._exit_reason())
-        for number in list(self._pending):
-            self._fail(number)
+            for request_id, error, result in self._unpacker:
+                self._complete_request(request_id, error, result)
 
-    def _ended(self, why: object) -> None:
-        self.why = str(why)
+        self._mark_dead(self._explain_exit())
+        for request_id in list(self._pending):
+            self._fail_request(request_id)
+
+    def _mark_dead(self, reason: object) -> None:
+        self.exit_reason = str(reason)
         self.dead.set()
 
-    def _answered(self, number: int, error: str | None, answer: Any) -> None:
-        future = self._pending.pop(number)
+    def _complete_request(self, request_id: int, error: str | None, result: Any) -> None:
+        future = self._pending.pop(request_id)
         if error is None:
-            future.set_result(answer)
+            future.set_result(result)
         else:
             future.set_exception(HostError(error))
 
-    def _fail(self, number: int) -> None:
-        future = self._pending.pop(number, None)
+    def _fail_request(self, request_id: int) -> None:
+        future = self._pending.pop(request_id, None)
         if future is not None:
-            future.set_exception(ProcessDied(self._exit_reason()))
+            future.set_exception(ProcessDied(self._explain_exit()))
 
-    def _exit_reason(self) -> str:
-        last = read(str(self._errors), 0).decode(errors="replace").splitlines()[-ERRORS_SHOWN:]
-        return f"{KILLED}. Its last output: {' / '.join(last)}" if last else KILLED
+    def _explain_exit(self) -> str:
+        stderr = read(str(self._stderr_path), 0).decode(errors="replace")
+        last_lines = stderr.splitlines()[-STDERR_LINES_SHOWN:]
+        if not last_lines:
+            return KILLED
+        return f"{KILLED}. Its last output: " + " / ".join(last_lines)
 
 
 class SubprocessLauncher:
@@ -133,34 +158,35 @@ class SubprocessLauncher:
 
     def __init__(self, session: Session) -> None:
         self._folder = session.folder
-        self._server = forking.ForkServer(session, _environment()) if forking.is_enabled() else None
-        self._spares = Spares(lambda _place: Piped(session, self._server))
-        self.take, self.warm = self._spares.take, self._spares.warm
+        self._fork_server = forking.ForkServer(session, _environment()) if forking.is_enabled() else None
+        self._spares = Spares(lambda _place: Piped(session, self._fork_server))
+        self.take = self._spares.take
+        self.warm = self._spares.warm
 
     def is_alive(self) -> bool:
-        return self._folder.is_dir() and (self._server is None or self._server.is_alive())
+        return self._folder.is_dir() and (self._fork_server is None or self._fork_server.is_alive())
 
-    def preload(self, bundle: Any) -> None:
+    def preload(self, bundle: Mapping[str, Any]) -> None:
         """Load the program in the fork server, if there is one, so that node processes start faster."""
-        if self._server:
-            self._server.preload(bundle)
+        if self._fork_server:
+            self._fork_server.preload(bundle)
 
     def close(self) -> None:
         self._spares.close()
-        if self._server:
-            self._server.close()
+        if self._fork_server:
+            self._fork_server.close()
 
     def places(self) -> list[str]:
         return [""]
 
-    def name_of(self, place: str) -> str:
+    def address_of(self, place: str) -> str:
         return LOOPBACK
 
     def folder_on(self, place: str, folder: str) -> str:
         return folder
 
-    def adopt(self, place: str, pid: int, since: str) -> None:
+    def register_process(self, place: str, pid: int, started_at: str) -> None:
         """Do nothing, because each child process is registered with the session when it starts."""
 
-    def forget(self, folder: str) -> None:
+    def remove_folder(self, folder: str) -> None:
         remove(folder)

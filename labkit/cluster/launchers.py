@@ -17,6 +17,7 @@ from labkit.cluster.session import session
 from labkit.cluster.settings import default_address, default_launcher, idle_seconds
 
 _running: dict[tuple[str, str | None], Launcher] = {}
+"""The launchers that have been started, by (name, Ray address)."""
 
 
 def launcher_for(name: str, address: str | None) -> Launcher:
@@ -29,25 +30,36 @@ def launcher_for(name: str, address: str | None) -> Launcher:
     if name == "either":
         name = "ray" if address else default_launcher()
         if name not in ("ray", "subprocess"):
-            return _either()
+            return _ray_or_subprocesses()
     if name not in ("ray", "subprocess"):
         raise ValueError(f'unknown launcher {name!r}; use "ray" or "subprocess"')
-    with _idle.lock:
-        if name == "ray":
-            idle_seconds()  # reject an invalid setting before anything starts
-            address = default_address() if address is None else address or None
-        running = _running.get((name, address))
-        if running is None or not running.is_alive():
-            if running is not None:
-                running.close()
-            if name == "ray":
-                _refuse_a_second_ray()
-                _running[name, address] = RayLauncher(session(), address)
-            else:
-                _running[name, address] = SubprocessLauncher(session())
-        if name == "ray":
-            _idle.cancel()
-        return _running[name, address]
+
+    with _idle_timer.lock:
+        if name == "subprocess":
+            return _reuse_or_start(name, address)
+
+        idle_seconds()  # reject an invalid setting before anything starts
+        if address is None:
+            address = default_address()
+        launcher = _reuse_or_start(name, address or None)
+        _idle_timer.cancel()
+        return launcher
+
+
+def _reuse_or_start(name: str, address: str | None) -> Launcher:
+    """Return the registered launcher if it is alive, or else a new one. The caller holds the timer's lock."""
+    existing = _running.get((name, address))
+    if existing is not None:
+        if existing.is_alive():
+            return existing
+        existing.close()
+
+    if name == "ray":
+        _refuse_a_second_ray()
+        _running[name, address] = RayLauncher(session(), address)
+    else:
+        _running[name, address] = SubprocessLauncher(session())
+    return _running[name, address]
 
 
 def hold(launcher: Launcher) -> Callable[[], None]:
@@ -56,19 +68,21 @@ def hold(launcher: Launcher) -> Callable[[], None]:
     Releasing the last hold starts Ray's idle timeout. Holds have no effect on the subprocess launcher, or on
     a Ray connection that other code opened.
     """
-    is_ours = isinstance(launcher, RayLauncher) and not launcher.is_borrowed
-    return _idle.hold(idle_seconds()) if is_ours else lambda: None
+    if isinstance(launcher, RayLauncher) and not launcher.is_borrowed:
+        return _idle_timer.hold(idle_seconds())
+    return lambda: None
 
 
 def _release_ray() -> None:
-    for key in [key for key in _running if key[0] == "ray"]:
-        _running.pop(key).close()
+    for name, address in list(_running):
+        if name == "ray":
+            _running.pop((name, address)).close()
 
 
-_idle = IdleTimer(_release_ray)
+_idle_timer = IdleTimer(_release_ray)
 
 
-def _either() -> Launcher:
+def _ray_or_subprocesses() -> Launcher:
     """Return the Ray launcher, or the subprocess launcher if Ray cannot start.
 
     Once subprocesses are in use, Ray is not tried again, because a failed start can take a minute.
@@ -78,8 +92,8 @@ def _either() -> Launcher:
         session()  # create the temporary folder first: if that fails, subprocesses cannot run either
         try:
             return launcher_for("ray", None)
-        except ClusterError as refusal:
-            print(f"{refusal.problem} Using plain processes instead of Ray.")
+        except ClusterError as error:
+            print(f"{error.problem} Using plain processes instead of Ray.")
     return launcher_for("subprocess", None)
 
 
@@ -94,7 +108,7 @@ def _refuse_a_second_ray() -> None:
 @atexit.register
 def close_all() -> None:
     """Close every launcher and stop its processes."""
-    with _idle.lock:
+    with _idle_timer.lock:
         while _running:
             _, launcher = _running.popitem()
             launcher.close()

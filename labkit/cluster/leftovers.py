@@ -20,7 +20,7 @@ PROGRAMS = re.compile(
     r"|(^|/)[Pp]ython[^/ ]*( -\w+)* (.*/ray/\S+\.py --|-m labkit\.cluster\.host\.(piped|fork_server) )"
 )
 """Matches the command lines of Ray's servers, workers and agents, and of labkit's node processes."""
-RENAMED = "ray::"
+RAY_TITLE_PREFIX = "ray::"
 """The prefix of the process title that replaces the command line of a running Ray worker or agent."""
 
 
@@ -34,15 +34,16 @@ def users_of(folder: Path) -> Iterator[tuple[int, str]]:
     # Ray is not used on Windows, and the session already has the pids of all node processes.
     if windows.IS_WINDOWS:
         return
+
     paths = "|".join(re.escape(path) for path in (str(folder), os.path.realpath(folder)))
-    inside = re.compile(f"({paths})(/| |$)")
+    path_in_folder = re.compile(f"({paths})(/| |$)")
     for pid, command in _command_lines():
-        if command.startswith(RENAMED):
-            is_user = any(inside.match(path) for path in _open_files(pid))
+        if command.startswith(RAY_TITLE_PREFIX):
+            uses_folder = any(path_in_folder.match(path) for path in _open_files(pid))
         else:
-            is_user = bool(inside.search(command) and PROGRAMS.search(command))
-        if is_user:
-            yield pid, machine.started(pid)
+            uses_folder = bool(path_in_folder.search(command) and PROGRAMS.search(command))
+        if uses_folder:
+            yield pid, machine.start_time(pid)
 
 
 def _command_lines() -> Iterator[tuple[int, str]]:
@@ -53,10 +54,12 @@ def _command_lines() -> Iterator[tuple[int, str]]:
             if pid.isdecimal():
                 yield int(pid), command.strip()
         return
+
     for entry in machine.PROC.glob("[0-9]*"):
         with suppress(OSError):  # the process has just exited
             if entry.stat().st_uid == os.getuid():
-                yield int(entry.name), os.fsdecode((entry / "cmdline").read_bytes()).replace("\0", " ")
+                arguments = os.fsdecode((entry / "cmdline").read_bytes())
+                yield int(entry.name), arguments.replace("\0", " ")
 
 
 def _open_files(pid: int) -> list[str]:
@@ -64,6 +67,7 @@ def _open_files(pid: int) -> list[str]:
         # -n and -P turn off name lookups; -Fn prints each file as "n" followed by its path.
         lines = machine.output_of("lsof", "-n", "-P", "-Fn", "-p", str(pid))
         return [line[1:] for line in lines if line.startswith("n")]
+
     paths = []
     with suppress(OSError):  # the process has just exited
         for descriptor in (machine.PROC / str(pid) / "fd").iterdir():

@@ -5,18 +5,27 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from labkit.nodes import network_change
 from labkit.nodes.message import NodeId
 from labkit.runs.network import Network
 
 
 class Links:
-    """Inspects and changes a cluster's links. Each change is sent to all node and client processes."""
+    """Inspects and changes a cluster's links. Each change is sent to all node and client processes.
 
-    def __init__(self, cluster: Any, network: Network, heal: Callable[..., None]) -> None:
-        self._network, self._heal, self.is_cut = network, heal, network.is_cut
-        self.cut, self.partition = cluster.cut, cluster.partition
-        self.set_link, self.slow = cluster.set_link, cluster.slow
+    `network` is the cluster's local copy of the link settings, and `heal` restores links. The other changes
+    are delegated to the methods of `cluster`, a ``Cluster``.
+    """
+
+    def __init__(
+        self, cluster: Any, network: Network, heal: Callable[[NodeId | None, NodeId | None], None]
+    ) -> None:
+        self._network = network
+        self._heal = heal
+        self.is_cut = network.is_cut
+        self.cut = cluster.cut
+        self.partition = cluster.partition
+        self.set_link = cluster.set_link
+        self.slow = cluster.slow
 
     @property
     def cuts(self) -> frozenset[tuple[NodeId, NodeId]]:
@@ -25,4 +34,4 @@ class Links:
 
     def heal(self, source: NodeId | None = None, destination: NodeId | None = None) -> None:
         """Restore a one-way link (two arguments), a node's links (one argument) or all links (default)."""
-        self._heal("", network_change.heal_link(source, destination), "heal", source, destination)
+        self._heal(source, destination)

@@ -1,11 +1,24 @@
-"""The state that a ``Cluster`` tracks for each node or client: its current process and its event log."""
+"""The state that a ``Cluster`` tracks for each *member* (node or client): its process and its event log.
+
+The member's process appends one *row* to its log for each event. ``host.record`` describes the format.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from concurrent.futures import Future
 from typing import Any
 
-from labkit.cluster.host.record import EFFECT_COUNT, EFFECTS, READ_BYTES, Row, pack, parse, saved_names
+from labkit.cluster.host.record import (
+    EFFECT_COUNT,
+    EFFECTS,
+    READ_BYTES,
+    Row,
+    pack,
+    parse,
+    saved_names,
+    unpack,
+)
 from labkit.cluster.process import Process
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId
@@ -23,70 +36,118 @@ class LiveMember:
     latest = 8_000
 
     def __init__(self, id: NodeId, place: str, log: str) -> None:
-        self.id, self.place, self.log = id, place, log
-        self.process: Process
-        self.pid, self.address = 0, ("", 0)
-        self.incarnation, self.up, self.paused, self.clock = 0, False, False, (0, 0)
-        self.asked: Future[Any] | None = None
-        self.seen: dict[str, Any] = {}
-        self._offset, self._rows, self._unparsed = 0, list[Row](), list[bytes]()
-        self._saves, self._scanned = dict[str, bytes](), 0
+        self.id = id
+        self.place = place  # the launcher's id for the member's machine
+        self.log = log  # the log's path on that machine
+
+        self.process: Process  # set by the ``Fleet`` at each start
+        self.pid = 0
+        self.address = ("", 0)  # (IP address, port)
+        self.incarnation = 0  # how many times the member has been started
+        self.up = False
+        self.paused = False
+        self.clock = (0, 0)  # the injected (skew in microseconds, drift in parts per million)
+
+        self.state_request: Future[bytes] | None = None  # an "observe" command whose response is unread
+        self.last_state: dict[str, Any] = {}
+
+        self._log_offset = 0
+        self._rows: list[Row] = []
+        self._unparsed_chunks: list[bytes] = []
+        self._saves: dict[str, bytes] = {}
+        self._rows_scanned_for_saves = 0
+
+    def request_state(self) -> None:
+        """Ask a running member for its public state, unless such a request is already in flight."""
+        if self.up and (self.state_request is None or self.state_request.done()):
+            self.state_request = self.process.ask("observe")
+
+    def receive_state(self, classes: Mapping[str, type]) -> None:
+        """Update ``last_state`` if the member has responded. `classes` are the program's message classes."""
+        request = self.state_request
+        if request is None or not request.done():
+            return
+
+        self.state_request = None
+        if not request.exception():
+            self.last_state = dict(unpack(request.result(), classes))
 
     def read(self) -> list[Row]:
         """Read the new part of the log. Return its most recent rows and all of its urgent rows."""
-        found, has_more = list[Row](), True
+        new_rows: list[Row] = []
+        has_more = True
         while has_more:
-            data = self.process.read(self.log, self._offset)
-            rows, size = parse(data, len(data) - self.latest)
-            found += rows
-            self._offset += size
-            self._unparsed.append(data[:size])
+            chunk = self.process.read(self.log, self._log_offset)
+            rows, complete_bytes = parse(chunk, len(chunk) - self.latest)
+            new_rows += rows
+            self._log_offset += complete_bytes
+            self._unparsed_chunks.append(chunk[:complete_bytes])
             # Stop at a short read. Waiting for an empty one could take forever if the node is busy.
-            has_more = size > 0 and len(data) == READ_BYTES
-        self.up = self.up and all(row[KIND] != "crash" for row in found)
-        return found
+            has_more = complete_bytes > 0 and len(chunk) == READ_BYTES
+
+        if self.up and any(row[KIND] == "crash" for row in new_rows):
+            self.up = False
+        return new_rows
 
     @property
     def rows(self) -> list[Row]:
         """All rows read from the log so far."""
         with without_collection():  # garbage collection would double the parsing time and free nothing
-            self._rows += [row for data in self._unparsed for row in parse(data)[0]]
-            self._unparsed.clear()
+            new_rows: list[Row] = []
+            for chunk in self._unparsed_chunks:
+                rows, _ = parse(chunk)
+                new_rows += rows
+            self._rows += new_rows  # all at once, so that an interrupt during parsing duplicates no rows
+            self._unparsed_chunks.clear()
         return self._rows
 
     def latest_saves(self) -> dict[str, bytes]:
         """Return, for each name in the node's storage, the payload of the last row that saved it."""
         rows = self.rows
-        for row in rows[self._scanned :]:
+        for row in rows[self._rows_scanned_for_saves :]:
             if row[KIND] == "save":
                 self._saves.update((name, row[DATA]) for name in saved_names(row[DATA]))
-        self._scanned = len(rows)
+        self._rows_scanned_for_saves = len(rows)
         return self._saves
 
     def reap(self, now_us: int) -> list[Row]:
         """Clean up a dead process. Return its unread rows, plus a crash row if the log has none."""
         self.process.end()
-        found = self.read()
+        new_rows = self.read()
         if self.up:
-            within, done = self._interrupted()
-            last_us = self.rows[-1][TIME] if self.rows else 0  # there may be no rows if the machine was lost
-            found.append([max(now_us, last_us + 1), "crash", self.id, None, pack(within), done])
-            self.rows.append(found[-1])
-        self.up = self.paused = False
-        return found
+            crash_row = self._crash_row(now_us)
+            new_rows.append(crash_row)
+            self.rows.append(crash_row)
 
-    def _interrupted(self) -> tuple[str | None, int]:
-        """Determine from the log whether the process died partway through its last handler.
+        self.up = False
+        self.paused = False
+        return new_rows
 
-        If so, return ("within", the number of sends, saves and other effects applied). Otherwise, return
-        (None, 0).
+    def _crash_row(self, now_us: int) -> Row:
+        """Build the row for a crash that the process could not log. "within" means inside a handler."""
+        effects_applied = self._effects_of_interrupted_handler()
+        last_us = self.rows[-1][TIME] if self.rows else 0  # there may be no rows if the machine was lost
+        time_us = max(now_us, last_us + 1)
+
+        if effects_applied is None:
+            return [time_us, "crash", self.id, None, pack(None), 0]
+        return [time_us, "crash", self.id, None, pack("within"), effects_applied]
+
+    def _effects_of_interrupted_handler(self) -> int | None:
+        """Count the sends, saves and other effects that the last handler applied before the process died.
+
+        Returns None if the process did not die partway through a handler.
         """
-        if not self.rows:
-            return None, 0
-        last = max(
-            at
-            for at, row in enumerate(self.rows)
-            if len(row) > EFFECT_COUNT and row[EFFECT_COUNT] is not None
-        )
-        done = sum(row[KIND] in EFFECTS for row in self.rows[last:])
-        return ("within", done) if done < self.rows[last][EFFECT_COUNT] else (None, 0)
+        rows = self.rows
+        if not rows:
+            return None
+
+        last_handler = max(index for index, row in enumerate(rows) if _ran_handler(row))
+        expected = rows[last_handler][EFFECT_COUNT]
+        applied = sum(row[KIND] in EFFECTS for row in rows[last_handler:])
+        return applied if applied < expected else None
+
+
+def _ran_handler(row: Row) -> bool:
+    """Whether the row's event ran a handler. Only such a row has a count of effects."""
+    return len(row) > EFFECT_COUNT and row[EFFECT_COUNT] is not None

@@ -1,9 +1,12 @@
 """The ``Launcher`` and ``Process`` interfaces, which both the Ray and subprocess back ends implement.
 
-A launcher creates processes for the *controller*, the process that owns the ``Cluster``. Each new process
-contains a *host* (``host.Host``), which runs one node or client. A *place* is a launcher's name for a
-machine. A process accepts signals and commands, and each command returns a future. Its files are read
-directly from disk, so they are available even when the process is paused, busy or dead.
+- The *controller* is the process that owns the ``Cluster``, usually a notebook kernel.
+- A *launcher* creates processes for the controller.
+- Each new process contains a *host* (``host.Host``), an RPC server that runs one node or client.
+- A *place* is a launcher's id for a machine. It is "" if the launcher uses only the local machine.
+
+The controller sends a process signals and commands (RPCs), and each command returns a future. It reads the
+process's files directly from disk, so they are available even when the process is paused, busy or dead.
 """
 
 from __future__ import annotations
@@ -11,10 +14,14 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import Future, wait
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol
 
 LOOPBACK = "127.0.0.1"
 KILLED = "the process exited or was killed, perhaps because memory or disk space ran out"
+"""The explanation for a process that died without reporting an error."""
+
+CLOCK_SAMPLES = 5
+CLOCK_TIMEOUT_S = 10
 
 
 class ClusterError(OSError):
@@ -55,17 +62,17 @@ class Process(Protocol):
     dead: threading.Event
 
     @property
-    def why(self) -> str:
+    def exit_reason(self) -> str:
         """Why the process died, as a clause for an error message."""
 
-    def ask(self, command: str, *given: Any) -> Future[Any]:
+    def ask(self, command: str, *args: Any) -> Future[Any]:
         """Send the host a command. The future raises ProcessDied if the process exits first."""
 
     def is_reachable(self) -> bool:
         """Whether the machine that runs this process responds."""
 
-    def strike(self, pid: int, signal_name: str) -> None:
-        """Send a signal to process `pid` on this process's machine."""
+    def send_signal(self, pid: int, signal_name: str) -> None:
+        """Send a signal, such as "SIGKILL", to process `pid` on this process's machine."""
 
     def read(self, path: str, offset: int) -> bytes:
         """Read part of a file on this process's machine."""
@@ -80,16 +87,16 @@ class Launcher(Protocol):
     def places(self) -> list[str]:
         """Return the machines on which processes can run. The list is never empty."""
 
-    def name_of(self, place: str) -> str:
+    def address_of(self, place: str) -> str:
         """Return the IP address of the machine `place`."""
 
     def folder_on(self, place: str, folder: str) -> str:
         """Translate the local cluster folder `folder` to its path on the machine `place`."""
 
-    def adopt(self, place: str, pid: int, since: str) -> None:
+    def register_process(self, place: str, pid: int, started_at: str) -> None:
         """Register a process on `place` by pid and start time, to be killed if the controller dies."""
 
-    def preload(self, bundle: Any) -> None:
+    def preload(self, bundle: Mapping[str, Any]) -> None:
         """Prepare to run a program (an encoded ``Bundle``), if that makes its processes start faster."""
 
     def take(self, place: str) -> Process:
@@ -101,7 +108,7 @@ class Launcher(Protocol):
     def is_alive(self) -> bool:
         """Whether the launcher can still create processes."""
 
-    def forget(self, folder: str) -> None:
+    def remove_folder(self, folder: str) -> None:
         """Remove a cluster's folder from every machine."""
 
     def close(self) -> None:
@@ -109,12 +116,16 @@ class Launcher(Protocol):
 
 
 class Spares:
-    """A warm pool of at most one idle process, which makes restarts fast."""
+    """A warm pool of at most one idle process, which makes restarts fast.
 
-    def __init__(self, spawn: Callable[[str], Any]) -> None:
-        self._spawn, self._spare = spawn, None
+    ``spawn(place)`` starts a new process on a machine.
+    """
 
-    def take(self, place: str) -> Any:
+    def __init__(self, spawn: Callable[[str], Process]) -> None:
+        self._spawn = spawn
+        self._spare: Process | None = None
+
+    def take(self, place: str) -> Process:
         """Return the spare process if it is alive and on the machine `place`. Otherwise start a new one."""
         spare = self._spare
         if spare is not None and spare.place == place:
@@ -131,13 +142,18 @@ class Spares:
 
     def close(self) -> None:
         """Stop the spare process, if there is one."""
-        spare, self._spare = self._spare, None
+        spare = self._spare
+        self._spare = None
         if spare is not None:
             spare.end()
 
 
 def wait_in_halves(wait_for: Callable[[float], object], timeout_s: float) -> None:
-    """Wait twice for half of a timeout. If this process is frozen meanwhile, only one half is used up."""
+    """Wait up to `timeout_s`, by calling ``wait_for(seconds)`` twice with half of that time.
+
+    If this process is frozen during a single long wait, it may wake up after the deadline, before it has read
+    a response that was sent in time. With two waits, a freeze uses up only one of them.
+    """
     wait_for(timeout_s / 2)
     wait_for(timeout_s / 2)
 
@@ -145,42 +161,61 @@ def wait_in_halves(wait_for: Callable[[float], object], timeout_s: float) -> Non
 def answers(
     asked: Mapping[str, Future[Any]], timeout_s: float, doing: str, late: Iterable[str] = ()
 ) -> dict[str, Any]:
-    """Wait for responses, and return them by node id. Raises ClusterError if one fails or times out.
+    """Wait for the responses to a command, and return them by node id.
 
-    `doing` names the command in error messages. Ids in `late` may time out; they are then omitted from the
-    result.
+    - `asked` maps each node id to the future that ``Process.ask`` returned.
+    - `doing` is the command's name, for error messages.
+    - `late` lists the nodes that are allowed to time out. If they do, they are omitted from the result.
+
+    Raises ClusterError if a command fails, or if any other node times out.
     """
     wait_in_halves(lambda seconds: wait(asked.values(), seconds), timeout_s)
-    found = {}
-    for id, future in asked.items():
+
+    responses = {}
+    for node_id, future in asked.items():
         if future.done():
-            found[id] = _result(id, future, doing)
-        elif id not in late:
+            responses[node_id] = _result(node_id, future, doing)
+        elif node_id not in late:
             raise ClusterError(
-                f"{id} did not respond to {doing!r} within {timeout_s:g} s: it is paused, "
+                f"{node_id} did not respond to {doing!r} within {timeout_s:g} s: it is paused, "
                 "or stuck in a handler that never returns. Crash it, or close the cluster."
             )
-    return found
+    return responses
 
 
-def _result(id: str, future: Future[Any], doing: str) -> Any:
+def _result(node_id: str, future: Future[Any], command: str) -> Any:
+    """Return the result of a completed command, or raise a ClusterError that names the node."""
     try:
         return future.result()
     except ProcessDied as error:
-        raise ClusterError(f"{id} died while handling {doing!r}: {error}.") from None
+        raise ClusterError(f"{node_id} died while handling {command!r}: {error}.") from None
     except HostError as error:
-        raise ClusterError(f"{id} failed to handle {doing!r}: {error}") from None
+        raise ClusterError(f"{node_id} failed to handle {command!r}: {error}") from None
 
 
 def clock_offset(process: Process, now_us: Callable[[], int]) -> tuple[int, int]:
     """Estimate how far the process's clock is ahead of ours. Return (offset, error bound) in microseconds.
 
-    This is Cristian's algorithm, using the fastest of five round trips.
+    This is Cristian's algorithm, using the fastest of several round trips.
     """
-    best = (1 << 60, 0)
-    for _ in range(5):
-        asked_us = now_us()
-        there_us = answers({"": process.ask("hello")}, 10, "read the clock")[""]["now_us"]
-        round_us = now_us() - asked_us
-        best = min(best, (round_us, there_us - asked_us - round_us // 2))
-    return best[1], best[0] // 2 + 1
+    fastest = min(_sample_clock(process, now_us) for _ in range(CLOCK_SAMPLES))
+    error_bound_us = fastest.round_trip_us // 2 + 1
+    return fastest.offset_us, error_bound_us
+
+
+class _ClockSample(NamedTuple):
+    """One measurement of a remote clock. Samples sort by round-trip time."""
+
+    round_trip_us: int
+    offset_us: int
+
+
+def _sample_clock(process: Process, now_us: Callable[[], int]) -> _ClockSample:
+    """Ask a process for its time, and assume that it read its clock halfway through the round trip."""
+    sent_us = now_us()
+    request = process.ask("hello")
+    (response,) = answers({"": request}, CLOCK_TIMEOUT_S, "read the clock").values()
+    round_trip_us = now_us() - sent_us
+
+    halfway_us = sent_us + round_trip_us // 2
+    return _ClockSample(round_trip_us, offset_us=response["now_us"] - halfway_us)

@@ -1,4 +1,13 @@
-"""Proxies for two kinds of Ray actor: a node's process, and the agent that manages a remote machine."""
+"""Proxies through which a ``Cluster`` uses two kinds of Ray actor.
+
+- ``RayProcess`` wraps a ``host.Host`` actor, the process that runs one node or client.
+- ``RemoteMachine`` wraps an ``agent.Agent`` actor. This *agent* reads files and sends signals on its machine,
+  which a paused or dead node could not do itself.
+
+Both actors take commands through a method ``ask(command, args)``. Ray calls a machine a "node", and error
+messages call it a "host". Ray is imported inside functions, because it is optional and must be configured
+before its first import.
+"""
 
 from __future__ import annotations
 
@@ -11,14 +20,16 @@ from functools import partial
 from typing import Any
 
 from labkit.cluster.agent import Agent
-from labkit.cluster.host.machine import strike
-from labkit.cluster.host.record import read
+from labkit.cluster.host.machine import SIGNAL_COMMAND, send_signal
+from labkit.cluster.host.record import read as read_file
 from labkit.cluster.process import KILLED, ClusterError, HostError, ProcessDied, Unreachable, answers
 
 END_S = 6
-AGENT_START_S = 60
-ACTOR = {"num_cpus": 0, "max_restarts": 0, "max_task_retries": 0}
-HEAD = "node:__internal_head__"
+"""How many seconds to wait for a killed process to exit."""
+AGENT_TIMEOUT_S = 6
+AGENT_START_TIMEOUT_S = 60
+ACTOR_OPTIONS = {"num_cpus": 0, "max_restarts": 0, "max_task_retries": 0}
+HEAD_RESOURCE = "node:__internal_head__"
 """The resource that marks Ray's head node (``HEAD_NODE_RESOURCE_NAME`` in ``ray/_common/constants.py``)."""
 
 
@@ -30,11 +41,20 @@ def live_nodes() -> dict[str, str]:
     """
     import ray
 
-    nodes = sorted((node for node in ray.nodes() if node["Alive"]), key=lambda node: node["NodeID"])
-    heads = [node for node in nodes if HEAD in node["Resources"]]
-    workers = [node for node in nodes if HEAD not in node["Resources"] and node["Resources"].get("CPU")]
+    nodes = [node for node in ray.nodes() if node["Alive"]]
+    nodes.sort(key=lambda node: node["NodeID"])
+
+    heads = []
+    workers = []
+    for node in nodes:
+        if HEAD_RESOURCE in node["Resources"]:
+            heads.append(node)
+        elif node["Resources"].get("CPU"):
+            workers.append(node)
+
     first = os.getpid() % max(1, len(workers))
-    return {node["NodeID"]: node["NodeManagerAddress"] for node in heads + workers[first:] + workers[:first]}
+    rotated_workers = workers[first:] + workers[:first]
+    return {node["NodeID"]: node["NodeManagerAddress"] for node in heads + rotated_workers}
 
 
 class RemoteMachine:
@@ -46,140 +66,180 @@ class RemoteMachine:
     def __init__(self, node_id: str, address: str) -> None:
         from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
-        self.node_id, self.address, self.is_lost = node_id, address, False
-        self.options = {**ACTOR, "scheduling_strategy": NodeAffinitySchedulingStrategy(node_id, soft=False)}
-        self._agent: Any = None
+        self.node_id = node_id
+        self.address = address
+        self.is_lost = False
+        """Whether the agent has died or could not start. Unlike a timeout, this is permanent."""
+
+        on_this_machine = NodeAffinitySchedulingStrategy(node_id, soft=False)
+        self.actor_options = {**ACTOR_OPTIONS, "scheduling_strategy": on_this_machine}
+
+        self._agent: Any = None  # a Ray actor handle, set by ``start``
         self._folder = ""
-        self._overdue: Future[Any] | None = None
+        self._overdue_request: Future[Any] | None = None
 
     def start(self) -> str:
         """Start the agent if necessary, and return its private folder."""
         import ray
 
-        if not self._folder:
-            self._agent = ray.remote(Agent).options(**self.options).remote()
-            try:
-                asked = {f"The agent on host {self.address}": self._ask("folder")}
-                (self._folder,) = answers(asked, AGENT_START_S, "start").values()
-            except ClusterError as error:
-                self.is_lost = True
-                ray.kill(self._agent)
-                raise ClusterError(
-                    f"Cannot start a process on host {self.address}. Check that it is up, and that its Ray "
-                    f"runs in an environment with this version of labkit. ({error})"
-                ) from None
+        if self._folder:
+            return self._folder
+
+        self._agent = ray.remote(Agent).options(**self.actor_options).remote()
+        agent_name = f"The agent on host {self.address}"
+        try:
+            responses = answers({agent_name: self._ask("folder")}, AGENT_START_TIMEOUT_S, "start")
+        except ClusterError as error:
+            self.is_lost = True
+            ray.kill(self._agent)
+            raise ClusterError(
+                f"Cannot start a process on host {self.address}. Check that it is up, and that its Ray "
+                f"runs in an environment with this version of labkit. ({error})"
+            ) from None
+
+        self._folder = responses[agent_name]
         return self._folder
 
     def is_reachable(self) -> bool:
         """Whether the agent responds.  A machine that has not been used yet is assumed to be up."""
+        if self.is_lost:
+            return False
+        if self._agent is None:
+            return True
         try:
-            return not self.is_lost and (self._agent is None or self.request("ping"))
+            return bool(self.request("ping"))
         except Unreachable:
             return False
 
-    def request(self, command: str, *given: Any) -> Any:
+    def request(self, command: str, *args: Any) -> Any:
         """Run a command on the agent and return its result. Raises Unreachable if there is no response."""
-        if not self.is_lost and (self._overdue is None or self._overdue.done()):
-            future = self._ask(command, *given)
-            if not wait([future], END_S).done:
-                if self._overdue is None:
-                    print(f"Host {self.address} is not responding. Its nodes are shown as last seen.")
-                self._overdue = future
-            elif isinstance(future.exception(), ProcessDied):
-                self.is_lost = True
-            else:
-                self._overdue = None
-                return answers({self.address: future}, 0, command)[self.address]
         if self.is_lost:
-            raise Unreachable(
+            raise self._unreachable_error()
+        if self._overdue_request is not None and not self._overdue_request.done():
+            raise self._unreachable_error()
+
+        future = self._ask(command, *args)
+        timed_out = not wait([future], AGENT_TIMEOUT_S).done
+        if timed_out:
+            if self._overdue_request is None:
+                print(f"Host {self.address} is not responding. Its nodes are shown as last seen.")
+            self._overdue_request = future
+            raise self._unreachable_error()
+        if isinstance(future.exception(), ProcessDied):
+            self.is_lost = True
+            raise self._unreachable_error()
+
+        self._overdue_request = None
+        responses = answers({self.address: future}, 0, command)  # raises if the command failed
+        return responses[self.address]
+
+    def _unreachable_error(self) -> Unreachable:
+        if self.is_lost:
+            return Unreachable(
                 f"Host {self.address} was lost, and with it the storage of its nodes. "
                 "Start a new cluster, which will use the remaining hosts."
             )
-        raise Unreachable(f"Host {self.address} is not responding. Try again when it is back.")
+        return Unreachable(f"Host {self.address} is not responding. Try again when it is back.")
 
     def remove(self, name: str) -> None:
         """Delete a cluster's folder, now or as soon as the machine responds again."""
         if self._folder and not self.is_lost:
-            wait([self._ask("remove", f"{self._folder}/{name}")], 0 if self._overdue else END_S)
+            future = self._ask("remove", f"{self._folder}/{name}")
+            timeout_s = 0 if self._overdue_request else AGENT_TIMEOUT_S
+            wait([future], timeout_s)
 
-    def _ask(self, command: str, *given: Any) -> Future[Any]:
-        return _settle(partial(self._agent.ask.remote, command, list(given)), Future())
+    def _ask(self, command: str, *args: Any) -> Future[Any]:
+        return _call_actor(partial(self._agent.ask.remote, command, list(args)), Future())
 
 
 class RayProcess:
-    """A Ray actor that runs one node on `machine`, or locally if `machine` is None."""
+    """Implements ``process.Process`` with a Ray actor on `machine`, or a local one if `machine` is None.
+
+    `place` is the launcher's id for that machine.
+    """
 
     def __init__(self, actor: Any, place: str, machine: RemoteMachine | None) -> None:
-        self._actor, self.place, self._machine = actor, place, machine
-        self.dead, self._why = threading.Event(), ""
-        self._hello = self.ask("hello")
-        # Detect the process's exit: ``live`` never returns, and fails within about 15 ms of the exit.
-        _settle(actor.live.remote, Future()).add_done_callback(self._ended)
+        self._actor = actor
+        self.place = place
+        self._machine = machine
+        self.dead = threading.Event()
+        self._exit_reason = ""
+        self._hello = self.ask("hello")  # the response contains the pid
 
-    def _ended(self, reply: Future[Any]) -> None:
-        self._why = str(reply.exception())
+        # Detect the process's exit: ``live`` never returns, and fails within about 15 ms of the exit.
+        _call_actor(actor.live.remote, Future()).add_done_callback(self._on_exit)
+
+    def _on_exit(self, reply: Future[Any]) -> None:
+        self._exit_reason = str(reply.exception())
         self.dead.set()
 
     @property
-    def why(self) -> str:
+    def exit_reason(self) -> str:
         if self._machine is not None and not self.is_reachable():
             return f"host {self._machine.address} was lost"
-        return self._why
+        return self._exit_reason
 
-    def ask(self, command: str, *given: Any) -> Future[Any]:
-        return _settle(partial(self._actor.ask.remote, command, list(given)), Future())
+    def ask(self, command: str, *args: Any) -> Future[Any]:
+        return _call_actor(partial(self._actor.ask.remote, command, list(args)), Future())
 
     def is_reachable(self) -> bool:
         return self._machine is None or self._machine.is_reachable()
 
-    def strike(self, pid: int, signal_name: str) -> None:
+    def send_signal(self, pid: int, signal_name: str) -> None:
         if self._machine is None:
-            strike(pid, signal_name)
+            send_signal(pid, signal_name)
         else:
-            self._machine.request("strike", pid, signal_name)
+            self._machine.request(SIGNAL_COMMAND, pid, signal_name)
 
     def read(self, path: str, offset: int) -> bytes:
         if self._machine is None:
-            return read(path, offset)
+            return read_file(path, offset)
         try:
             return bytes(self._machine.request("read", path, offset))
         except Unreachable:
             return b""  # nothing is lost: the caller reads from the same offset next time
 
     def end(self) -> None:
+        """Kill the actor, and wait for it to exit if its machine is reachable."""
         import ray
 
         if not ray.is_initialized():
             return  # no actor is alive, and ray.kill would start a new Ray instance
-        if not self.dead.is_set() and self._hello.done() and not self._hello.exception():
+
+        if not self.dead.is_set() and self._is_pid_known():
             with suppress(Unreachable):  # send SIGKILL first: ray.kill takes 5 s for a paused process
-                self.strike(self._hello.result()["pid"], "SIGKILL")
+                self.send_signal(self._hello.result()["pid"], "SIGKILL")
         ray.kill(self._actor)
+
         if self.is_reachable():
             self.dead.wait(END_S)
 
+    def _is_pid_known(self) -> bool:
+        return self._hello.done() and not self._hello.exception()
 
-def _settle(call: Callable[[], Any], future: Future[Any]) -> Future[Any]:
-    """Complete `future` with the outcome of `call`, converting Ray's errors to HostError or ProcessDied.
+
+def _call_actor(call: Callable[[], Any], future: Future[Any]) -> Future[Any]:
+    """Start a remote `call`, and return `future`, which later gets the result, HostError or ProcessDied.
 
     Ray reports a process that has been paused for minutes as "unavailable". The call is then retried to find
     out whether the process is alive. The retry fails immediately for a dead process, and waits for a paused
     one.
     """
 
-    def ended(theirs: Future[Any]) -> None:
+    def on_done(ray_future: Future[Any]) -> None:
         import ray
         from ray.exceptions import ActorUnavailableError, RayTaskError
 
-        error = theirs.exception()
+        error = ray_future.exception()
         if error is None:
-            future.set_result(theirs.result())
+            future.set_result(ray_future.result())
         elif isinstance(error, ActorUnavailableError) and ray.is_initialized():
-            _settle(call, future)
+            _call_actor(call, future)
         elif isinstance(error, RayTaskError):
             future.set_exception(HostError(f"{type(error.cause).__name__}: {error.cause}"))
         else:
             future.set_exception(ProcessDied(KILLED))
 
-    call().future().add_done_callback(ended)
+    object_ref = call()
+    object_ref.future().add_done_callback(on_done)
     return future

@@ -15,25 +15,34 @@ from labkit.cluster.limits import cores as cores  # re-exported for compatibilit
 from labkit.cluster.limits import free_bytes
 from labkit.cluster.process import ClusterError
 
-MEMORY_BYTES_MIN = 700 << 20
-KNOCK_S = 5
+MEGABYTE = 1024 * 1024
+MEMORY_BYTES_MIN = 700 * MEGABYTE
+PORT_MAX = 65535
+CONNECT_TIMEOUT_S = 5
 WITHOUT = 'To run without Ray, pass launcher="subprocess".'
 """The advice that ends an error message if Ray cannot start."""
 
-_BUSY = "Close other programs and try again."
-_KNOWN = (
-    (r"Version mismatch: ?(.*?)This process",
-     "at that address runs different versions ({0}). Install the same versions here."),
-    (r"(?i)failed to connect|auth\w* token|token authentication|unauthenticated",
-     "refused the connection. Set RAY_AUTH_TOKEN to its token, check that this machine has joined that "
-     "cluster, and restart the kernel. If the cluster has no token, set RAY_AUTH_MODE=disabled."),
+_BUSY_ADVICE = "Close other programs and try again."
+_KNOWN_FAILURES = (
+    (
+        r"Version mismatch: ?(.*?)This process",
+        "at that address runs different versions ({0}). Install the same versions here.",
+    ),
+    (
+        r"(?i)failed to connect|auth\w* token|token authentication|unauthenticated",
+        "refused the connection. Set RAY_AUTH_TOKEN to its token, check that this machine has joined that "
+        "cluster, and restart the kernel. If the cluster has no token, set RAY_AUTH_MODE=disabled.",
+    ),
     (r"(?i)could not find any running ray", "is not running here. Start it, or omit the address."),
-    (r"(?i)permission denied|read-only file",
-     "cannot write its files ({0}). Make that folder writable."),
+    (r"(?i)permission denied|read-only file", "cannot write its files ({0}). Make that folder writable."),
     (r"(?i)no space left|quota exceeded", "ran out of disk space ({0}). Free 100 MB on that disk."),
-    (r"(?i)timed out during startup", f"timed out twice after 30 s: this machine is busy. {_BUSY}"),
-    (r"(?i)cannot allocate memory|out of memory", f"needs about 0.6 GB of memory. {_BUSY}"),
-)  # fmt: skip
+    (r"(?i)timed out during startup", f"timed out twice after 30 s: this machine is busy. {_BUSY_ADVICE}"),
+    (r"(?i)cannot allocate memory|out of memory", f"needs about 0.6 GB of memory. {_BUSY_ADVICE}"),
+)
+"""Pairs of a pattern for Ray's error text and an explanation, which continues the sentence "Ray ...".
+
+``{0}`` stands for the pattern's group if it has one, or else for the start of the error text.
+"""
 
 
 def look_before(address: str | None) -> None:
@@ -42,17 +51,22 @@ def look_before(address: str | None) -> None:
         raise ClusterError("On Windows, the course can use Ray only inside WSL2.", alternative=WITHOUT)
     if importlib.util.find_spec("ray") is None:
         raise ClusterError(f"Ray is not installed here. {_how_to_install()}", alternative=WITHOUT)
+
     if address is not None:
         _require_reachable(address)
     else:
         _refuse_foreign_ray()
-        free = free_bytes()
-        if free < MEMORY_BYTES_MIN:
-            raise ClusterError(
-                f"Ray needs about 0.6 GB of memory, but only {free >> 20} MB are free. "
-                f"Close other notebooks.",
-                alternative=WITHOUT,
-            )
+        _require_memory()
+
+
+def _require_memory() -> None:
+    free = free_bytes()
+    if free < MEMORY_BYTES_MIN:
+        free_mb = free // MEGABYTE
+        raise ClusterError(
+            f"Ray needs about 0.6 GB of memory, but only {free_mb} MB are free. Close other notebooks.",
+            alternative=WITHOUT,
+        )
 
 
 def _how_to_install() -> str:
@@ -70,19 +84,23 @@ def _require_reachable(address: str) -> None:
     """Fail fast if `address` is malformed or unreachable. Ray itself would retry for minutes."""
     if address == "auto" or re.fullmatch(r"ray://[\w.-]+", address):  # Ray resolves these addresses
         return
-    found = re.fullmatch(r"(?:ray://)?\[?([\w.:%-]+?)\]?:(\d{1,5})", address, re.ASCII)
-    if not found or int(found[2]) > 65535:
+
+    match = re.fullmatch(r"(?:ray://)?\[?(?P<host>[\w.:%-]+?)\]?:(?P<port>\d{1,5})", address, re.ASCII)
+    if not match or int(match["port"]) > PORT_MAX:
         raise ClusterError(
             f"{address!r} is not a Ray cluster's address. Write it as HOST:PORT.", alternative=WITHOUT
         )
+
+    host = match["host"]
+    port = int(match["port"])
     try:
-        socket.create_connection((found[1], int(found[2])), KNOCK_S).close()
+        socket.create_connection((host, port), CONNECT_TIMEOUT_S).close()
     except UnicodeError:
-        raise ClusterError(f"{found[1]!r} is not a valid host name.", alternative=WITHOUT) from None
+        raise ClusterError(f"{host!r} is not a valid host name.", alternative=WITHOUT) from None
     except OSError as error:
+        reason = error.strerror or error
         raise ClusterError(
-            f"Cannot connect to {address} ({error.strerror or error}). Is Ray running there, "
-            f"and is the address right?",
+            f"Cannot connect to {address} ({reason}). Is Ray running there, and is the address right?",
             alternative=WITHOUT,
         ) from None
 
@@ -91,8 +109,11 @@ def require_membership(address: str) -> None:
     """Fail fast if this machine runs no raylet, which a driver needs. Ray itself would wait for a minute."""
     from ray._private import services
 
-    local_nodes = getattr(services, "find_node_ids", None)
-    if address != "auto" and not address.startswith("ray://") and local_nodes and not local_nodes():
+    if address == "auto" or address.startswith("ray://"):
+        return
+
+    find_local_raylets = getattr(services, "find_node_ids", None)  # a private API, so it may be missing
+    if find_local_raylets and not find_local_raylets():
         raise ClusterError(
             f"This machine has not joined the Ray cluster at {address}. Export RAY_AUTH_MODE=token and "
             f"RAY_AUTH_TOKEN, run `ray start --address={address} --num-cpus=0` here, and restart the kernel.",
@@ -101,6 +122,7 @@ def require_membership(address: str) -> None:
 
 
 def _refuse_foreign_ray() -> None:
+    """Raise ClusterError if other code has started or imported Ray without labkit's settings."""
     ray = sys.modules.get("ray")
     if ray is None:
         return
@@ -134,11 +156,11 @@ def explained() -> Iterator[None]:
 def _why(error: Exception) -> str:
     """Explain why Ray failed to start. Ray raises generic exceptions, so this has to match their text."""
     text = " ".join(str(error).split())
-    for pattern, sentence in _KNOWN:
-        found = re.search(pattern, text)
-        if found:
-            about = found[1].strip() if found.groups() and found[1] else text[:120]
-            return sentence.format(about)
+    for pattern, explanation in _KNOWN_FAILURES:
+        match = re.search(pattern, text)
+        if match:
+            detail = match[1].strip() if match.groups() and match[1] else text[:120]
+            return explanation.format(detail)
     return f"could not start ({type(error).__name__}: {text[:200]})."
 
 

@@ -24,8 +24,8 @@ from itertools import count
 from pathlib import Path
 
 from labkit.cluster.host import windows
-from labkit.cluster.host.machine import has_numeric_start_times, has_proc, is_alive, started, strike
-from labkit.cluster.leftovers import users_of
+from labkit.cluster.host.machine import has_numeric_start_times, has_proc, is_alive, send_signal, start_time
+from labkit.cluster.leftovers import users_of as users_of
 from labkit.cluster.process import ClusterError
 from labkit.cluster.watchdog import Watchdog, WindowsWatchdog
 
@@ -34,8 +34,16 @@ SOCKET_BYTES = 66
 
 The added suffix is ``/r/session_DATE_PID/sockets/plasma_store``.
 """
-SESSION_BYTES_MAX = (103 if sys.platform == "darwin" else 107) - SOCKET_BYTES
+SOCKET_PATH_BYTES_MAX = 103 if sys.platform == "darwin" else 107
+SESSION_BYTES_MAX = SOCKET_PATH_BYTES_MAX - SOCKET_BYTES
+
 KILL_ROUNDS = 20
+KILL_INTERVAL_S = 0.1
+
+# The widths of the hexadecimal fields in the name of a session's folder. The start time may be longer.
+PID_DIGITS = 6
+START_TIME_DIGITS = 8
+NAMESPACE_DIGITS = 4
 
 
 class Session:
@@ -44,7 +52,7 @@ class Session:
     def __init__(self) -> None:
         root = _root()
         clean_up(root)
-        self._owner = os.getpid()
+        self._owner_pid = os.getpid()
         self.folder = root / _own_name()
         self.folder.mkdir(mode=0o700)
         self._watchdog = WindowsWatchdog(self.folder) if windows.IS_WINDOWS else Watchdog(self.folder)
@@ -52,18 +60,19 @@ class Session:
 
     def cluster_folder(self) -> Path:
         """Create a folder for the logs of one cluster."""
-        folder = self.folder / f"c{next(_clusters)}"
+        number = next(_cluster_numbers)
+        folder = self.folder / f"c{number}"
         folder.mkdir(mode=0o700)
         return folder
 
-    def belongs(self, pid: int, since: str) -> None:
+    def register_process(self, pid: int, started_at: str) -> None:
         """Register a process to be killed when the session is cleaned up."""
         with (self.folder / "processes").open("a") as file:
-            file.write(f"{pid} {since}\n")
+            file.write(f"{pid} {started_at}\n")
 
     def close(self) -> None:
         """Remove the folder. Do nothing if called in a forked child of the owner."""
-        if os.getpid() == self._owner:
+        if os.getpid() == self._owner_pid:
             if windows.IS_WINDOWS:  # kill the nodes first, because Windows cannot delete open files
                 remove_session(self.folder)
             else:
@@ -71,8 +80,9 @@ class Session:
             self._watchdog.dismiss()
 
 
-_clusters = count(1)
+_cluster_numbers = count(1)
 _last: list[Session] = []
+"""The sessions that this process has created. The last one is current."""
 
 
 def session() -> Session:
@@ -95,36 +105,52 @@ def remove_session(folder: Path) -> None:
     The processes are listed and killed repeatedly, because Ray may start another worker in the meantime.
     """
     for _ in range(KILL_ROUNDS):
-        found = [*_recorded(folder), *users_of(folder)]
-        running = [(pid, since) for pid, since in found if since and started(pid) == since]
+        candidates = [*_registered_processes(folder), *users_of(folder)]
+        running = [(pid, started_at) for pid, started_at in candidates if _is_running(pid, started_at)]
         if not running:
             break
         end(running)
-        time.sleep(0.1)
+        time.sleep(KILL_INTERVAL_S)
     shutil.rmtree(folder, ignore_errors=True)
 
 
 def end(processes: Iterable[tuple[int, str]]) -> None:
     """Kill these processes, given by pid and start time. A pid that has been reused is left alone."""
-    for pid, since in processes:
-        if since and started(pid) == since:
-            strike(pid, "SIGKILL")
+    for pid, started_at in processes:
+        if _is_running(pid, started_at):
+            send_signal(pid, "SIGKILL")
 
 
-def _name(pid: int, since: str) -> str:
+def _is_running(pid: int, started_at: str) -> bool:
+    """Whether `pid` still is the process with this start time. False if the start time is unknown ("")."""
+    return bool(started_at) and start_time(pid) == started_at
+
+
+def _name(pid: int, started_at: str) -> str:
     """Return a folder name that encodes its owner's pid, start time and pid namespace.
 
-    If `since` (the start time) is empty, the name encodes only the pid. This is the case on macOS, where the
-    socket path limit is shorter.
+    If `started_at` is empty, the name encodes only the pid. This is the case on macOS, where the socket path
+    limit is shorter.
     """
-    return f"{pid:06x}" + (f"{int(since):08x}{_pid_space():04x}" if since else "")
+    name = _hex(pid, PID_DIGITS)
+    if started_at:
+        name += _hex(int(started_at), START_TIME_DIGITS) + _hex(_pid_namespace(), NAMESPACE_DIGITS)
+    return name
+
+
+def _hex(number: int, digits: int) -> str:
+    return f"{number:0{digits}x}"
 
 
 def _own_name() -> str:
-    return _name(os.getpid(), started(os.getpid()) if has_numeric_start_times() else "")
+    """Return the name of this process's session folder."""
+    pid = os.getpid()
+    started_at = start_time(pid) if has_numeric_start_times() else ""
+    return _name(pid, started_at)
 
 
-def _pid_space() -> int:
+def _pid_namespace() -> int:
+    """Return a 16-bit id of this process's pid namespace, or 0 if it is unknown."""
     try:
         return os.stat("/proc/self/ns/pid").st_ino & 0xFFFF if has_proc() else 0
     except OSError:
@@ -132,12 +158,17 @@ def _pid_space() -> int:
 
 
 def _is_abandoned(name: str) -> bool:
-    rest = name[6:].zfill(12)
+    """Whether `name` is the name of a session folder whose owner has exited."""
+    after_pid = name[PID_DIGITS:].zfill(START_TIME_DIGITS + NAMESPACE_DIGITS)
     try:
-        pid, since, space = int(name[:6], 16), int(rest[:-4], 16), int(rest[-4:], 16)
+        pid = int(name[:PID_DIGITS], 16)
+        started_at = int(after_pid[:-NAMESPACE_DIGITS], 16)
+        namespace = int(after_pid[-NAMESPACE_DIGITS:], 16)
     except ValueError:
         return False
-    return space == _pid_space() and not is_alive(pid, str(since))
+
+    # A pid from another namespace, such as another container, cannot be checked from here.
+    return namespace == _pid_namespace() and not is_alive(pid, str(started_at))
 
 
 def _root() -> Path:
@@ -147,13 +178,18 @@ def _root() -> Path:
     """
     if windows.IS_WINDOWS:
         return _windows_root()
-    name, mine = f"labkit-{os.getuid()}", _own_name()
-    choices = [Path(tempfile.gettempdir(), name), Path("/tmp", name)]
-    choices += [Path(runtime, "labkit") for runtime in [os.environ.get("XDG_RUNTIME_DIR")] if runtime]
+
+    root_name = f"labkit-{os.getuid()}"
+    session_name = _own_name()
+    choices = [Path(tempfile.gettempdir(), root_name), Path("/tmp", root_name)]
+    if runtime_folder := os.environ.get("XDG_RUNTIME_DIR"):
+        choices.append(Path(runtime_folder, "labkit"))
+
     for root in choices:
-        path = str(root / mine)  # Ray cannot handle non-ASCII characters in this path
-        if path.isascii() and len(path) <= SESSION_BYTES_MAX and _private(root):
+        path = str(root / session_name)  # Ray cannot handle non-ASCII characters in this path
+        if path.isascii() and len(path) <= SESSION_BYTES_MAX and _ensure_private_folder(root):
             return root
+
     tried = ", ".join(map(str, choices))
     raise ClusterError(
         f"labkit needs a temporary folder with a short path that only you can write to; it tried {tried}. "
@@ -177,7 +213,7 @@ def _windows_root() -> Path:
     return root
 
 
-def _private(root: Path) -> bool:
+def _ensure_private_folder(root: Path) -> bool:
     """Create `root` if necessary, and return whether it is safe to use.
 
     It must be a writable folder, not a symlink. The current user must own it, and be the only user with
@@ -185,24 +221,30 @@ def _private(root: Path) -> bool:
     """
     try:
         root.mkdir(mode=0o700, exist_ok=True)
-        found = root.lstat()
+        status = root.lstat()
         return (
-            stat.S_ISDIR(found.st_mode)
-            and found.st_uid == os.getuid()
-            and not found.st_mode & 0o077
+            stat.S_ISDIR(status.st_mode)
+            and status.st_uid == os.getuid()
+            and not status.st_mode & 0o077
             and os.access(root, os.W_OK)
         )
     except OSError:
         return False
 
 
-def _recorded(folder: Path) -> list[tuple[int, str]]:
+def _registered_processes(folder: Path) -> list[tuple[int, str]]:
+    """Return the pid and start time of each process that ``Session.register_process`` has recorded."""
     try:
         lines = (folder / "processes").read_text().splitlines()
     except OSError:
         return []
-    pairs = (line.partition(" ") for line in lines)
-    return [(int(pid), since) for pid, _, since in pairs if pid.isdecimal()]
+
+    processes = []
+    for line in lines:
+        pid, _, started_at = line.partition(" ")
+        if pid.isdecimal():
+            processes.append((int(pid), started_at))
+    return processes
 
 
 if __name__ == "__main__":  # run by the watchdog

@@ -8,6 +8,8 @@ import os
 from labkit.cluster.process import ClusterError
 
 LAUNCHERS = ("either", "ray", "subprocess", "recorded")
+"""The ways to run nodes. "either" falls back from Ray to subprocesses, and "recorded" shows a recording."""
+
 IDLE_S = 120.0
 
 
@@ -15,8 +17,9 @@ def default_launcher() -> str:
     """Return the launcher to use if the caller does not choose one: LABKIT_CLUSTER, or else "either"."""
     name = os.environ.get("LABKIT_CLUSTER") or "either"
     if name not in LAUNCHERS:
+        choices = ", ".join(LAUNCHERS)
         raise ClusterError(
-            f"The environment variable LABKIT_CLUSTER is {name!r}. Set it to one of {', '.join(LAUNCHERS)}."
+            f"The environment variable LABKIT_CLUSTER is {name!r}. Set it to one of {choices}."
         )
     return name
 
@@ -33,7 +36,7 @@ def idle_seconds() -> float:
         seconds = float(text)
     except ValueError:
         seconds = math.nan
-    if not seconds >= 0:
+    if math.isnan(seconds) or seconds < 0:
         raise ClusterError(
             f"The environment variable LABKIT_RAY_IDLE_SECONDS is {text!r}. "
             "Set it to a number of seconds, or to inf to keep Ray running."

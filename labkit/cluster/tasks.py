@@ -15,7 +15,7 @@ from labkit.cluster.process import ClusterError
 from labkit.loading.bundle import Bundle
 from labkit.nodes.program import LocalProgram
 
-TOLD = 20
+PROGRESS_UPDATES_MAX = 20
 """The maximum number of progress updates."""
 
 Task = tuple[Any, ...]
@@ -31,10 +31,15 @@ def measure(program: Bundle, function: str, tasks: Sequence[Task], *, on: str = 
     def call(*task: Any) -> Any:
         return _loaded(program).call(function, *task)
 
-    first, others = tasks[:1], tasks[1:]
-    found = [call(*task) for task in first]
-    rows = on_ray(call, others, len(others), "more runs") if on == "ray" else enumerate(starmap(call, others))
-    return found + [row for _, row in sorted(rows)]
+    remaining = tasks[1:]
+    results = [call(*task) for task in tasks[:1]]
+
+    if on == "ray":
+        indexed_results = on_ray(call, remaining, len(remaining), "more runs")
+        results.extend(result for _, result in sorted(indexed_results))
+    else:
+        results.extend(starmap(call, remaining))
+    return results
 
 
 @cache
@@ -54,33 +59,41 @@ def on_ray(
     """
     try:
         launcher = launcher_for("ray", address)
-    except ClusterError as refusal:
-        raise ClusterError(refusal.problem, alternative='To run without Ray, pass on="here".') from None
+    except ClusterError as error:
+        raise ClusterError(error.problem, alternative='To run without Ray, pass on="here".') from None
     import ray
 
-    play, ahead = ray.remote(num_cpus=1, max_retries=0)(function), enumerate(tasks)
+    remote_function = ray.remote(num_cpus=1, max_retries=0)(function)
+    unsubmitted = enumerate(tasks)
     cores = int(ray.cluster_resources().get("CPU", 0))  # 0 on an autoscaling cluster with no workers yet
-    running: dict[Any, int] = {}
+    running: dict[Any, int] = {}  # maps Ray's reference for each task to the task's index
 
     def submit(how_many: int) -> None:
-        for at, task in islice(ahead, how_many):
-            running[play.remote(*task)] = at
+        for index, task in islice(unsubmitted, how_many):
+            running[remote_function.remote(*task)] = index
 
-    leave = hold(launcher)
+    release_launcher = hold(launcher)
     try:
         submit(max(1, cores))
-        for number in range(1, count + 1):
+        for completed in range(1, count + 1):
             (done,), _ = ray.wait(list(running))
             yield running.pop(done), _result(done)
             submit(1)
-            if number * TOLD // count > (number - 1) * TOLD // count:
-                print(f"\r{number} of {count} {what} completed", end="", flush=True)
+            if _is_progress_due(completed, count):
+                print(f"\r{completed} of {count} {what} completed", end="", flush=True)
     finally:
         if ray.is_initialized():  # otherwise ray.cancel would start a new Ray instance
             for reference in running:
                 ray.cancel(reference, force=True)
-        leave()
+        release_launcher()
     print()
+
+
+def _is_progress_due(completed: int, count: int) -> bool:
+    """Whether to print the progress after `completed` of `count` tasks. Updates are spaced evenly."""
+    updates_before = (completed - 1) * PROGRESS_UPDATES_MAX // count
+    updates_now = completed * PROGRESS_UPDATES_MAX // count
+    return updates_now > updates_before
 
 
 def _result(reference: Any) -> Any:

@@ -14,14 +14,16 @@ T = TypeVar("T")
 class Waiting(Coroutine[Any, Any, T]):
     """A coroutine that is created only when it is awaited or run by asyncio."""
 
-    def __init__(self, name: str, begin: Callable[[], Coroutine[Any, Any, T]]) -> None:
-        self._name, self._begin = name, begin
-        self._begun: Coroutine[Any, Any, T] | None = None
+    def __init__(self, name: str, create_coroutine: Callable[[], Coroutine[Any, Any, T]]) -> None:
+        self._name = name
+        self._create_coroutine = create_coroutine
+        self._created: Coroutine[Any, Any, T] | None = None
         self._has_warned = False
 
     def _coroutine(self) -> Coroutine[Any, Any, T]:
-        self._begun = self._begun or self._begin()
-        return self._begun
+        if self._created is None:
+            self._created = self._create_coroutine()
+        return self._created
 
     def __await__(self) -> Generator[Any, Any, T]:
         return self._coroutine().__await__()
@@ -36,11 +38,12 @@ class Waiting(Coroutine[Any, Any, T]):
         self._coroutine().close()
 
     def __repr__(self) -> str:
+        """Return the warning, which a notebook displays if this object is the last value of a cell."""
         self._has_warned = True
         return f"{self._name}(...) was not awaited: put await in front of it."
 
     def __del__(self) -> None:
-        if self._begun is None and not self._has_warned:
+        if self._created is None and not self._has_warned:
             print(self)
 
 
@@ -48,10 +51,10 @@ def waiting(method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, Coroutin
     """Make an ``async`` method print a helpful message when it is called without ``await``."""
 
     @wraps(method)
-    def begin(*given: P.args, **named: P.kwargs) -> Waiting[T]:
-        return Waiting(method.__name__, partial(method, *given, **named))
+    def wrapper(*args: P.args, **kwargs: P.kwargs) -> Waiting[T]:
+        return Waiting(method.__name__, partial(method, *args, **kwargs))
 
-    return begin
+    return wrapper
 
 
 def text_of(condition: Callable[[], Any]) -> str:

@@ -17,10 +17,11 @@ from labkit.cluster.host import windows
 
 CLEANER = "labkit.cluster.session"
 SCRIPT = """trap '' HUP INT TERM; exec 3<&0; (read -r goodbye <&3 || exec "$@") &"""
-"""The watchdog's shell script.
+"""The watchdog's shell script: read a line from the pipe, and if there is none, run the cleanup command.
 
 It forks and ignores signals in order to survive: when Ray, Jupyter or systemd stops a process, the children
-of that process are signalled too.
+of that process are signalled too. It copies the pipe to descriptor 3, because the standard input of a
+background job is /dev/null.
 """
 WINDOWS_SCRIPT = f"import runpy, sys; sys.stdin.read(1) or runpy.run_module({CLEANER!r}, run_name='__main__')"
 
@@ -53,7 +54,8 @@ class Watchdog:
         self._close()
 
     def _close(self) -> None:
-        writer, self._writer = self._writer, None
+        writer = self._writer
+        self._writer = None
         if writer is not None:
             os.close(writer)
 
@@ -79,5 +81,9 @@ class WindowsWatchdog:
 
 
 def _environment() -> dict[str, str]:
-    path = [str(Path(__file__).parents[2]), *filter(None, [os.environ.get("PYTHONPATH")])]
+    """Return an environment in which the watchdog imports this copy of labkit."""
+    labkit_parent = Path(__file__).parents[2]
+    path = [str(labkit_parent)]
+    if inherited_path := os.environ.get("PYTHONPATH"):
+        path.append(inherited_path)
     return {**os.environ, "PYTHONPATH": os.pathsep.join(path)}

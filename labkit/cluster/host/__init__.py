@@ -12,12 +12,12 @@ from __future__ import annotations
 import asyncio
 import gc
 import os
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
 from labkit.cluster.host.incarnation import Incarnation, IncarnationConfig
-from labkit.cluster.host.machine import machine_name, started
+from labkit.cluster.host.machine import machine_name, start_time
 from labkit.cluster.host.record import monotonic_ns, pack, unpack
 from labkit.cluster.host.wire import Incoming
 from labkit.loading.bundle import Bundle
@@ -31,23 +31,30 @@ Change = tuple[str, list[Any], dict[str, Any]]
 """A ``Network`` method call, as (method name, positional arguments, keyword arguments)."""
 
 GC_ALLOCATIONS = 20_000
-CHANGES = ("cut", "partition", "heal", "set_link", "slow")
+"""The number of allocations between two garbage collections."""
+
+LINK_METHODS = ("cut", "partition", "heal", "set_link", "slow")
 
 
 class Host:
-    """The command interface of a process that runs one incarnation of one member."""
+    """The command interface of a process that runs one *incarnation* of a member: from a start to a crash.
+
+    `bind` is the IP address on which the member listens for its peers.
+    """
 
     def __init__(self, bind: str = "127.0.0.1") -> None:
         self._bind = bind
-        self._incarnation: Incarnation
+        self._incarnation: Incarnation  # set by the "prepare" command
         self._classes: Mapping[str, type] = {}
-        self._epoch = 0
-        self._ahead: dict[int, Change] = {}
+        self._changes_applied = 0
+        self._buffered_changes: dict[int, Change] = {}
 
-    async def ask(self, command: str, given: list[Any]) -> Any:
+    async def ask(self, command: str, args: list[Any]) -> Any:
         """Run one command from the controller. The result can be serialized with msgpack."""
-        answer = COMMANDS[command](self, *given)
-        return await answer if asyncio.iscoroutine(answer) else answer
+        result = COMMANDS[command](self, *args)
+        if asyncio.iscoroutine(result):
+            return await result
+        return result
 
     async def live(self) -> None:
         """Wait forever, so that the controller can detect a failure of this process.
@@ -56,85 +63,93 @@ class Host:
         event loop callback raises an exception.
         """
         loop = asyncio.get_running_loop()
-        broken: asyncio.Future[None] = loop.create_future()
-        loop.set_exception_handler(lambda _loop, found: self._break(broken, found))
-        await broken
+        failure: asyncio.Future[None] = loop.create_future()
+        loop.set_exception_handler(lambda _loop, context: self._on_unhandled_error(failure, context))
+        await failure
 
-    def _break(self, broken: asyncio.Future[None], found: dict[str, Any]) -> None:
+    def _on_unhandled_error(self, failure: asyncio.Future[None], context: dict[str, Any]) -> None:
         """Halt the node after an unhandled exception in a callback, for example because the disk is full."""
-        error = found.get("exception")
-        if error is None or "socket" in found or broken.done():  # asyncio retries socket errors itself
-            asyncio.get_running_loop().default_exception_handler(found)
+        error = context.get("exception")
+        if error is None or "socket" in context or failure.done():  # asyncio retries socket errors itself
+            asyncio.get_running_loop().default_exception_handler(context)
             return
-        broken.set_exception(error)
+        failure.set_exception(error)
         if hasattr(self, "_incarnation"):
             self._incarnation.halt()
 
     def _hello(self) -> dict[str, Any]:
+        """Identify this process and its machine, and report the time on the machine's monotonic clock."""
         pid = os.getpid()
         now_us = monotonic_ns() // 1000
-        return {"pid": pid, "started": started(pid), "machine": machine_name(), "now_us": now_us}
+        return {"pid": pid, "started": start_time(pid), "machine": machine_name(), "now_us": now_us}
 
     async def _prepare(self, config: Mapping[str, Any]) -> tuple[str, int]:
         """Load the member without starting it, and return the address at which it listens."""
         program = LocalProgram(Bundle.from_encoded(config["bundle"]).load().namespace)
         system = System.from_encoded(config["system"], program.classes)
         settings = IncarnationConfig(**config["incarnation"])
-        link = Link(**_named(config["link"]))
+        link = Link(**_restore_tuples(config["link"]))
         network = Network(f"{settings.seed}/{settings.id}/{settings.number}", link, fifo=system.fifo)
+
         Path(settings.folder).mkdir(mode=0o700, parents=True, exist_ok=True)
-        self._incarnation, self._classes = Incarnation(program, system, settings, network), program.classes
+        self._incarnation = Incarnation(program, system, settings, network)
+        self._classes = program.classes
+
         # Collect garbage less often: the objects loaded so far are permanent, and messages form no cycles.
         gc.freeze()
         gc.set_threshold(GC_ALLOCATIONS)
-        for change in config["changes"]:
-            self._change(self._epoch + 1, change)
+
+        for change in config["changes"]:  # replay the link changes from before this start
+            self._apply_in_order(self._changes_applied + 1, change)
+
         server = await asyncio.get_running_loop().create_server(
-            lambda: Incoming(self._incarnation), self._bind, 0
+            lambda: Incoming(self._incarnation), self._bind, port=0
         )
         address: tuple[str, int] = server.sockets[0].getsockname()[:2]
         return address
 
     def _locate(self, addresses: Mapping[NodeId, tuple[str, int]]) -> None:
-        for id, (name, port) in addresses.items():
-            if self._incarnation.knows(id):
-                self._incarnation.locate(id, (name, port))
+        for peer, (ip_address, port) in addresses.items():
+            if self._incarnation.knows(peer):
+                self._incarnation.locate(peer, (ip_address, port))
 
     def _start(self) -> None:
         self._incarnation.start()
 
-    async def _change_links(self, epoch: int, change: Change, at_us: int) -> int:
+    async def _change_links(self, sequence_number: int, change: Change, at_us: int) -> int:
         """Change the links at `at_us`, and return the time at which the change actually took effect."""
         clock = self._incarnation.clock
         await asyncio.sleep((at_us - clock.now_us()) / 1e6)
-        self._change(epoch, change)
+        self._apply_in_order(sequence_number, change)
         return clock.now_us()
 
-    def _change(self, epoch: int, change: Change) -> None:
-        """Apply change number `epoch`, or buffer it until all earlier changes have been applied."""
-        self._ahead[epoch] = change
-        while self._epoch + 1 in self._ahead:
-            self._epoch += 1
-            method, given, named = self._ahead.pop(self._epoch)
-            if method not in CHANGES:
+    def _apply_in_order(self, sequence_number: int, change: Change) -> None:
+        """Apply a link change, or buffer it until all earlier changes have been applied."""
+        self._buffered_changes[sequence_number] = change
+        while self._changes_applied + 1 in self._buffered_changes:
+            self._changes_applied += 1
+            method, args, kwargs = self._buffered_changes.pop(self._changes_applied)
+            if method not in LINK_METHODS:
                 raise ValueError(f"unknown link operation {method!r}")
-            getattr(self._incarnation.network, method)(*given, **_named(named))
+            getattr(self._incarnation.network, method)(*args, **_restore_tuples(kwargs))
 
     def _observe(self) -> bytes:
-        seen = self._incarnation.handle.observe() if self._incarnation.running else {}
-        return pack(within_size_limit(seen))
+        """Return the member's public state, serialized."""
+        state = self._incarnation.handle.observe() if self._incarnation.running else {}
+        return pack(within_size_limit(state))
 
-    def _crash_within(self, effects: int) -> None:
+    def _crash_within(self, effects: int | None) -> None:
         self._incarnation.crash_after = effects
 
     def _set_clock(self, skew_us: int, drift_ppm: int) -> None:
-        self._incarnation.skew_us, self._incarnation.drift_ppm = skew_us, drift_ppm
+        self._incarnation.skew_us = skew_us
+        self._incarnation.drift_ppm = drift_ppm
 
     def _invoke(self, call: bytes) -> None:
-        self._incarnation.ask_for(unpack(call, self._classes))
+        self._incarnation.add_call(unpack(call, self._classes))
 
 
-COMMANDS: dict[str, Any] = {
+COMMANDS: dict[str, Callable[..., Any]] = {
     "hello": Host._hello,
     "live": Host.live,
     "prepare": Host._prepare,
@@ -148,5 +163,6 @@ COMMANDS: dict[str, Any] = {
 }
 
 
-def _named(values: Mapping[str, Any]) -> dict[str, Any]:
+def _restore_tuples(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert list values back to the tuples that they were before msgpack serialized them."""
     return {name: tuple(value) if isinstance(value, list) else value for name, value in values.items()}

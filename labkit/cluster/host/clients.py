@@ -19,36 +19,60 @@ from labkit.nodes.system import Call
 
 
 class Calls:
-    """One client's queue of calls. Operations get the ids `first`, `first` + `step`, and so on."""
+    """One client's queue of calls. A call is (function name, key, value), and becomes an operation.
+
+    Operations get the ids `first`, `first` + `step`, and so on. With a different `first` for each client and
+    the number of clients as `step`, ids are unique in the cluster.
+    """
 
     def __init__(self, client: NodeId, calls: tuple[Call, ...], first: int, step: int) -> None:
-        self._client, self._calls, self._first, self._step = client, calls, first, step
-        self._history, self._waiting, self._last_ns, self._busy = History(), 0, 0, False
+        self._client = client
+        self._calls = calls
+        self._first_id = first
+        self._id_step = step
+
+        self._history = History()  # this client's operations, with the local ids 0, 1, 2, ...
+        self._next_call = 0
+        self._last_end_ns = 0
+        self._is_busy = False
 
     @property
     def left(self) -> bool:
         """Whether any calls are still waiting to be invoked."""
-        return self._waiting < len(self._calls)
+        return self._next_call < len(self._calls)
 
     def add(self, call: Call) -> bool:
         """Append a call. Return True if the client is idle and can invoke it immediately."""
-        is_free = not self.left and not self._busy
+        is_idle = not self.left and not self._is_busy
         self._calls = (*self._calls, call)
-        return is_free
+        return is_idle
 
     def begin(self, invoke: Callable[[Operation, int], None]) -> None:
         """Call `invoke` with the next operation and its start time in nanoseconds."""
-        f, key, value = self._calls[self._waiting]
-        self._waiting, self._busy = self._waiting + 1, True
-        operation = self._history.invoke(self._client, f, key, value)
-        numbered = replace(operation, id=self._first + operation.id * self._step)
-        while (now_ns := monotonic_ns()) <= self._last_ns:
-            pass  # wait for a clock tick, so this operation starts strictly after the previous one ends
-        invoke(numbered, now_ns)
+        function_name, key, value = self._calls[self._next_call]
+        self._next_call += 1
+        self._is_busy = True
+
+        local_operation = self._history.invoke(self._client, function_name, key, value)
+        operation = replace(local_operation, id=self._first_id + local_operation.id * self._id_step)
+
+        # Wait for a clock tick, so that this operation starts strictly after the previous one ends.
+        now_ns = monotonic_ns()
+        while now_ns <= self._last_end_ns:
+            now_ns = monotonic_ns()
+        invoke(operation, now_ns)
 
     def end(self, kind: str, id: int, result: Any = None) -> int:
-        """Complete operation `id`, and return its end time. Raises ValueError if it already ended."""
-        self._last_ns, self._busy = monotonic_ns(), False
-        given = (result,) if kind == "ok" else ()
-        getattr(self._history, kind)((id - self._first) // self._step, *given)
-        return self._last_ns
+        """Complete operation `id`, and return its end time. Raises ValueError if it already ended.
+
+        `kind` is "ok", "fail", or "info" for an unknown outcome.
+        """
+        self._last_end_ns = monotonic_ns()
+        self._is_busy = False
+
+        local_id = (id - self._first_id) // self._id_step
+        if kind == "ok":
+            self._history.ok(local_id, result)
+        else:
+            getattr(self._history, kind)(local_id)
+        return self._last_end_ns

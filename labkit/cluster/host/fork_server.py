@@ -22,21 +22,26 @@ from typing import NoReturn
 from labkit.cluster.host import piped
 from labkit.loading.bundle import Bundle
 
-PRELOAD, FORK = b"p", b"f"
+PRELOAD = b"p"
+FORK = b"f"
 PID_BYTES = 4
 
 
 def _serve(controller: socket.socket) -> None:
     while True:
-        request, descriptors, _, _ = socket.recv_fds(controller, 1, 3)
+        request, descriptors, _, _ = socket.recv_fds(controller, bufsize=1, maxfds=3)
         if not request:
             return
-        pid = 0
+
         if request == PRELOAD:
             _preload(descriptors[0])
-        elif (pid := os.fork()) == 0:
-            controller.detach()
-            _run_host(descriptors)
+            pid = 0
+        else:
+            pid = os.fork()
+            if pid == 0:  # in the child
+                controller.detach()
+                _run_host(descriptors)
+
         for descriptor in descriptors:
             os.close(descriptor)
         controller.sendall(pid.to_bytes(PID_BYTES))
@@ -52,6 +57,7 @@ def _preload(descriptor: int) -> None:
 
 
 def _run_host(streams: list[int]) -> NoReturn:
+    """Turn a forked child into a host, with `streams` as its standard input, output and error."""
     try:
         os.setsid()
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)

@@ -19,16 +19,23 @@ from labkit.nodes import running
 
 PROC = Path("/proc")
 
+# Positions in /proc/PID/stat, counted from the first field after the command name. See proc(5).
+STATE_FIELD = 0
+START_TIME_FIELD = 19
+
+EXITED_STATES = "ZX"
+"""The state letters of a process that has exited: zombie and dead."""
+
 
 def machine_name() -> str:
     """Identify this machine and boot, to tell whether two processes share a monotonic clock."""
     if windows.IS_WINDOWS:
         return socket.gethostname()
     try:
-        boot = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+        boot_id = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
     except OSError:
-        boot = ""
-    return f"{platform.node()} {boot}"
+        boot_id = ""
+    return f"{platform.node()} {boot_id}"
 
 
 def has_proc() -> bool:
@@ -37,7 +44,7 @@ def has_proc() -> bool:
 
 
 def has_numeric_start_times() -> bool:
-    """Whether ``started`` returns a number. On macOS, it returns a date."""
+    """Whether ``start_time`` returns a number. On macOS, it returns a date."""
     return windows.IS_WINDOWS or has_proc()
 
 
@@ -45,44 +52,60 @@ def output_of(*command: str) -> list[str]:
     """Run a system tool in the C locale and UTC. Return its output lines, or [] if it cannot be run."""
     environment = os.environ | {"LC_ALL": "C", "TZ": "UTC"}
     try:
-        done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True)
+        result = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True)
     except OSError:
         return []
-    return os.fsdecode(done.stdout).splitlines()
+    return os.fsdecode(result.stdout).splitlines()
 
 
-def started(pid: int) -> str:
+def start_time(pid: int) -> str:
     """Return the start time of process `pid` in a system-specific format, or "" if it is gone or unknown.
 
     Pids are reused, so it takes both the pid and the start time to identify a process.
     """
     if windows.IS_WINDOWS:
-        return windows.started(pid)
-    if not has_proc():
-        fields = " ".join(output_of("ps", "-o", "stat=", "-o", "lstart=", "-p", str(pid))).split()
-        return "" if not fields or fields[0][0] in "ZX" else "-".join(fields[1:])
+        return windows.start_time(pid)
+    if has_proc():
+        return _start_time_from_proc(pid)
+    return _start_time_from_ps(pid)
+
+
+def _start_time_from_proc(pid: int) -> str:
     try:
-        fields = (PROC / str(pid) / "stat").read_text().rpartition(")")[2].split()
+        stat = (PROC / str(pid) / "stat").read_text()
     except OSError:
         return ""
-    return "" if fields[0] in "ZX" else fields[19]
+
+    _, _, after_command = stat.rpartition(")")  # the command name may contain spaces and parentheses
+    fields = after_command.split()
+    return "" if fields[STATE_FIELD] in EXITED_STATES else fields[START_TIME_FIELD]
+
+
+def _start_time_from_ps(pid: int) -> str:
+    lines = output_of("ps", "-o", "stat=", "-o", "lstart=", "-p", str(pid))
+    fields = " ".join(lines).split()
+    if not fields:
+        return ""
+
+    state, *date = fields
+    return "" if state[0] in EXITED_STATES else "-".join(date)
 
 
 def is_alive(pid: int, since: str) -> bool:
     """Whether the process with this pid and start time is running. On macOS, only the pid is checked."""
     if has_numeric_start_times():
-        return started(pid) == since
+        return start_time(pid) == since
     try:
-        os.kill(pid, 0)
+        os.kill(pid, 0)  # signal 0 only tests whether the process exists
     except OSError as error:
         return isinstance(error, PermissionError)
     return True
 
 
-def strike(pid: int, signal_name: str) -> None:
+def send_signal(pid: int, signal_name: str) -> None:
     """Send the named signal to a process. Do nothing if the process has exited."""
     if windows.IS_WINDOWS:
-        windows.strike(pid, signal_name)
+        windows.send_signal(pid, signal_name)
         return
     with contextlib.suppress(ProcessLookupError):
         os.kill(pid, signal.Signals[signal_name])
@@ -93,7 +116,10 @@ def remove(folder: str) -> None:
     shutil.rmtree(folder, ignore_errors=True)
 
 
-SERVICES = {"read": read, "strike": strike, "remove": remove}
+SIGNAL_COMMAND = "strike"
+"""The name of ``send_signal`` in requests to another machine."""
+
+SERVICES: dict[str, Callable[..., object]] = {"read": read, SIGNAL_COMMAND: send_signal, "remove": remove}
 """The operations that a ``Cluster`` can request on another machine (see ``cluster.agent``)."""
 
 
@@ -105,16 +131,22 @@ class TaggedOutput(io.TextIOBase):
     """
 
     def __init__(self, outside: Callable[[str], None]) -> None:
-        self._outside, self._line = outside, ""
+        self._outside = outside
+        self._partial_line = ""
 
     def writable(self) -> bool:
         return True
 
     def write(self, text: str) -> int:
-        *lines, self._line = (self._line + text).split("\n")
+        *lines, self._partial_line = (self._partial_line + text).split("\n")
         for line in lines:
             if running.node is not None:
                 running.node._effects.append(("print", line))
             else:
                 self._outside(line)
         return len(text)
+
+
+# Aliases, for compatibility.
+started = start_time
+strike = send_signal

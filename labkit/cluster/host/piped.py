@@ -17,44 +17,56 @@ from typing import Any
 
 from labkit.cluster.host import GC_ALLOCATIONS, Host, windows
 
+STDIN_FD = 0
+STDOUT_FD = 1
+STDERR_FD = 2
+
 
 class _Pipe(asyncio.Protocol):
-    def __init__(self, host: Host, out: int) -> None:
+    """Runs each request in its own task, and writes the response to the file descriptor `response_fd`."""
+
+    def __init__(self, host: Host, response_fd: int) -> None:
         import msgpack
 
-        self._host, self._out, self._unpacker = host, out, msgpack.Unpacker(max_buffer_size=0)
+        self._host = host
+        self._response_fd = response_fd
+        self._unpacker = msgpack.Unpacker(max_buffer_size=0)
         self._pack = msgpack.packb
-        self._answering: set[asyncio.Task[None]] = set()
+        self._tasks: set[asyncio.Task[None]] = set()  # asyncio keeps only weak references to tasks
 
     def data_received(self, data: bytes) -> None:
         self._unpacker.feed(data)
         for request in self._unpacker:
-            task = asyncio.ensure_future(self._answer(*request))
-            self._answering.add(task)
-            task.add_done_callback(self._answering.discard)
+            task = asyncio.ensure_future(self._respond(*request))
+            self._tasks.add(task)
+            task.add_done_callback(self._tasks.discard)
 
     def connection_lost(self, error: Exception | None) -> None:
         os._exit(0)
 
-    async def _answer(self, number: int, command: str, given: list[Any]) -> None:
+    async def _respond(self, number: int, command: str, args: list[Any]) -> None:
         try:
-            answer = [number, None, await self._host.ask(command, given)]
+            result = await self._host.ask(command, args)
+            response = [number, None, result]
         except BaseException as error:  # returned to the RPC's caller, which raises HostError
-            answer = [number, "".join(traceback.format_exception_only(error)).strip(), None]
-        block = memoryview(self._pack(answer))
-        while block:
-            block = block[os.write(self._out, block) :]
+            error_text = "".join(traceback.format_exception_only(error)).strip()
+            response = [number, error_text, None]
+
+        remaining = memoryview(self._pack(response))
+        while remaining:
+            written = os.write(self._response_fd, remaining)
+            remaining = remaining[written:]
 
 
 async def _serve() -> None:
-    out = os.dup(1)
-    os.dup2(2, 1)  # a stray write to standard output must not look like a response
+    response_fd = os.dup(STDOUT_FD)
+    os.dup2(STDERR_FD, STDOUT_FD)  # a stray write to standard output must not look like a response
     loop = asyncio.get_running_loop()
     if windows.IS_WINDOWS:
-        windows.forward_input(_Pipe(Host(), out).data_received)
+        windows.forward_input(_Pipe(Host(), response_fd).data_received)
     else:
-        await loop.connect_read_pipe(lambda: _Pipe(Host(), out), os.fdopen(0, "rb"))
-    await loop.create_future()
+        await loop.connect_read_pipe(lambda: _Pipe(Host(), response_fd), os.fdopen(STDIN_FD, "rb"))
+    await loop.create_future()  # wait forever
 
 
 def main() -> None:

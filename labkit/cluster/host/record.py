@@ -33,14 +33,20 @@ from labkit.nodes.message import decode, encode, is_message
 from labkit.nodes.trace import DATA, KIND
 
 Row = Sequence[Any]
-EFFECT_COUNT, MACHINE_NS = 6, 7
-"""The positions of the two fields that a log row has after those of a trace row."""
+
+TRACE_FIELDS = 6
+"""The number of fields that a log row has in common with a trace row."""
+
+# The positions of the two fields that follow them.
+EFFECT_COUNT = 6
+MACHINE_NS = 7
 
 monotonic_ns = time.perf_counter_ns if IS_WINDOWS else time.monotonic_ns
 """A monotonic clock shared by all processes. On Windows, ``time.monotonic`` is too coarse (16 ms)."""
 
-LOG_BYTES_MAX = 256 << 20
-READ_BYTES = 16 << 20
+MEGABYTE = 1024 * 1024
+LOG_BYTES_MAX = 256 * MEGABYTE
+READ_BYTES = 16 * MEGABYTE
 SURROGATES = "surrogatepass"
 """The error handler that lets strings with lone surrogates through."""
 
@@ -63,10 +69,12 @@ class Clock:
     Kulkarni et al., "Logical Physical Clocks" (2014); here the physical and logical parts share one integer.
     """
 
-    __slots__ = ("_last", "epoch_us", "read_us")
+    __slots__ = ("_last_us", "epoch_us", "read_us")
 
     def __init__(self, epoch_us: int) -> None:
-        self.epoch_us, self.read_us, self._last = epoch_us, 0, -1
+        self.epoch_us = epoch_us
+        self.read_us = 0  # the physical time at the last tick
+        self._last_us = -1  # the timestamp of the last tick
 
     def now_us(self) -> int:
         """Return the physical time since the epoch."""
@@ -74,10 +82,12 @@ class Clock:
 
     def tick(self, seen: int = 0) -> int:
         """Return a timestamp that is later than both the previous event and the received time `seen`."""
-        now_us = self.read_us = monotonic_ns() // 1000 - self.epoch_us
-        last_us = self._last if self._last > seen else seen
-        self._last = now_us if now_us > last_us else last_us + 1
-        return self._last
+        # This runs for every row, so it avoids calling ``now_us`` and ``max``.
+        now_us = monotonic_ns() // 1000 - self.epoch_us
+        self.read_us = now_us
+        last_us = self._last_us if self._last_us > seen else seen
+        self._last_us = now_us if now_us > last_us else last_us + 1
+        return self._last_us
 
 
 def log_name(id: str) -> str:
@@ -93,14 +103,18 @@ def log_name(id: str) -> str:
 
 
 class IncarnationLog:
-    """One incarnation's handle on the node's log. Rows are buffered in memory until ``write``."""
+    """The node's log, opened by one *incarnation*: the node's process from a start to the next crash.
+
+    ``add(row)`` buffers a row in memory until ``write``.
+    """
 
     def __init__(self, path: Path) -> None:
         import msgpack
 
-        self.path, self._bytes = path, 0
-        self._rows = msgpack.Packer(autoreset=False)
-        self.add = self._rows.pack
+        self.path = path
+        self._file_size = 0
+        self._buffer = msgpack.Packer(autoreset=False)
+        self.add = self._buffer.pack
         binary = getattr(os, "O_BINARY", 0)  # otherwise Windows translates newlines
         self._file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_APPEND | binary, 0o600)
 
@@ -108,7 +122,7 @@ class IncarnationLog:
         """Return the storage saved by earlier incarnations, and truncate any partly written last row."""
         rows, end = parse(self.path.read_bytes())
         os.ftruncate(self._file, end)
-        self._bytes = end
+        self._file_size = end
         saved: dict[str, Any] = {}
         for row in rows:
             if row[KIND] == "save":
@@ -117,16 +131,17 @@ class IncarnationLog:
 
     def write(self) -> None:
         """Write the buffered rows to the OS, where they survive a crash of this process."""
-        block = memoryview(self._rows.bytes())
-        self._rows.reset()
-        self._bytes += len(block)
-        while block:
-            block = block[os.write(self._file, block) :]
+        remaining = memoryview(self._buffer.bytes())
+        self._buffer.reset()
+        self._file_size += len(remaining)
+        while remaining:
+            written = os.write(self._file, remaining)
+            remaining = remaining[written:]
 
     @property
     def full(self) -> bool:
         """Whether the log exceeds its size limit, which indicates a message storm."""
-        return self._bytes > LOG_BYTES_MAX
+        return self._file_size > LOG_BYTES_MAX
 
 
 def parse(data: bytes, latest: int = 0) -> tuple[list[Row], int]:
@@ -137,7 +152,9 @@ def parse(data: bytes, latest: int = 0) -> tuple[list[Row], int]:
     """
     import msgpack
 
-    unpacker, rows, end = msgpack.Unpacker(max_buffer_size=0, use_list=False), [], 0
+    unpacker = msgpack.Unpacker(max_buffer_size=0, use_list=False)
+    rows = []
+    end = 0
     unpacker.feed(data)
     for row in unpacker:
         end = unpacker.tell()
@@ -159,8 +176,9 @@ def read(path: str, offset: int) -> bytes:
 
 def pack(value: Any) -> bytes:
     """Serialize a message or other immutable data. A top-level dict becomes sorted (key, value) pairs."""
-    if isinstance(value, dict):  # a key may be an instance of a subclass of str
-        value = tuple(sorted(zip(map(str.__str__, value), value.values(), strict=True)))
+    if isinstance(value, dict):
+        plain_keys = map(str.__str__, value)  # a key may be an instance of a subclass of str
+        value = tuple(sorted(zip(plain_keys, value.values(), strict=True)))
     packed: bytes = _packer(get_ident())(value)
     return packed
 
@@ -170,7 +188,7 @@ def unpack(data: bytes, classes: Mapping[str, type]) -> Any:
     import msgpack
 
     try:
-        hook = partial(_built, classes)
+        hook = partial(_from_msgpack, classes)
         return msgpack.unpackb(
             data, use_list=False, object_hook=hook, max_ext_len=0, unicode_errors=SURROGATES
         )
@@ -185,44 +203,49 @@ def saved_names(data: bytes) -> Iterator[str]:
     unpacker = msgpack.Unpacker(max_buffer_size=0)
     unpacker.feed(data)
     for _ in range(unpacker.read_array_header()):
-        unpacker.read_array_header()
+        unpacker.read_array_header()  # a (name, value) pair
         yield unpacker.unpack()
         unpacker.skip()
 
 
 @cache
-def _packer(_thread: int) -> Any:
-    """Return this thread's packer. Sharing a packer is unsafe, as threads can switch during ``_tagged``."""
+def _packer(_thread_id: int) -> Any:
+    """Return this thread's pack function. Sharing one is unsafe: threads can switch in ``_to_msgpack``."""
     import msgpack
 
-    return msgpack.Packer(strict_types=True, default=_tagged, unicode_errors=SURROGATES).pack
+    return msgpack.Packer(strict_types=True, default=_to_msgpack, unicode_errors=SURROGATES).pack
 
 
-def _tagged(value: Any) -> Any:
+def _to_msgpack(value: Any) -> Any:
     """Convert the outermost level of an unsupported value to types that msgpack can serialize."""
     if value.__class__ is tuple:
         return [*value]
-    return _reader(value.__class__)(value) if is_message(value) else encode(value)
+    if is_message(value):
+        encode_message = _message_encoder(value.__class__)
+        return encode_message(value)
+    return encode(value)
 
 
 @cache
-def _reader(cls: Any) -> Callable[[Any], Any]:
-    """Compile a function that reads a message's fields, which is faster than looping over their names."""
+def _message_encoder(cls: Any) -> Callable[[Any], Any]:
+    """Compile a function that encodes a message, which is faster than looping over its field names.
+
+    For a class ``Vote`` with a field ``term``, it is ``lambda message: {'message': ['Vote', message.term]}``.
+    """
     values = "".join(f", message.{name}" for name in cls.__message_fields__)
-    reader: Callable[[Any], Any] = eval(f"lambda message: {{'message': [{name_of(cls)!r}{values}]}}")
-    return reader
+    encoder: Callable[[Any], Any] = eval(f"lambda message: {{'message': [{name_of(cls)!r}{values}]}}")
+    return encoder
 
 
-def _built(classes: Mapping[str, type], tagged: dict[str, Any]) -> Any:
-    """Rebuild a value from the dict that ``_tagged`` produced. Nested values are already decoded."""
+def _from_msgpack(classes: Mapping[str, type], tagged: dict[str, Any]) -> Any:
+    """Rebuild a value from the ``{tag: body}`` of ``_to_msgpack``. Nested values are already decoded."""
     ((tag, body),) = tagged.items()
     if tag != "message":
         return frozenset(body) if tag == "set" else decode(tagged, classes)
-    cls: Any = classes[body[0]]
+
+    class_name = body[0]
+    cls: Any = classes[class_name]
     if not hasattr(cls, "__message_checks__"):
-        raise ValueError(f"{body[0]} is not a message class")
-    return cls.__message_restore__(*body[1:])
-
-
-# Released names.
-LifeLog = IncarnationLog
+        raise ValueError(f"{class_name} is not a message class")
+    field_values = body[1:]
+    return cls.__message_restore__(*field_values)

@@ -19,12 +19,12 @@ from typing import IO, Any
 IS_WINDOWS = sys.platform == "win32"
 ACTIONS = {"SIGKILL": "kill", "SIGSTOP": "suspend", "SIGCONT": "resume"}
 """The method of ``psutil.Process`` that replaces each signal."""
-EXIT_S = 1
-PIPE_BYTES = 1 << 16
+EXIT_TIMEOUT_S = 1
+PIPE_BYTES = 64 * 1024
 """The pipe buffer size, as on Linux. A paused node would soon fill the default 4 KB and block the writer."""
 
 
-def started(pid: int) -> str:
+def start_time(pid: int) -> str:
     """Return the start time of process `pid` in milliseconds, or "" if it is gone or not accessible."""
     import psutil
 
@@ -34,7 +34,7 @@ def started(pid: int) -> str:
         return ""
 
 
-def strike(pid: int, signal_name: str) -> None:
+def send_signal(pid: int, signal_name: str) -> None:
     """Kill, pause or resume a process, as the named signal would. Do nothing if the process has exited."""
     import psutil
 
@@ -43,7 +43,7 @@ def strike(pid: int, signal_name: str) -> None:
         try:
             getattr(process, ACTIONS[signal_name])()
         except psutil.AccessDenied:  # also raised for a process that is exiting
-            _, alive = psutil.wait_procs([process], EXIT_S)
+            _, alive = psutil.wait_procs([process], EXIT_TIMEOUT_S)
             if alive:
                 raise PermissionError(f"Windows refused to {ACTIONS[signal_name]} process {pid}.") from None
 
@@ -77,20 +77,21 @@ def _pipe() -> tuple[IO[bytes], IO[bytes]]:
     return open(reader, "rb"), open(writer, "wb")
 
 
-def forward_input(received: Callable[[bytes], None]) -> None:
-    """Pass standard input to `received` in the running event loop, and exit the process at end of input.
+def forward_input(on_data: Callable[[bytes], None]) -> None:
+    """Pass standard input to `on_data` in the running event loop, and exit the process at end of input.
 
     A thread reads from a duplicate of the pipe, and standard input is redirected to the null device.
     Otherwise the pending read would block any other use of standard input, such as while loading a DLL.
     """
-    loop, pipe = asyncio.get_running_loop(), os.dup(0)
-    with open(os.devnull, "rb") as nothing:
-        os.dup2(nothing.fileno(), 0)
+    loop = asyncio.get_running_loop()
+    pipe = os.dup(0)
+    with open(os.devnull, "rb") as null_device:
+        os.dup2(null_device.fileno(), 0)
 
     def forward() -> None:
         with suppress(OSError):
             while data := os.read(pipe, PIPE_BYTES):
-                loop.call_soon_threadsafe(received, data)
+                loop.call_soon_threadsafe(on_data, data)
         os._exit(0)
 
     threading.Thread(target=forward, name="labkit commands", daemon=True).start()
@@ -109,3 +110,8 @@ class EventLoop(asyncio.SelectorEventLoop):
 
     def time(self) -> float:
         return time.perf_counter()
+
+
+# Aliases, for compatibility.
+started = start_time
+strike = send_signal

@@ -6,6 +6,12 @@ secret. Each direction uses its own label, to prevent reflection attacks. A fram
 message]``. The message has a size limit, and decodes only to plain data and the program's own message
 classes.
 
+The handshake has three steps:
+
+1. The listening end (``Incoming``) sends its nonce.
+2. The connecting end (``Outgoing``) sends a *greeting*: its node id, its nonce and its proof.
+3. The listening end sends its proof.
+
 There is no encryption, retransmission or acknowledgment: messages in flight are lost if a connection breaks.
 """
 
@@ -19,12 +25,17 @@ from typing import Any, Protocol
 
 from labkit.nodes.message import NodeId
 
-FRAME_BYTES_MAX = 8 << 20
-BUFFER_BYTES_MAX = 64 << 20
+FRAME_BYTES_MAX = 8 * 1024 * 1024
+BUFFER_BYTES_MAX = 64 * 1024 * 1024
 GREETING_BYTES_MAX = 1024
-HANDSHAKE_S = 5
-RETRY_S = 0.1
+STRING_BYTES_MAX = 1024
+SOCKET_READ_BYTES = 256 * 1024
+"""The most data that asyncio passes to ``data_received`` at once."""
+
+HANDSHAKE_TIMEOUT_S = 5
+RETRY_DELAY_S = 0.1
 NONCE_BYTES = 32
+PROOF_BYTES = 32
 
 Frame = tuple[int, int, bytes]
 """A message in transit, as (send time in microseconds, message number, packed message)."""
@@ -52,61 +63,74 @@ class Incoming(asyncio.Protocol):
     """A connection that a peer opened to us."""
 
     def __init__(self, receiver: Receiver) -> None:
-        self._receiver, self._source, self._nonce = receiver, "", secrets.token_bytes(NONCE_BYTES)
-        self._unpacker = _unpacker(GREETING_BYTES_MAX)
+        self._receiver = receiver
+        self._source = ""  # the peer's id, once it is authenticated
+        self._nonce = secrets.token_bytes(NONCE_BYTES)
+        self._unpacker = _new_unpacker(GREETING_BYTES_MAX)
 
     def connection_made(self, transport: Any) -> None:
         self._transport = transport
-        self._deadline = asyncio.get_running_loop().call_later(HANDSHAKE_S, transport.abort)
+        self._handshake_timer = asyncio.get_running_loop().call_later(HANDSHAKE_TIMEOUT_S, transport.abort)
         transport.write(self._nonce)
 
     def connection_lost(self, error: Exception | None) -> None:
-        self._deadline.cancel()
+        self._handshake_timer.cancel()
 
     def data_received(self, data: bytes) -> None:
         try:
-            frames = _unpacked(self._unpacker, data)
+            frames = _feed(self._unpacker, data)
             if frames and not self._source:
-                self._greet(frames.pop(0))
+                self._accept_greeting(frames.pop(0))
             if frames:
-                _check(*zip(*frames, strict=True))
+                _validate_frames(frames)
         except (ValueError, TypeError):
             self._transport.abort()
             return
         if frames:
             self._receiver.arrived(self._source, frames)
 
-    def _greet(self, greeting: Any) -> None:
+    def _accept_greeting(self, greeting: Any) -> None:
         """Authenticate the peer and send our own proof. Raises ValueError if authentication fails."""
-        source, nonce, proven = greeting
-        expected = proof(self._receiver.secret, b"to " + self._receiver.id.encode(), self._nonce, nonce)
-        if not hmac.compare_digest(proven, expected) or not self._receiver.knows(source):
+        source, peer_nonce, peer_proof = greeting
+        expected = proof(self._receiver.secret, b"to " + self._receiver.id.encode(), self._nonce, peer_nonce)
+        if not hmac.compare_digest(peer_proof, expected) or not self._receiver.knows(source):
             raise ValueError("the peer failed authentication")
-        self._source, self._unpacker = source, _unpacker(FRAME_BYTES_MAX)
-        self._deadline.cancel()
-        self._transport.write(proof(self._receiver.secret, b"back", nonce, self._nonce))
+
+        self._source = source
+        self._unpacker = _new_unpacker(FRAME_BYTES_MAX)
+        self._handshake_timer.cancel()
+        self._transport.write(proof(self._receiver.secret, b"back", peer_nonce, self._nonce))
 
 
 class Outgoing(asyncio.Protocol):
-    """A connection to one peer. Frames are queued while connecting, and dropped if connecting fails."""
+    """A connection to one peer. ``send(frame)`` queues a frame, and ``push`` writes the queue to the socket.
+
+    Frames stay queued while connecting, and are dropped if connecting fails. Dropped frames are reported by
+    calling ``lost(peer, frames)``.
+    """
 
     def __init__(self, sender: Receiver, peer: NodeId, lost: Callable[[NodeId, list[Frame]], None]) -> None:
         import msgpack
 
-        self._sender, self._peer, self._lost = sender, peer, lost
+        self._sender = sender
+        self._peer = peer
+        self._on_lost = lost
         self._pack = msgpack.Packer().pack
         self._address: tuple[str, int] | None = None
-        self._waiting: list[Frame] = []
-        self.send = self._waiting.append
+        self._queue: list[Frame] = []
+        self.send = self._queue.append
+
         self._transport: Any = None
         self._connecting: asyncio.Task[None] | None = None
-        self._ready, self._retry_at = False, 0.0
+        self._ready = False
+        self._retry_at = 0.0
 
     def locate(self, address: tuple[str, int]) -> None:
         """Reconnect if the peer's address has changed. Messages in flight to the old address are lost."""
         if address != self._address:
             self.close()
-            self._address, self._retry_at = address, 0.0
+            self._address = address
+            self._retry_at = 0.0
             self._connect()
 
     def close(self) -> None:
@@ -115,54 +139,61 @@ class Outgoing(asyncio.Protocol):
             self._connecting.cancel()
         if self._transport:
             self._transport.abort()
-        self._transport, self._connecting, self._ready = None, None, False
+        self._transport = None
+        self._connecting = None
+        self._ready = False
 
     def push(self) -> None:
         """Write the queued frames, or start connecting. Drop the frames if the send buffer is full."""
         if not self._ready:
             self._connect()
         elif self._transport.get_write_buffer_size() > BUFFER_BYTES_MAX:
-            self._drop()
+            self._drop_queue()
         else:
-            self._transport.write(b"".join(map(self._pack, self._waiting)))
-            self._waiting.clear()
+            self._transport.write(b"".join(map(self._pack, self._queue)))
+            self._queue.clear()
 
-    def _drop(self) -> None:
-        frames = self._waiting[:]
-        self._waiting.clear()
+    def _drop_queue(self) -> None:
+        frames = self._queue[:]
+        self._queue.clear()
         if frames:
-            self._lost(self._peer, frames)
+            self._on_lost(self._peer, frames)
 
     def _connect(self) -> None:
+        """Start connecting. Drop the queue instead if the address is unknown, or it is too soon to retry."""
         if self._connecting:
             return
         loop = asyncio.get_running_loop()
         if self._address is None or loop.time() < self._retry_at:
-            self._drop()
+            self._drop_queue()
         else:
-            self._connecting = loop.create_task(self._make(self._address))
+            self._connecting = loop.create_task(self._establish(self._address))
 
-    async def _make(self, address: tuple[str, int]) -> None:
-        self._greeted: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
-        self._received, self._nonce = b"", secrets.token_bytes(NONCE_BYTES)
+    async def _establish(self, address: tuple[str, int]) -> None:
+        """Connect and complete the handshake, then write the queued frames."""
+        self._authenticated: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
+        self._received = b""
+        self._nonce = secrets.token_bytes(NONCE_BYTES)
         try:
-            async with asyncio.timeout(HANDSHAKE_S):
+            async with asyncio.timeout(HANDSHAKE_TIMEOUT_S):
                 await asyncio.get_running_loop().create_connection(lambda: self, *address)
-                self._ready = await self._greeted
+                self._ready = await self._authenticated
         except OSError:  # includes TimeoutError
             self._ready = False
+
         self._connecting = None
         if self._ready:
             self.push()
         else:
-            self._fail()
+            self._back_off()
 
-    def _fail(self) -> None:
+    def _back_off(self) -> None:
         if self._transport:
             self._transport.abort()
-        self._transport, self._ready = None, False
-        self._retry_at = asyncio.get_running_loop().time() + RETRY_S
-        self._drop()
+        self._transport = None
+        self._ready = False
+        self._retry_at = asyncio.get_running_loop().time() + RETRY_DELAY_S
+        self._drop_queue()
 
     def connection_made(self, transport: Any) -> None:
         self._transport = transport
@@ -172,30 +203,39 @@ class Outgoing(asyncio.Protocol):
         import msgpack
 
         self._received += data
-        theirs, proven = self._received[:NONCE_BYTES], self._received[NONCE_BYTES:]
+        peer_nonce = self._received[:NONCE_BYTES]
+        peer_proof = self._received[NONCE_BYTES:]
+
         if len(self._received) == NONCE_BYTES:
-            mine = proof(self._sender.secret, b"to " + self._peer.encode(), theirs, self._nonce)
-            self._transport.write(msgpack.packb([self._sender.id, self._nonce, mine]))
-        elif len(self._received) >= 2 * NONCE_BYTES and not self._greeted.done():
-            expected = proof(self._sender.secret, b"back", self._nonce, theirs)
-            self._greeted.set_result(hmac.compare_digest(proven, expected))
+            our_proof = proof(self._sender.secret, b"to " + self._peer.encode(), peer_nonce, self._nonce)
+            self._transport.write(msgpack.packb([self._sender.id, self._nonce, our_proof]))
+        elif len(self._received) >= NONCE_BYTES + PROOF_BYTES and not self._authenticated.done():
+            expected = proof(self._sender.secret, b"back", self._nonce, peer_nonce)
+            self._authenticated.set_result(hmac.compare_digest(peer_proof, expected))
 
     def connection_lost(self, error: Exception | None) -> None:
-        if not self._greeted.done():
-            self._greeted.set_result(False)
+        if not self._authenticated.done():
+            self._authenticated.set_result(False)
         elif self._ready:
-            self._transport, self._ready = None, False
-            self._drop()
+            self._transport = None
+            self._ready = False
+            self._drop_queue()
 
 
-def _unpacker(bytes_max: int) -> Any:
+def _new_unpacker(bytes_max: int) -> Any:
+    """Return a streaming msgpack decoder that rejects payloads of more than `bytes_max` bytes."""
     import msgpack
 
-    limits = {"max_buffer_size": bytes_max + (256 << 10), "max_bin_len": bytes_max, "max_str_len": 1024}
-    return msgpack.Unpacker(use_list=False, **limits)
+    return msgpack.Unpacker(
+        use_list=False,
+        max_buffer_size=bytes_max + SOCKET_READ_BYTES,
+        max_bin_len=bytes_max,
+        max_str_len=STRING_BYTES_MAX,
+    )
 
 
-def _unpacked(unpacker: Any, data: bytes) -> list[Any]:
+def _feed(unpacker: Any, data: bytes) -> list[Any]:
+    """Feed `data` to a streaming decoder, and return the values that are now complete."""
     import msgpack
 
     try:
@@ -205,6 +245,10 @@ def _unpacked(unpacker: Any, data: bytes) -> list[Any]:
         raise ValueError(f"not msgpack, or too much of it: {error}") from error
 
 
-def _check(times: tuple[Any, ...], numbers: tuple[Any, ...], messages: tuple[Any, ...]) -> None:
-    if {*map(type, times), *map(type, numbers)} != {int} or {*map(type, messages)} != {bytes}:
+def _validate_frames(frames: list[Any]) -> None:
+    """Raise ValueError or TypeError unless each item is a ``Frame``. For speed, this checks whole columns."""
+    times, numbers, messages = zip(*frames, strict=True)
+    header_types = {*map(type, times), *map(type, numbers)}
+    message_types = {*map(type, messages)}
+    if header_types != {int} or message_types != {bytes}:
         raise ValueError("not frames")
