@@ -107,7 +107,7 @@ class Contradiction:
             lines.append(f"longest valid order: {before}")
             lines.append(f"cannot come next: {_with_process(self.stuck)}")
         if self.others:
-            lines.append(f"Not shown: {counted(self.others, 'operation')} with no effect on the violation.")
+            lines.append(f"Not shown: {counted(self.others, 'operation')} outside the counterexample.")
         return "\n".join(lines)
 
 

@@ -172,7 +172,7 @@ def test_a_violation_shows_the_blamed_operation_and_the_longest_valid_order() ->
         "\n"
         "longest valid order: write(1) by c1, then write(2) by c1\n"
         "cannot come next: read() = 1 by c2\n"
-        "Not shown: 11 operations with no effect on the violation."
+        "Not shown: 11 operations outside the counterexample."
     )
 
 
