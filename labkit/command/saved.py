@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from importlib import import_module
-from pathlib import Path
 
 from labkit.loading.bundle import Bundle
 from labkit.notebook.checking.runner import Executor, in_process, run_job
@@ -104,8 +102,3 @@ def asked_in(cells: Iterable[Cell]) -> dict[str, bool]:
 
 def _points(report: Report) -> float:
     return sum(verdict.check.points for verdict in report.verdicts if verdict.passed)
-
-
-def check_notebook(path: Path, budget: str) -> int:
-    """Run ``labkit check`` on a saved notebook, and return its exit status. This is a released name."""
-    return int(import_module("labkit.command.check").main([str(path), "--budget", budget]))
