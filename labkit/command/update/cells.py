@@ -58,9 +58,9 @@ def cell_digest(source: str) -> str:
 
 def cells_of(path: Path) -> list[Known]:
     """The cells of a notebook. Raises ValueError if the file is not a notebook."""
-    named = read_notebook(path)
-    raw = json.loads(path.read_bytes())["cells"]
-    return [Known(cell.id, cell_digest(cell.source), whole) for cell, whole in zip(named, raw, strict=True)]
+    cells = read_notebook(path)
+    raw_cells = json.loads(path.read_bytes())["cells"]
+    return [Known(cell.id, cell_digest(cell.source), raw) for cell, raw in zip(cells, raw_cells, strict=True)]
 
 
 def checksum(source: str, cell_type: str, about: Mapping[str, Any]) -> str:

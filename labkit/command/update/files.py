@@ -41,14 +41,20 @@ def copy_aside(path: Path) -> Path:
     """
     content = path.read_bytes()
     for number in count(1):
-        end = f"old{number if number > 1 else ''}"
-        copy = path.with_name(f"{path.stem}-{end}.ipynb" if path.suffix == ".ipynb" else f"{path.name}.{end}")
+        copy = _backup_path(path, number)
         if not os.path.lexists(copy):
             write(copy, content, like=path)
             break
         if not copy.is_symlink() and copy.is_file() and copy.read_bytes() == content:
             break  # an identical backup exists, for example from an interrupted update
     return copy
+
+
+def _backup_path(path: Path, number: int) -> Path:
+    label = "old" if number == 1 else f"old{number}"
+    if path.suffix == ".ipynb":
+        return path.with_name(f"{path.stem}-{label}.ipynb")
+    return path.with_name(f"{path.name}.{label}")
 
 
 def _copy_properties(source: Path, target: Path) -> None:

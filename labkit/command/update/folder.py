@@ -3,6 +3,9 @@
 The source is the installed course or a *handout*, a copy that an instructor has prepared for a class. A
 handout may omit some labs. Every step is atomic and idempotent, so running an interrupted update again
 completes it.
+
+The folder's *record* has the digest (``mark``) of every version of a file that an update may have written.
+A file that matches none of them was edited by the learner. A file's `name` is its path within the course.
 """
 
 from __future__ import annotations
@@ -45,17 +48,32 @@ def learners_files(course: Path) -> dict[str, Path]:
 
     Released solutions (``answers.json``) are included only if the course is an instructor's handout.
     """
-    unwanted = UNWANTED - {"answers.json"} if (course / HANDOUT).exists() else UNWANTED
-    found = [path for tree in TREES for path in sorted((course / tree).rglob("*"))]
-    # Never distribute someone's answers: skip submission archives and solutions to project labs.
-    found = [path for path in found if not path.match("lab??-hand-in.zip")]
-    labs = (Lab(folder.name[:2], folder) for folder in lab_folders(course))
-    programs = {path for lab in labs if (one := project_of(lab)) for path in saved_files(one, lab.folder)}
-    personal = {*programs, course / HOME_PAGE, course / HOME_IGNORE}
-    found = [path for path in found if path not in personal]
-    inside = {path.relative_to(course): path for path in found if path.is_file()}
-    wanted = {name.as_posix(): path for name, path in inside.items() if not unwanted.intersection(name.parts)}
-    return {name: path for name, path in wanted.items() if not SYSTEM_FILES.search(name)}
+    unwanted = UNWANTED - {"answers.json"} if _is_handout(course) else UNWANTED
+    paths = []
+    for tree in TREES:
+        paths += sorted((course / tree).rglob("*"))
+    personal = _personal_files(course)
+
+    distributed = {}
+    for path in paths:
+        is_someones_work = path.match("lab??-hand-in.zip") or path in personal
+        if is_someones_work or not path.is_file():
+            continue
+        relative = path.relative_to(course)
+        name = relative.as_posix()
+        if unwanted.isdisjoint(relative.parts) and not SYSTEM_FILES.search(name):
+            distributed[name] = path
+    return distributed
+
+
+def _personal_files(course: Path) -> set[Path]:
+    """Return the home page and the project solutions of anyone who has worked in `course`."""
+    personal = {course / HOME_PAGE, course / HOME_IGNORE}
+    for lab_folder in lab_folders(course):
+        lab = Lab(lab_folder.name[:2], lab_folder)
+        if project := project_of(lab):
+            personal.update(saved_files(project, lab.folder))
+    return personal
 
 
 def installed_version() -> str:
@@ -119,19 +137,35 @@ def renew(course: Path, folder: Path, notebook: Path) -> str:
     names = {Path(name).name: name for name in learners_files(course) if name.endswith(".ipynb")}
     if notebook.name not in names:
         raise CourseError(f"The course has no notebook {notebook.name!r}. Use a name such as {max(names)}.")
-    source, target = course / names[notebook.name], folder / names[notebook.name]
+
+    name = names[notebook.name]
+    source = course / name
+    target = folder / name
     content = ReleasedNotebook(source, installed_version(), cells_of(source)).fresh_copy()
     if target.exists() and target.read_bytes() in (content, source.read_bytes()):
         return f"{target} is already a fresh copy."
-    kept = f"; your version is saved as {files.copy_aside(target).name}" if target.exists() else ""
+
+    backup_note = ""
+    if target.exists():
+        backup = files.copy_aside(target)
+        backup_note = f"; your version is saved as {backup.name}"
     files.write(target, content)
-    write_changes(target, (folder / BACKUPS / names[notebook.name]).parent, outdated=())
-    return f"{target} is now a fresh copy{kept}."
+    write_changes(target, (folder / BACKUPS / name).parent, outdated=())
+    return f"{target} is now a fresh copy{backup_note}."
+
+
+def _is_handout(course: Path) -> bool:
+    """Whether `course` is an instructor's handout, or a copy of one."""
+    return (course / HANDOUT).exists()
+
+
+def _lab_ids(course: Path) -> set[str]:
+    return {lab_folder.name[:2] for lab_folder in lab_folders(course)}
 
 
 def _follows_handout(course: Path, folder: Path) -> bool:
     """Whether `folder` was copied from an instructor's handout, but the source `course` is not a handout."""
-    return (folder / HANDOUT).exists() and not (course / HANDOUT).exists()
+    return _is_handout(folder) and not _is_handout(course)
 
 
 def _sources(course: Path, folder: Path) -> dict[str, Path]:
@@ -144,7 +178,7 @@ def _sources(course: Path, folder: Path) -> dict[str, Path]:
         delivered = {lab_of(name) for name in read_record(folder).delivered}
         return repairs(learners_files(course), folder, apart_from=delivered)
     sources = learners_files(course)
-    if (course / HANDOUT).exists():
+    if _is_handout(course):
         repaired = repairs(learners_files(installed_course()), folder, apart_from=set(map(lab_of, sources)))
         sources |= {name: path for name, path in repaired.items() if name not in sources}
     return sources
@@ -156,52 +190,65 @@ class _Update:
     def __init__(
         self, course: Path, sources: Mapping[str, Path], folder: Path, version: str, downgrade: bool
     ) -> None:
-        self.course, self.sources, self.folder = course, sources, folder
-        self.version, self.downgrade, self.is_new = version, downgrade, not (folder / "labs").exists()
+        self.course = course
+        self.sources = sources
+        self.folder = folder
+        self.version = version
+        self.downgrade = downgrade
+        self.is_new = not (folder / "labs").exists()
         self.notebooks = {
             name: ReleasedNotebook(path, version, cells_of(path))
             for name, path in self.sources.items()
             if path.suffix == ".ipynb"
         }
         self.record: Record = read_record(folder)
-        self.early = early_digests()
+        self.early_digests = early_digests()
+        """The file digests of early releases, for folders without a record."""
         self.moves = moved_files(sources)
+        """The new name of each file that the course has moved, by its old name."""
 
     def run(self) -> Iterator[Notice]:
-        record = self.record
-        if is_newer(record.version, self.version) and not self.downgrade:
+        if is_newer(self.record.version, self.version) and not self.downgrade:
             yield Notice(
-                f"This folder was updated by labkit {record.version}, but the older {self.version} is "
+                f"This folder was updated by labkit {self.record.version}, but the older {self.version} is "
                 "installed. Nothing was changed, and some labs may not run. Upgrade labkit, or run "
                 "labkit lab --downgrade to return to the older course."
             )
             return
         # Save the new digests first, so that after a crash, updated files are not mistaken for edited ones.
-        record.version = self.version
-        self._adopt_unrecorded()
-        for name, source in self.sources.items():
-            release = self.notebooks.get(name)
-            record.add_known(name, release.digests if release else {WHOLE_FILE: mark(source.read_bytes())})
-        files.remove_leftovers(self.folder / RECORD)
-        record.save(self.folder)
-        failed: dict[str, list[str]] = {}
+        self._record_release()
+
+        failed_by_cause: dict[str, list[str]] = {}
         obsolete = self._obsolete()
         for name in [*self.sources, *obsolete]:
             try:
-                yield from self._deliver(name) if name in self.sources else self._retire(name)
+                if name in self.sources:
+                    yield from self._deliver(name)
+                else:
+                    yield from self._retire(name)
             except OSError as error:
                 if error.errno in DISK_FULL or self.is_new:
                     raise
-                failed.setdefault(error.strerror or str(error), []).append(name)
-        for cause, names in failed.items():
-            more = f" and {counted(len(names) - NAMES_MAX, 'other file')}" if len(names) > NAMES_MAX else ""
-            yield Notice(
-                f"Could not update {', '.join(names[:NAMES_MAX])}{more}: {cause}. Make sure that you can "
-                f"write to these files, their folders and {BACKUPS.parent}, then run labkit lab again."
-            )
-        if not failed:
+                cause = error.strerror or str(error)
+                failed_by_cause.setdefault(cause, []).append(name)
+
+        for cause, names in failed_by_cause.items():
+            yield _failure_notice(names, cause)
+        if not failed_by_cause:
             yield from hidden_files(self.folder, self.moves.keys() & obsolete)
-        record.save(self.folder)
+        self.record.save(self.folder)
+
+    def _record_release(self) -> None:
+        """Add the version and the digests of the new release to the record, and save it."""
+        self.record.version = self.version
+        self._adopt_unrecorded()
+        for name, source in self.sources.items():
+            if name in self.notebooks:
+                self.record.add_known(name, self.notebooks[name].digests)
+            else:
+                self.record.add_known(name, {WHOLE_FILE: mark(source.read_bytes())})
+        files.remove_leftovers(self.folder / RECORD)
+        self.record.save(self.folder)
 
     def _adopt_unrecorded(self) -> None:
         """Add moved files to the record of a folder that has lost it, so that they are retired too.
@@ -218,14 +265,18 @@ class _Update:
             return []
         absent = sorted(self.record.known.keys() - self.sources.keys())
         absent = [name for name in absent if not SYSTEM_FILES.search(name)]
-        if not (self.course / HANDOUT).exists():
+        if not _is_handout(self.course):
             return absent
-        released = {"", *(lab.name[:2] for lab in lab_folders(self.course))}
-        unreleased = {lab.name[:2] for lab in lab_folders(self.folder)} - released
+
+        # The learner keeps the files and notes of labs that the handout omits.
+        released = _lab_ids(self.course) | {""}  # "" stands for the files that belong to no lab
+        unreleased = _lab_ids(self.folder) - released
         return [name for name in absent if lab_of(name) in released and lab_of_notes(name) not in unreleased]
 
     def _deliver(self, name: str) -> Iterator[Notice]:
-        target, release = self.folder / name, self.notebooks.get(name)
+        """Create or update one file in the learner's folder."""
+        target = self.folder / name
+        notebook = self.notebooks.get(name)
         content = self.sources[name].read_bytes()
         files.remove_leftovers(target)
         if target.is_symlink() and not target.exists():
@@ -233,54 +284,79 @@ class _Update:
                 f"{name} is a link to a missing file. Repair or delete it, then run labkit lab again."
             )
             return
+
         if not target.exists():
-            files.write(target, release.fresh_copy() if release else content)
-            if release and not self.is_new:
-                yield Notice(
-                    f"{'Restored' if name in self.record.delivered else 'New'}: {name}", routine=True
-                )
-        elif release:
+            files.write(target, notebook.fresh_copy() if notebook else content)
+            if notebook and not self.is_new:
+                label = "Restored" if name in self.record.delivered else "New"
+                yield Notice(f"{label}: {name}", routine=True)
+        elif notebook:
             backup = self.folder / BACKUPS / name
             files.remove_leftovers(backup)
             known = self.record.known[name]
-            yield from update_notebook(release, target, backup.parent, known, downgrade=self.downgrade)
+            yield from update_notebook(notebook, target, backup.parent, known, downgrade=self.downgrade)
         elif target.read_bytes() != content:
-            if not self._is_edited(name):
-                files.write(target, content)
-            elif self.record.delivered.get(name) != mark(content):
-                copy = files.copy_aside(target)
-                yield Notice(
-                    f"{name} has a new version. Yours is saved as {copy.name}; "
-                    "copy over any changes that you still need."
-                )
-                files.write(target, content)
+            yield from self._replace_file(name, content)
         self.record.delivered[name] = mark(content)
 
-    def _retire(self, name: str) -> Iterator[Notice]:
-        """Delete a file that is no longer part of the course, unless it is a notebook or was edited.
-
-        An edited file is renamed if it would otherwise shadow or duplicate the code that replaces it.
-        """
-        target, new = self.folder / name, self.moves.get(name)
-        if new and not (self.folder / new).is_file():
-            return  # the new file could not be written, so the next update tries again
-        if target.is_file() and (new or is_loaded_as_checks(name)) and self._is_edited(name):
+    def _replace_file(self, name: str, content: bytes) -> Iterator[Notice]:
+        """Replace a file that is not a notebook. An edited one stays until the course has a new version."""
+        target = self.folder / name
+        if self._is_edited(name):
+            if self.record.delivered.get(name) == mark(content):
+                return
             copy = files.copy_aside(target)
             yield Notice(
-                f"{name} {f'has moved to {new}' if new else 'is no longer part of the course'}. "
-                f"Yours is saved as {copy.name}; copy over any changes that you still need."
+                f"{name} has a new version. Yours is saved as {copy.name}; "
+                "copy over any changes that you still need."
             )
-            target.unlink()
-        elif target.is_file() and (name.endswith(".ipynb") or self._is_edited(name)):
-            yield Notice(f"{name} is no longer part of the course. It was kept; delete it when you like.")
-        elif target.is_file():
-            target.unlink()
-            with suppress(OSError):  # rmdir fails unless the folder is now empty
-                target.parent.rmdir()
+        files.write(target, content)
+
+    def _retire(self, name: str) -> Iterator[Notice]:
+        """Deal with a file that is no longer part of the course, and take it out of the record."""
+        new_name = self.moves.get(name)
+        if new_name and not (self.folder / new_name).is_file():
+            return  # the new file could not be written, so the next update tries again
+        if (self.folder / name).is_file():
+            yield from self._remove_file(name, new_name)
         del self.record.known[name]
         self.record.delivered.pop(name, None)
 
+    def _remove_file(self, name: str, new_name: str | None) -> Iterator[Notice]:
+        """Delete a file, unless it is a notebook or was edited.
+
+        An edited file is renamed if it would otherwise shadow or duplicate the code that replaces it.
+        """
+        target = self.folder / name
+        would_interfere = bool(new_name) or is_loaded_as_checks(name)
+        if would_interfere and self._is_edited(name):
+            copy = files.copy_aside(target)
+            reason = f"has moved to {new_name}" if new_name else "is no longer part of the course"
+            yield Notice(
+                f"{name} {reason}. Yours is saved as {copy.name}; copy over any changes that you still need."
+            )
+            target.unlink()
+        elif name.endswith(".ipynb") or self._is_edited(name):
+            yield Notice(f"{name} is no longer part of the course. It was kept; delete it when you like.")
+        else:
+            target.unlink()
+            with suppress(OSError):  # rmdir fails unless the folder is now empty
+                target.parent.rmdir()
+
     def _is_edited(self, name: str) -> bool:
+        """Whether a file differs from every released version, in more than its line endings."""
         content = (self.folder / name).read_bytes()
-        released = {*self.record.known.get(name, {}).get(WHOLE_FILE, ()), *self.early.get(name, ())}
-        return not {mark(content), mark(content.replace(b"\r\n", b"\n"))} & released
+        with_unix_endings = content.replace(b"\r\n", b"\n")
+        recorded = self.record.known.get(name, {}).get(WHOLE_FILE, ())
+        released = {*recorded, *self.early_digests.get(name, ())}
+        return mark(content) not in released and mark(with_unix_endings) not in released
+
+
+def _failure_notice(names: list[str], cause: str) -> Notice:
+    listed = ", ".join(names[:NAMES_MAX])
+    if len(names) > NAMES_MAX:
+        listed += " and " + counted(len(names) - NAMES_MAX, "other file")
+    return Notice(
+        f"Could not update {listed}: {cause}. Make sure that you can "
+        f"write to these files, their folders and {BACKUPS.parent}, then run labkit lab again."
+    )

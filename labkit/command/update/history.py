@@ -37,8 +37,8 @@ def combined(*sources: Digests) -> dict[str, list[str]]:
     """
     result: dict[str, list[str]] = {}
     for source in sources:
-        for id, digests in source.items():
-            result[id] = list(dict.fromkeys([*result.get(id, ()), *digests]))
+        for cell_id, digests in source.items():
+            result[cell_id] = list(dict.fromkeys([*result.get(cell_id, ()), *digests]))
     return result
 
 
@@ -46,12 +46,12 @@ def read_history(lab_folder: Path) -> dict[str, CellHistory]:
     """Return the cell histories of a lab's notebooks by file name, or {} if there is no history file."""
     path = lab_folder / HISTORY_FILE
     try:
-        return {
-            name: CellHistory(
-                entry["first_ids"].split(), {id: text.split() for id, text in entry["digests"].items()}
-            )
-            for name, entry in json.loads(path.read_bytes()).items()
-        }
+        histories = {}
+        for name, entry in json.loads(path.read_bytes()).items():
+            first_ids = entry["first_ids"].split()
+            digests = {cell_id: text.split() for cell_id, text in entry["digests"].items()}
+            histories[name] = CellHistory(first_ids, digests)
+        return histories
     except FileNotFoundError:
         return {}
     except (ValueError, KeyError, TypeError, AttributeError) as error:
@@ -60,11 +60,10 @@ def read_history(lab_folder: Path) -> dict[str, CellHistory]:
 
 def history_text(histories: Mapping[str, CellHistory]) -> str:
     """Serialize `histories` in the history file's JSON format, with one line per cell."""
-    entries = {
-        name: {
+    entries = {}
+    for name, history in sorted(histories.items()):
+        entries[name] = {
             "first_ids": " ".join(history.first_ids),
-            "digests": {id: " ".join(digests) for id, digests in history.digests.items()},
+            "digests": {cell_id: " ".join(digests) for cell_id, digests in history.digests.items()},
         }
-        for name, history in sorted(histories.items())
-    }
     return json.dumps(entries, indent=1) + "\n"

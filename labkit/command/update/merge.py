@@ -5,6 +5,9 @@ A *released* cell is one that came with the course, as opposed to one that the l
 - A released cell that the learner has not edited is updated or removed to match the release.
 - Cells that the learner edited or added are always kept.
 - A released cell that the learner deleted is not restored.
+
+An *index* counts cells in the learner's notebook, and a *position* counts cells in the new release. A cell's
+``mark`` is the digest of its text, and its ``Origin`` says which released cell it came from.
 """
 
 from __future__ import annotations
@@ -31,10 +34,13 @@ class Merged:
 
     cells: list[dict[str, Any]] = field(default_factory=list)
     corrected: list[str] = field(default_factory=list)
+    """Unedited cells whose text the release replaced."""
     added: list[str] = field(default_factory=list)
+    """Cells that are new in the release."""
     left: list[str] = field(default_factory=list)
     """Conflicts: cells that both the release and the learner changed. The learner's version was kept."""
     removed: list[str] = field(default_factory=list)
+    """Unedited cells that the release removed."""
     orphaned: list[str] = field(default_factory=list)
     """Cells that the learner edited and the release removed. They are kept as if the learner added them."""
     own: list[str] = field(default_factory=list)
@@ -51,65 +57,102 @@ def merge(
     """
     cells = list(mine)
     origins = find_origins(cells, new, laid, history or {})
-    matched = match(origins, new)
-    positions = {origin.cell_index: p for p, origin in matched.items() if origin.cell_index is not None}
-    retired = {o.cell_index: o for o in origins if o.cell_index is not None and o.cell_index not in positions}
-    merged = Merged(removed=[origin.id for origin in retired.values() if not origin.edited])
-    merged.orphaned = [o.id for o in retired.values() if o.edited and o.id in laid]
-    own = {i for i in range(len(cells)) if i not in positions and (i not in retired or retired[i].edited)}
-    slots = place(len(cells), own, positions, new)
+    origin_by_position = match(origins, new)
+    position_by_index = _new_positions(origin_by_position)
+
+    merged = Merged()
+    removed_indexes = _retire_unmatched(origins, position_by_index, laid, merged)
+    surviving_indexes = set(range(len(cells))) - removed_indexes
+    learners_indexes = surviving_indexes - position_by_index.keys()
+    insertions = place(len(cells), learners_indexes, position_by_index, new)
+
     # A stub must not override an answer that the learner wrote in another exercise's cell.
-    answered = {name for index in [*own, *positions] for name in answers_in(cells[index])}
-    taken = {cell.id for cell in new}
-    for position in range(len(new) + 1):
-        for index in slots.get(position, ()):
-            merged.cells.append(_as_own(cells[index], taken))
-            merged.own.append(merged.cells[-1]["id"])
-        if position == len(new):
-            break
-        cell, origin = new[position], matched.get(position)
-        if origin is not None and origin.cell_index is not None:
-            merged.cells.append(_successor(cells[origin.cell_index], origin, cell, merged))
-        elif origin is None and _is_wanted(cell.id, answered, merged):
-            merged.cells.append(cell.raw)
-            merged.added.append(cell.id)
+    answered: set[str] = set()
+    for index in surviving_indexes:
+        answered.update(answers_in(cells[index]))
+    taken_ids = {cell.id for cell in new}
+
+    def insert_learners_cells(position: int) -> None:
+        for index in insertions.get(position, ()):
+            raw = _as_learners_cell(cells[index], taken_ids)
+            merged.cells.append(raw)
+            merged.own.append(raw["id"])
+
+    for position, cell in enumerate(new):
+        insert_learners_cells(position)
+        origin = origin_by_position.get(position)
+        if origin is None:
+            if _is_wanted(cell.id, answered, merged):
+                merged.cells.append(cell.raw)
+                merged.added.append(cell.id)
+        elif origin.cell_index is not None:  # otherwise the learner has deleted the cell
+            merged.cells.append(_merge_cell(cells[origin.cell_index], origin, cell, merged))
+    insert_learners_cells(len(new))
     return merged
 
 
-def _is_wanted(id: str, answered: Container[str | None], merged: Merged) -> bool:
+def _new_positions(origin_by_position: Mapping[int, Origin]) -> dict[int, int]:
+    """Map the index of each cell that is in both notebooks to its position in the new release."""
+    return {
+        origin.cell_index: position
+        for position, origin in origin_by_position.items()
+        if origin.cell_index is not None
+    }
+
+
+def _retire_unmatched(
+    origins: Iterable[Origin], matched_indexes: Container[int], ancestor_ids: Container[str], merged: Merged
+) -> set[int]:
+    """Note in `merged` the released cells that the new release lacks. Return the indexes to remove."""
+    removed_indexes = set()
+    for origin in origins:
+        if origin.cell_index is None or origin.cell_index in matched_indexes:
+            continue
+        if not origin.edited:
+            merged.removed.append(origin.id)
+            removed_indexes.add(origin.cell_index)
+        elif origin.id in ancestor_ids:
+            merged.orphaned.append(origin.id)
+    return removed_indexes
+
+
+def _is_wanted(cell_id: str, answered: Container[str | None], merged: Merged) -> bool:
     """Whether to add a cell that is new in this release.
 
     Skip the stub of an exercise that is already answered. Also skip an experiment's outcome cell if the
     learner has deleted the experiment, because the outcome cell would fail.
     """
-    if id.endswith(OUTCOME_SUFFIX):
-        return any(cell["id"] + OUTCOME_SUFFIX == id for cell in merged.cells)
-    return not (kind_of(id) == "ex" and exercise_of(id) in answered)
+    if cell_id.endswith(OUTCOME_SUFFIX):
+        return any(cell["id"] + OUTCOME_SUFFIX == cell_id for cell in merged.cells)
+    return not (kind_of(cell_id) == "ex" and exercise_of(cell_id) in answered)
 
 
-def _successor(old: Known, origin: Origin, new: Known, merged: Merged) -> dict[str, Any]:
+def _merge_cell(old: Known, origin: Origin, new: Known, merged: Merged) -> dict[str, Any]:
     """Merge a cell that is in both notebooks. Its outputs are kept unless its text is replaced."""
     if not origin.edited and old.mark != new.mark:
         merged.corrected.append(new.id)
         return new.raw
     if origin.edited and origin.digest != new.mark:
         merged.left.append(new.id)
+
     # "jupyter" says whether the cell is collapsed. Never hide a cell that the learner has edited or expanded.
     released = {key: value for key, value in new.metadata.items() if key != "jupyter"}
-    metadata = released | old.metadata | ({"nbgrader": new.nbgrader} if new.nbgrader else {})
+    metadata = released | old.metadata
+    if new.nbgrader:
+        metadata["nbgrader"] = new.nbgrader
     return old.raw | {"id": new.id, "metadata": metadata}
 
 
-def _as_own(cell: Known, taken: set[str]) -> dict[str, Any]:
+def _as_learners_cell(cell: Known, taken: set[str]) -> dict[str, Any]:
     """Return the JSON for a cell that the learner added, with an id that is not yet in `taken`.
 
     A copy of a released cell loses the course's metadata, because that metadata could prevent the learner
     from editing or deleting the copy.
     """
-    id = cell.id
-    while id in taken or not VALID_ID.fullmatch(id):
-        id = mark(f"{id} {cell.mark}")[:8]
-    taken.add(id)
+    cell_id = cell.id
+    while cell_id in taken or not VALID_ID.fullmatch(cell_id):
+        cell_id = mark(f"{cell_id} {cell.mark}")[:8]
+    taken.add(cell_id)
     unwanted = RELEASE_METADATA if id_in_metadata(cell) else ()
     metadata = {key: value for key, value in cell.metadata.items() if key not in unwanted}
-    return cell.raw | {"id": id, "metadata": metadata}
+    return cell.raw | {"id": cell_id, "metadata": metadata}

@@ -14,10 +14,13 @@ def moved_files(sources: Mapping[str, Path]) -> dict[str, str]:
     """Map the former path of each moved file to its path in `sources`. Paths are relative to the course."""
     moves = {}
     for name, source in sources.items():
-        if PurePosixPath(name).match("labs/*/lab.toml"):
-            lab = PurePosixPath(name).parent
-            for old, new in (moved_modules(source.parent) | {CHECKS: f"{CHECKS}.__init__"}).items():
-                moves[f"{lab}/{old}.py"] = f"{lab}/{new.replace('.', '/')}.py"
+        if not PurePosixPath(name).match("labs/*/lab.toml"):
+            continue
+        lab = PurePosixPath(name).parent
+        modules = moved_modules(source.parent) | {CHECKS: f"{CHECKS}.__init__"}
+        for old_module, new_module in modules.items():
+            new_path = new_module.replace(".", "/")
+            moves[f"{lab}/{old_module}.py"] = f"{lab}/{new_path}.py"
     return {old: new for old, new in moves.items() if new in sources and old not in sources}
 
 

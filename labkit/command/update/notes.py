@@ -18,10 +18,10 @@ def lab_of_notes(name: str) -> str:
     >>> lab_of_notes("labs/notes/figures/09_roles.svg"), lab_of_notes("labs/09_raft/given.py")
     ('09', '')
     """
-    found = NOTES_FILE.fullmatch(name)
-    if found is None:
+    match = NOTES_FILE.fullmatch(name)
+    if match is None:
         return ""
-    return found[1] or found[2]
+    return match[1] or match[2]
 
 
 def linked_notes(notebooks: Iterable[str]) -> list[str]:

@@ -2,6 +2,8 @@
 
 A cell is identified by the first of these that matches: (1) its id, (2) the copy of that id in its metadata,
 (3) its text, (4) its ``@exercise`` decorator. Its position in the notebook is never used.
+
+A *released* cell is one that came with the course. A cell's ``mark`` is the digest of its text.
 """
 
 from __future__ import annotations
@@ -27,8 +29,10 @@ class Origin(NamedTuple):
 
 def id_in_metadata(cell: Known) -> str:
     """Return the released id stored in the cell's nbgrader or Colab metadata, or ""."""
-    ids = (cell.nbgrader.get("grade_id"), cell.metadata.get("id"))
-    return next((id for id in ids if isinstance(id, str) and RELEASED_ID.fullmatch(id)), "")
+    for cell_id in (cell.nbgrader.get("grade_id"), cell.metadata.get("id")):
+        if isinstance(cell_id, str) and RELEASED_ID.fullmatch(cell_id):
+            return cell_id
+    return ""
 
 
 def is_stripped(cells: Sequence[Known]) -> bool:
@@ -44,29 +48,39 @@ def find_origins(
     `mine` is the learner's notebook, `new` is the new release, and `base` contains the cell digests of their
     common ancestor, by id.
     """
-    current = {cell.id: cell.mark for cell in new}
-    known = combined(
-        {id: [digest] for id, digest in current.items()},
-        {id: [digest] for id, digest in base.items()},
-        history,
-    )
+    new_digests = {cell.id: cell.mark for cell in new}
+    known = combined(_as_history(new_digests), _as_history(base), history)
+    id_by_index = _released_ids(mine, known)
+
+    def digest_before_edit(cell: Known, cell_id: str) -> str:
+        for new_cell in new:
+            if was_released_as(cell, new_cell.source):
+                return new_cell.mark
+        if base.get(cell_id):
+            return base[cell_id]
+        versions = history.get(cell_id, ())
+        return versions[0] if len(versions) == 1 else ""
+
     origins = []
-    ids = _released_ids(mine, known)
-    for index, id in sorted(ids.items()):
+    for index, cell_id in sorted(id_by_index.items()):
         cell = mine[index]
-        if cell.mark in known.get(id, ()) or _matches_checksum(cell):
-            origins.append(Origin(id, cell.mark, index))
-            continue
-        by_checksum = (other.mark for other in new if was_released_as(cell, other.source))
-        only_text = history[id][0] if len(history.get(id, ())) == 1 else ""
-        origins.append(Origin(id, next(by_checksum, base.get(id) or only_text), index, edited=True))
-    present = set(ids.values())
-    deleted = [Origin(id, digest) for id, digest in base.items() if id not in present]
+        if cell.mark in known.get(cell_id, ()) or _matches_checksum(cell):
+            origins.append(Origin(cell_id, cell.mark, index))
+        else:
+            origins.append(Origin(cell_id, digest_before_edit(cell, cell_id), index, edited=True))
+
+    present = set(id_by_index.values())
+    deleted = [Origin(cell_id, digest) for cell_id, digest in base.items() if cell_id not in present]
     # Without ids, an edited cell cannot be distinguished from a deleted one. Treat a missing cell as deleted
     # only if the release has not changed it, so that the learner receives all new text.
     if is_stripped(mine):
-        deleted = [origin for origin in deleted if origin.digest == current.get(origin.id)]
+        deleted = [origin for origin in deleted if origin.digest == new_digests.get(origin.id)]
     return origins + deleted
+
+
+def _as_history(digests: Mapping[str, str]) -> Digests:
+    """Return the digests of one release as a history with one version of each cell."""
+    return {cell_id: [digest] for cell_id, digest in digests.items()}
 
 
 def match(origins: Sequence[Origin], new: Sequence[Known]) -> dict[int, Origin]:
@@ -76,27 +90,35 @@ def match(origins: Sequence[Origin], new: Sequence[Known]) -> dict[int, Origin]:
     used position-based ids for cells of kind "text" or "run". Exercises, checks and hints have always had
     stable ids.
     """
-    keys: list[Callable[[str, str], Hashable]] = [
-        lambda id, digest: id if exercise_of(id) else (id, digest),
-        lambda id, digest: id if exercise_of(id) else (kind_of(id), digest),
-        lambda id, _digest: id,
-    ]
-    # If a cell was duplicated, match the edited copy first.
+    # If a cell was duplicated, match the edited copy first. Deleted cells come last.
     remaining = sorted(origins, key=lambda origin: (origin.cell_index is None, not origin.edited))
     matched: dict[int, Origin] = {}
-    for key in keys:
-        free: dict[Hashable, list[int]] = {}
+    for key in (_by_id_and_text, _by_kind_and_text, _by_id):
+        free_positions: dict[Hashable, list[int]] = {}
         for position, cell in enumerate(new):
             if position not in matched:
-                free.setdefault(key(cell.id, cell.mark), []).append(position)
+                free_positions.setdefault(key(cell.id, cell.mark), []).append(position)
+
         unmatched = []
         for origin in remaining:
-            if positions := free.get(key(origin.id, origin.digest)):
+            if positions := free_positions.get(key(origin.id, origin.digest)):
                 matched[positions.pop(0)] = origin
             else:
                 unmatched.append(origin)
         remaining = unmatched
     return matched
+
+
+def _by_id_and_text(cell_id: str, digest: str) -> Hashable:
+    return cell_id if exercise_of(cell_id) else (cell_id, digest)
+
+
+def _by_kind_and_text(cell_id: str, digest: str) -> Hashable:
+    return cell_id if exercise_of(cell_id) else (kind_of(cell_id), digest)
+
+
+def _by_id(cell_id: str, _digest: str) -> Hashable:
+    return cell_id
 
 
 def _released_ids(mine: Sequence[Known], known: Digests) -> dict[int, str]:
@@ -105,25 +127,43 @@ def _released_ids(mine: Sequence[Known], known: Digests) -> dict[int, str]:
     Two cells get the same id only if both have that id in their ``id`` field. Matching by metadata, text or
     decorator assigns each id once; further matches are treated as copies that the learner made.
     """
-    by_text: dict[str, list[str]] = {}
-    if is_stripped(mine):
-        for id, digests in known.items():
-            for digest in digests:
-                by_text.setdefault(digest, []).append(id)
-    exercises = {exercise_of(id): id for id in known if kind_of(id) == "ex"}
-    evidence: list[Callable[[Known], Sequence[str]]] = [
-        lambda cell: [id_in_metadata(cell)],
-        lambda cell: by_text.get(cell.mark, []),
-        lambda cell: [exercises.get(name, "") for name in answers_in(cell)[:1]],
-    ]
-    ids = {i: cell.id for i, cell in enumerate(mine) if RELEASED_ID.fullmatch(cell.id) or cell.id in known}
-    taken = {"", *ids.values()}
-    for candidates in evidence:
+    id_by_index = {}
+    for index, cell in enumerate(mine):
+        if RELEASED_ID.fullmatch(cell.id) or cell.id in known:
+            id_by_index[index] = cell.id
+
+    taken = {"", *id_by_index.values()}  # a rule gives "" if it finds no id
+    for candidate_ids in _fallback_rules(mine, known):
         for index, cell in enumerate(mine):
-            if index not in ids and (free := [id for id in candidates(cell) if id not in taken]):
-                ids[index] = free[0]
-                taken.add(free[0])
-    return ids
+            if index in id_by_index:
+                continue
+            free_ids = [cell_id for cell_id in candidate_ids(cell) if cell_id not in taken]
+            if free_ids:
+                id_by_index[index] = free_ids[0]
+                taken.add(free_ids[0])
+    return id_by_index
+
+
+def _fallback_rules(mine: Sequence[Known], known: Digests) -> list[Callable[[Known], list[str]]]:
+    """Return the functions that suggest released ids for a cell without one, the most reliable first."""
+    ids_by_digest: dict[str, list[str]] = {}
+    if is_stripped(mine):
+        for cell_id, digests in known.items():
+            for digest in digests:
+                ids_by_digest.setdefault(digest, []).append(cell_id)
+    id_by_exercise = {exercise_of(cell_id): cell_id for cell_id in known if kind_of(cell_id) == "ex"}
+
+    def from_metadata(cell: Known) -> list[str]:
+        return [id_in_metadata(cell)]
+
+    def from_text(cell: Known) -> list[str]:
+        return ids_by_digest.get(cell.mark, [])
+
+    def from_decorator(cell: Known) -> list[str]:
+        exercises = answers_in(cell)
+        return [id_by_exercise.get(exercises[0], "")] if exercises else []
+
+    return [from_metadata, from_text, from_decorator]
 
 
 def answers_in(cell: Known) -> list[str]:

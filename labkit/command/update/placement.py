@@ -2,16 +2,40 @@
 
 Setup, exercise, check and hint cells are *anchors*. A cell that the learner added stays between the same two
 anchors and, where possible, next to the same released cell.
+
+An *index* counts cells in the learner's notebook, and a *position* counts cells in the new release. *Slot* n
+is the gap before position n.
 """
 
 from __future__ import annotations
 
 from collections.abc import Container, Mapping, Sequence
+from dataclasses import dataclass
 
 from labkit.command.update.cells import Known
 from labkit.notebook.course.cells import kind_of
 
 ANCHOR_KINDS = ("setup", "ex", "check", "hint")
+TOP_OF_NOTEBOOK = -1
+"""The position above the first cell."""
+
+
+@dataclass
+class _SlotRange:
+    """The slots in which a learner's cell may be placed, from `first` to `last` inclusive."""
+
+    first: int
+    last: int
+
+    def nearest_to(self, above: int | None, below: Sequence[int | None]) -> int:
+        """Choose a cell's slot, given the new positions of the released cells above and below it."""
+        if above is not None and above < self.last:
+            return max(self.first, above + 1)
+        # Prefer a later slot: the cell may use variables that the cells above it define.
+        for position in below:
+            if position is not None and self.first <= position <= self.last:
+                return position
+        return self.last
 
 
 def place(
@@ -23,25 +47,37 @@ def place(
     `positions` maps the indexes of released cells to positions in `new`. The remaining indexes are
     cells that the new release has removed.
     """
-    anchors = sorted(p for p in positions.values() if kind_of(new[p].id) in ANCHOR_KINDS)
-    released = [index for index in range(count) if index not in own]
+    anchors = sorted(position for position in positions.values() if kind_of(new[position].id) in ANCHOR_KINDS)
+    # The new position of each released cell, in the learner's order. It is None if the cell was removed.
+    released = [positions.get(index) for index in range(count) if index not in own]
+
+    def slots_up_to_anchor(first: int) -> _SlotRange:
+        next_anchor = next((anchor for anchor in anchors if anchor >= first), len(new))
+        return _SlotRange(first, next_anchor)
+
     slots: dict[int, list[int]] = {}
-    seen = 0  # the number of released cells above the current one
-    first, last = 0, min(anchors, default=len(new))  # the range of allowed insertion positions
+    allowed = slots_up_to_anchor(0)
+    released_above = 0
     for index in range(count):
         if index not in own:
-            seen += 1
-            if (position := positions.get(index)) in anchors:
-                first = positions[index] + 1
-                last = next((anchor for anchor in anchors if anchor >= first), len(new))
+            released_above += 1
+            if positions.get(index) in anchors:
+                allowed = slots_up_to_anchor(positions[index] + 1)
             continue
-        above = positions.get(released[seen - 1]) if seen else -1
-        below = [positions.get(other) for other in released[seen:]]
-        if below and (position := below[0]) is not None and kind_of(new[position].id) == "ex":
-            slot = position  # probably a helper function for that exercise
-        elif above is not None and above < last:
-            slot = first = max(first, above + 1)
-        else:  # prefer a later slot: the cell may use variables that the cells above it define
-            slot = first = next((p for p in below if p is not None and first <= p <= last), last)
+
+        above = released[released_above - 1] if released_above else TOP_OF_NOTEBOOK
+        below = released[released_above:]
+        slot = _exercise_directly_below(below, new)  # the cell is probably a helper for that exercise
+        if slot is None:
+            slot = allowed.nearest_to(above, below)
+            allowed.first = slot  # the learner's next cell must not come before this one
         slots.setdefault(slot, []).append(index)
     return slots
+
+
+def _exercise_directly_below(below: Sequence[int | None], new: Sequence[Known]) -> int | None:
+    """Return the first of the positions `below`, if that cell is an exercise."""
+    position = below[0] if below else None
+    if position is not None and kind_of(new[position].id) == "ex":
+        return position
+    return None

@@ -40,35 +40,44 @@ class Record:
 
     def add_known(self, name: str, digests: dict[str, str]) -> None:
         """Remember one released version of a file."""
-        self.known[name] = combined(self.known.get(name, {}), {id: [one] for id, one in digests.items()})
+        new_version = {cell_id: [digest] for cell_id, digest in digests.items()}
+        self.known[name] = combined(self.known.get(name, {}), new_version)
 
     def save(self, folder: Path) -> None:
         """Write the record if it has changed."""
-        path, content = folder / RECORD, json.dumps(asdict(self), sort_keys=True).encode()
+        path = folder / RECORD
+        content = json.dumps(asdict(self), sort_keys=True).encode()
         if not path.is_file() or path.read_bytes() != content:
             files.write(path, content)
 
 
 def read_record(folder: Path) -> Record:
     """Read the folder's record, falling back on the legacy ``laid.json``. A damaged record is ignored."""
-    record, stored = Record(), _read(folder / RECORD)
+    stored = _read_json_object(folder / RECORD)
     try:
-        if stored:
-            known = {name: combined(digests) for name, digests in stored["known"].items()}
-            record = Record(str(stored["version"]), dict(stored["delivered"]), known)
-        else:
-            for name, digests in _read(folder / LEGACY_RECORD).items():
-                record.add_known(name, digests)
-                record.delivered[name] = digests.get(WHOLE_FILE, "")
+        record = _parse_record(stored) if stored else _read_legacy_record(folder)
     except (KeyError, TypeError, ValueError, AttributeError):
         return Record()
     record.known = {name: digests for name, digests in record.known.items() if _is_course_path(name)}
     return record
 
 
+def _parse_record(stored: dict[str, Any]) -> Record:
+    known = {name: combined(digests) for name, digests in stored["known"].items()}
+    return Record(str(stored["version"]), dict(stored["delivered"]), known)
+
+
+def _read_legacy_record(folder: Path) -> Record:
+    record = Record()
+    for name, digests in _read_json_object(folder / LEGACY_RECORD).items():
+        record.add_known(name, digests)
+        record.delivered[name] = digests.get(WHOLE_FILE, "")
+    return record
+
+
 def early_digests() -> dict[str, list[str]]:
     """The digests in ``EARLY_RELEASES``, by file name."""
-    return {name: digests.split() for name, digests in _read(EARLY_RELEASES).items()}
+    return {name: digests.split() for name, digests in _read_json_object(EARLY_RELEASES).items()}
 
 
 def is_newer(version: str, other: str) -> bool:
@@ -77,8 +86,13 @@ def is_newer(version: str, other: str) -> bool:
     >>> is_newer("2026.12.24.1000", "2026.12.24.955"), is_newer("2026.12.24.955", "")
     (True, False)
     """
-    first, second = ([int(n) for n in re.findall(r"\d{1,9}", text)] for text in (version, other))
-    return bool(second) and first > second
+    numbers = _version_numbers(version)
+    other_numbers = _version_numbers(other)
+    return bool(other_numbers) and numbers > other_numbers
+
+
+def _version_numbers(version: str) -> list[int]:
+    return [int(digits) for digits in re.findall(r"\d{1,9}", version)]
 
 
 def _is_course_path(name: str) -> bool:
@@ -86,7 +100,7 @@ def _is_course_path(name: str) -> bool:
     return len(parts) > 1 and parts[0] in TREES and ".." not in parts
 
 
-def _read(path: Path) -> dict[str, Any]:
+def _read_json_object(path: Path) -> dict[str, Any]:
     try:
         content = json.loads(path.read_bytes())
     except (OSError, ValueError, RecursionError):

@@ -1,4 +1,4 @@
-"""The revisions of each exercise's stub, and whether they changed its requirements.
+"""The revisions of each exercise's stub (its starter code), and whether they changed its requirements.
 
 Authors classify each revision when they build the lab. The build records the classification in
 ``labs/NN_name/.revisions.json``. An unclassified revision is assumed to change the requirements.
@@ -42,15 +42,17 @@ class Revision:
 
 def revision_of(stub: str, kind: str = CHANGED, note: str = "") -> Revision:
     """Build a ``Revision`` from the source of a stub."""
-    return Revision(cell_digest(stub), " ".join(sorted(_definitions(stub))), kind, note)
+    return Revision(cell_digest(stub), " ".join(sorted(_definition_digests(stub))), kind, note)
 
 
 def read_revisions(lab_folder: Path) -> dict[str, list[Revision]]:
     """Return each exercise's revisions, oldest first, or {} if the lab has no revisions file."""
     path = lab_folder / REVISIONS_FILE
     try:
-        stored = json.loads(path.read_bytes())
-        return {exercise: [Revision(**entry) for entry in entries] for exercise, entries in stored.items()}
+        revisions = {}
+        for exercise, entries in json.loads(path.read_bytes()).items():
+            revisions[exercise] = [Revision(**entry) for entry in entries]
+        return revisions
     except FileNotFoundError:
         return {}
     except (ValueError, TypeError, AttributeError) as error:
@@ -64,11 +66,17 @@ def written_for(revisions: Sequence[Revision], answer: str, received: str) -> st
     digest of the stub that the learner got. If `received` is empty, assume the oldest revision, so that no
     change is missed.
     """
-    found = _definitions(answer)
-    quoted = [one.cell for one in revisions if one.definitions and found >= set(one.definitions.split())]
-    if quoted and received not in quoted:
-        return quoted[0]
-    return received or (revisions[0].cell if revisions else "")
+    answer_definitions = _definition_digests(answer)
+    matching_stubs = [
+        revision.cell
+        for revision in revisions
+        if revision.definitions and answer_definitions.issuperset(revision.definitions.split())
+    ]
+    if matching_stubs and received not in matching_stubs:
+        return matching_stubs[0]
+    if received:
+        return received
+    return revisions[0].cell if revisions else ""
 
 
 def change_since(revisions: Sequence[Revision], digest: str, answer: str, stub: str) -> Change | None:
@@ -76,15 +84,20 @@ def change_since(revisions: Sequence[Revision], digest: str, answer: str, stub: 
 
     Return None if `answer` is up to date.
     """
-    digests, current = [one.cell for one in revisions], cell_digest(stub)
-    if digest not in digests or digests[-1] != current:
+    digests = [revision.cell for revision in revisions]
+    are_both_recorded = digest in digests and digests[-1] == cell_digest(stub)
+    if not are_both_recorded:
         return None if has_requirements(answer, stub) else Change(CHANGED)
-    later = revisions[len(digests) - digests[::-1].index(digest) :]
+
+    # A stub may have returned to an earlier text, so a digest can occur more than once.
+    last_occurrence = max(index for index, recorded in enumerate(digests) if recorded == digest)
+    later = revisions[last_occurrence + 1 :]
     if not later:
         return None
-    kind = max((one.kind for one in later), key=KINDS.index)
-    return Change(kind, tuple(one.note for one in later if one.note))
+    strongest_kind = max((revision.kind for revision in later), key=KINDS.index)
+    notes = tuple(revision.note for revision in later if revision.note)
+    return Change(strongest_kind, notes)
 
 
-def _definitions(source: str) -> set[str]:
+def _definition_digests(source: str) -> set[str]:
     return {mark(json.dumps(definition)) for definition in requirements_in(source)}

@@ -28,7 +28,8 @@ class Stamp:
 
     def received(self, id: str) -> str:
         """Return the digest of the stub that the answer in cell `id` is based on, or "" if it is unknown."""
-        return (self.written if id in self.outdated else self.cells).get(id, "")
+        digests = self.written if id in self.outdated else self.cells
+        return digests.get(id, "")
 
 
 def read_stamp(notebook: Mapping[str, Any]) -> Stamp:
@@ -46,11 +47,11 @@ def stamped(notebook: Mapping[str, Any], stamp: Stamp) -> bytes:
     """Serialize the notebook in Jupyter's JSON layout, with `stamp` in its metadata."""
     stored = {
         "version": stamp.version,
-        "cells": " ".join(f"{id}:{digest}" for id, digest in stamp.cells.items()),
+        "cells": " ".join(f"{cell_id}:{digest}" for cell_id, digest in stamp.cells.items()),
         "outdated": " ".join(stamp.outdated),
     }
     if stamp.written:
-        stored["written"] = " ".join(f"{id}:{digest}" for id, digest in stamp.written.items())
+        stored["written"] = " ".join(f"{cell_id}:{digest}" for cell_id, digest in stamp.written.items())
     content = {**notebook, "metadata": mapping_at(notebook, "metadata") | {"labkit": stored}}
     text = json.dumps(content, ensure_ascii=False, indent=1, sort_keys=True) + "\n"
     return text.encode(errors="backslashreplace")  # a lone surrogate becomes a JSON escape again

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 
 from labkit.command.update.notes import notes_for
@@ -21,8 +21,8 @@ def lab_of(name: str) -> str:
     >>> lab_of("labs/04_primary_backup/given.py"), lab_of("labs/README.md")
     ('04', '')
     """
-    found = re.match(r"labs/(\d\d)_[^/]*/", name)
-    return found[1] if found else ""
+    match = re.match(r"labs/(\d\d)_[^/]*/", name)
+    return match[1] if match else ""
 
 
 def repairs(installed: Mapping[str, Path], folder: Path, *, apart_from: Collection[str]) -> dict[str, Path]:
@@ -31,21 +31,41 @@ def repairs(installed: Mapping[str, Path], folder: Path, *, apart_from: Collecti
     Missing notebooks do not count, and the lab ids in `apart_from` are skipped. If an incomplete lab builds
     on an earlier lab that also has missing files, the earlier lab is included too, as are missing notes.
     """
+    unvisited_labs = _files_by_lab(installed, apart_from)
+    present = {lab_of(f"labs/{path.name}/") for path in folder.glob("labs/*")}
+    pending = sorted(present & unvisited_labs.keys())
+
+    to_copy: dict[str, Path] = {}
+    while pending:
+        lab_id = pending.pop()
+        lab_files = unvisited_labs.pop(lab_id, {})
+        if _is_incomplete(folder, lab_files):
+            to_copy |= lab_files
+            pending.extend(_prerequisite_labs(lab_files.values()))
+
+    notebooks = [path.read_text(encoding="utf-8") for path in to_copy.values() if path.suffix == ".ipynb"]
+    for name in notes_for(notebooks, installed):
+        if not os.path.lexists(folder / name):
+            to_copy[name] = installed[name]
+    return dict(sorted(to_copy.items()))
+
+
+def _files_by_lab(installed: Mapping[str, Path], apart_from: Collection[str]) -> dict[str, dict[str, Path]]:
     labs: dict[str, dict[str, Path]] = {}
     for name, path in installed.items():
-        if (lab := lab_of(name)) and lab not in apart_from:
-            labs.setdefault(lab, {})[name] = path
-    present = {lab_of(f"labs/{path.name}/") for path in folder.glob("labs/*")}
-    waiting = sorted(present & labs.keys())
-    found: dict[str, Path] = {}
-    while waiting:
-        files = labs.pop(waiting.pop(), {})
-        if any(not name.endswith(".ipynb") and not os.path.lexists(folder / name) for name in files):
-            found |= files
-            for path in files.values():
-                if path.match("given*.py"):
-                    waiting += earlier_labs(path.read_text(encoding="utf-8"))
-    notebooks = [path.read_text(encoding="utf-8") for path in found.values() if path.suffix == ".ipynb"]
-    notes = notes_for(notebooks, installed)
-    found |= {name: installed[name] for name in notes if not os.path.lexists(folder / name)}
-    return dict(sorted(found.items()))
+        lab_id = lab_of(name)
+        if lab_id and lab_id not in apart_from:
+            labs.setdefault(lab_id, {})[name] = path
+    return labs
+
+
+def _is_incomplete(folder: Path, names: Iterable[str]) -> bool:
+    required = [name for name in names if not name.endswith(".ipynb")]
+    return not all(os.path.lexists(folder / name) for name in required)
+
+
+def _prerequisite_labs(lab_files: Iterable[Path]) -> Iterator[str]:
+    """Yield the ids of the earlier labs that a lab's given code builds on."""
+    for path in lab_files:
+        if path.match("given*.py"):
+            yield from earlier_labs(path.read_text(encoding="utf-8"))
