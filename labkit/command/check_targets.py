@@ -1,4 +1,8 @@
-"""Resolve the arguments of ``labkit check`` to *targets*: exercises, parts or milestones in saved work."""
+"""Resolve the arguments of ``labkit check`` to *targets*: exercises, parts or milestones in saved work.
+
+A guided lab has *exercises* ("9.1"), and *parts* ("9.E") that test several exercises together. A *project*
+is a lab in which the student writes one program, in a notebook or in Python files, to pass its *milestones*.
+"""
 
 from __future__ import annotations
 
@@ -25,11 +29,11 @@ from labkit.notebook.course.lab import (
 )
 from labkit.notebook.display.report import Report
 from labkit.notebook.program.earlier import with_earlier, with_unsaved_answers
-from labkit.notebook.program.project import project_of
+from labkit.notebook.program.project import Project, project_of
 from labkit.notebook.program.project_file import saved_code
 from labkit.notebook.program.warnings import LOCAL_MODULE, local_imports
 
-ID = re.compile(r"(?:lab)?(\d{1,2})(?:\.(\d+|[A-Za-z]))?")
+ID = re.compile(r"(?:lab)?(?P<lab>\d{1,2})(?:\.(?P<exercise>\d+|[A-Za-z]))?")
 """A lab's number, optionally followed by that of an exercise or milestone, or by the letter of a part."""
 
 
@@ -42,6 +46,7 @@ class Target:
     exercise: str
     checks: Sequence[Check]
     should_fail: bool
+    """Whether the checked system is wrong on purpose, so that a failure counts as a pass."""
     arguments: Sequence[str]
     """The command-line arguments that select this target."""
     warnings: Sequence[str] = ()
@@ -64,19 +69,27 @@ def targets_of(arguments: Sequence[str], *, needs_work: bool = True) -> list[Tar
     Unless `needs_work` is true, the installed labs are used if the student has no folder here, and a lab's
     optional notebooks are included.
     """
-    ids = [found for argument in arguments if (found := ID.fullmatch(argument))]
-    paths = [Path(argument) for argument in arguments if not ID.fullmatch(argument)]
-    work = _folder(_only_lab([found[1].zfill(2) for found in ids], paths), paths, needs_work=needs_work)
-    wanted = [f"{int(found[1])}.{found[2].upper()}" for found in ids if found[2]]
-    targets = _targets_at(work, paths, with_optional=bool(wanted) or not needs_work)
-    return _only_exercises(targets, wanted) if wanted else targets
+    lab_ids = []
+    exercises = []
+    paths = []
+    for argument in arguments:
+        if match := ID.fullmatch(argument):
+            lab_ids.append(match["lab"].zfill(2))
+            if match["exercise"]:
+                exercises.append(f"{int(match['lab'])}.{match['exercise'].upper()}")
+        else:
+            paths.append(Path(argument))
+
+    work = _folder(_only_lab(lab_ids, paths), paths, needs_work=needs_work)
+    targets = _targets_at(work, paths, with_optional=bool(exercises) or not needs_work)
+    return _only_exercises(targets, exercises) if exercises else targets
 
 
 def _targets_at(work: WorkFolder, paths: Sequence[Path], *, with_optional: bool) -> list[Target]:
     """Return the targets in the files among `paths`, or else those of the whole lab."""
     if files := [path for path in paths if not path.is_dir()]:
         return [target for path in files for target in _targets_of_file(work.lab, path)]
-    notebooks = LabNotebooks(*work)
+    notebooks = LabNotebooks(work.lab, work.folder)
     targets = _targets_of_lab(work, notebooks, list(map(str, paths)))
     return targets if with_optional else _required(targets, notebooks.settings.optional_questions)
 
@@ -90,16 +103,20 @@ def _required(targets: list[Target], optional: Collection[str]) -> list[Target]:
     names = ", ".join(target.exercise for target in skipped)
     command = shlex.join(["labkit", "check", *skipped[0].arguments])
     note = f"Optional, so not checked: {names}. To check one, name it: {command}"
-    return [replace(target, warnings=(*target.warnings, note)) for target in required]
+    return _with_warnings(required, [note])
 
 
-def _folder(id: str, paths: Sequence[Path], *, needs_work: bool) -> WorkFolder:
+def _with_warnings(targets: Sequence[Target], warnings: Sequence[str]) -> list[Target]:
+    return [replace(target, warnings=(*target.warnings, *warnings)) for target in targets]
+
+
+def _folder(lab_id: str, paths: Sequence[Path], *, needs_work: bool) -> WorkFolder:
     try:
-        return work_folder(id, paths)
+        return work_folder(lab_id, paths)
     except NoWork:
         if needs_work:
             raise
-        lab = load_lab(id)
+        lab = load_lab(lab_id)
         return WorkFolder(lab, lab.folder)
 
 
@@ -107,8 +124,9 @@ def _only_exercises(targets: Sequence[Target], wanted: Sequence[str]) -> list[Ta
     """Select the `wanted` exercises. Raise CourseError if one is missing, which a warning may explain."""
     available = [target.exercise for target in targets]
     if unknown := [exercise for exercise in wanted if exercise not in available]:
-        choose = f"There is no check {unknown[0]} here. Choose from {', '.join(available)}."
-        raise CourseError("\n".join([choose, *(f"! {warning}" for warning in targets[0].warnings)]))
+        problem = f"There is no check {unknown[0]} here. Choose from {', '.join(available)}."
+        warnings = [f"! {warning}" for warning in targets[0].warnings]
+        raise CourseError("\n".join([problem, *warnings]))
     return [target for target in targets if target.exercise in wanted]
 
 
@@ -116,25 +134,31 @@ def _targets_of_lab(work: WorkFolder, notebooks: LabNotebooks, arguments: Sequen
     """Return the targets in the notebooks that ``labkit hand-in`` would choose, or in a project's file."""
     lab = work.lab
     project = project_of(lab)
-    found: list[Target] = []
-    if copies := notebooks.choose([], None):
+    targets: list[Target] = []
+    if copies := notebooks.choose(named=[], current=None):
         for copy in copies:
             earlier = copy.cells_before(copies)
-            found += _targets_in(lab, copy.path, copy.cells, arguments, only_asked=True, earlier=earlier)
+            targets += _targets_in(lab, copy.path, copy.cells, arguments, only_asked=True, earlier=earlier)
     elif project and (work.folder / project.file).exists():
-        found += _targets_in(lab, work.folder / project.file, [], arguments)
+        targets += _targets_in(lab, work.folder / project.file, [], arguments)
     else:
         raise CourseError("\n".join([*notebooks.warnings, f"No notebook in {work.folder} can be checked."]))
-    if not found:
+    if not targets:
         raise CourseError(
             f"The notebooks in {work.folder} have no check cells. To restore them, {lab.remedy}."
         )
-    warnings = [*notebooks.warnings, *(() if arguments else work.other_work())]
-    return [replace(target, warnings=(*target.warnings, *warnings)) for target in found]
+
+    warnings = list(notebooks.warnings)
+    if not arguments:
+        warnings.extend(work.other_work())
+    return _with_warnings(targets, warnings)
 
 
 def _targets_of_file(lab: Lab, path: Path) -> list[Target]:
-    """Return the targets in a named notebook or main file."""
+    """Return the targets in a named notebook or main file.
+
+    If a project's notebook has a Git merge conflict, the main file beside it is checked instead.
+    """
     try:
         cells = [] if path.suffix == ".py" else read_notebook(path)
     except MergeConflict as conflict:
@@ -142,7 +166,7 @@ def _targets_of_file(lab: Lab, path: Path) -> list[Target]:
         if not (project and path.with_name(project.file).exists()):
             raise
         targets = _targets_of_file(lab, path.with_name(project.file))
-        return [replace(target, warnings=(*target.warnings, str(conflict))) for target in targets]
+        return _with_warnings(targets, [str(conflict)])
     return list(_targets_in(lab, path, cells, [str(path)]))
 
 
@@ -165,37 +189,57 @@ def _targets_in(
     the cells of the lab's preceding notebooks.
     """
 
-    def complete(cells: Sequence[Cell]) -> list[Cell]:
+    def with_earlier_answers(cells: Sequence[Cell]) -> list[Cell]:
         return with_unsaved_answers(earlier, with_earlier(cells, lab.root))
 
     project = project_of(lab)
-    if not cells and not (project and path.name == project.file and path.exists()):
-        file = f", or its file {project.file}" if project else ""
-        raise CourseError(f"{path} cannot be checked. Name the lab's notebook{file}.")
+    if not cells:
+        _require_main_file(project, path)
     code = saved_code(project, cells, path.parent, lab.folder) if project else None
-    notebook = SavedNotebook(lab, cells, complete, code)
+    notebook = SavedNotebook(lab, cells, with_earlier_answers, code)
     checks = lab.load_checks(notebook.given)
     if not checks:
         raise CourseError(
             f"{path.name} was not checked: {lab.folder} has no checks. If this is a course folder, "
             "run labkit lab to restore them."
         )
-    everything = dict.fromkeys((check.exercise for check in checks), False)
-    asked = {
-        exercise: should_fail for exercise, should_fail in asked_in(cells).items() if exercise in everything
-    }
-    if project or not (asked or only_asked):
-        asked = everything | asked
-    warnings = [LOCAL_MODULE.format(module) for module in (() if code else local_imports(cells, path.parent))]
+    exercises = _exercises_to_check(checks, cells, is_project=bool(project), only_asked=only_asked)
+
+    warnings = []
+    if not code:
+        warnings += [LOCAL_MODULE.format(module) for module in local_imports(cells, path.parent)]
     warnings += notebook.portability_warnings()
-    for exercise, should_fail in asked.items():
-        own = [check for check in checks if check.exercise == exercise]
-        yield Target(lab, notebook, exercise, own, should_fail, [*arguments, exercise], warnings)
+
+    for exercise, should_fail in exercises.items():
+        exercise_checks = [check for check in checks if check.exercise == exercise]
+        yield Target(lab, notebook, exercise, exercise_checks, should_fail, [*arguments, exercise], warnings)
+
+
+def _require_main_file(project: Project | None, path: Path) -> None:
+    """Raise CourseError unless `path` is a project's main Python file."""
+    if project and path.name == project.file and path.exists():
+        return
+    alternative = f", or its file {project.file}" if project else ""
+    raise CourseError(f"{path} cannot be checked. Name the lab's notebook{alternative}.")
+
+
+def _exercises_to_check(
+    checks: Sequence[Check], cells: Sequence[Cell], *, is_project: bool, only_asked: bool
+) -> dict[str, bool]:
+    """Map each exercise that becomes a target to whether it should fail."""
+    in_lab = {check.exercise: False for check in checks}
+    asked = {exercise: should_fail for exercise, should_fail in asked_in(cells).items() if exercise in in_lab}
+    if is_project:
+        return in_lab | asked
+    if asked or only_asked:
+        return asked
+    return in_lab
 
 
 def _only_lab(ids: Sequence[str], paths: Sequence[Path]) -> str:
     """Return the number of the lab that the `ids` and `paths` belong to, or else of the working directory."""
-    labs = list(dict.fromkeys(filter(None, [*map(_lab_of, paths), *ids])))
+    candidates = [*map(_lab_of, paths), *ids]
+    labs = [lab_id for lab_id in dict.fromkeys(candidates) if lab_id]
     if len(labs) > 1:
         raise CourseError(f"Check one lab at a time. You named labs {labs[0]} and {labs[1]}.")
     if paths and not labs:
@@ -204,18 +248,27 @@ def _only_lab(ids: Sequence[str], paths: Sequence[Path]) -> str:
             f"Cannot tell from its name which lab {paths[0]} belongs to. Give the lab's number too, as in: "
             f"labkit check {example} {shlex.quote(str(paths[0]))}"
         )
-    if not (id := labs[0] if labs else current_lab_id()):
+
+    lab_id = labs[0] if labs else current_lab_id()
+    if not lab_id:
         raise CourseError("Name the lab to check, as in: labkit check 25. Or change to the lab's folder.")
-    return id
+    return lab_id
 
 
 def _lab_of(path: Path) -> str:
     """Return the number of a path's lab, from its folder or its name, or "" if it is unknown."""
     if lab := lab_around(path):
         return lab.id
-    for folder in lab_folders(installed_course()):
-        if (project := project_of(Lab(folder.name[:2], folder))) and project.file == path.name:
-            return folder.name[:2]
-    place = path.resolve() if path.is_dir() else path.resolve().parent
-    named = next((name[:2] for name in (path.stem, place.name) if name[:2].isdecimal()), "")
-    return (named and _lab_in_file(path)) or named  # the digits may be a date
+
+    for lab_folder in lab_folders(installed_course()):
+        lab_id = lab_folder.name[:2]
+        project = project_of(Lab(lab_id, lab_folder))
+        if project and project.file == path.name:
+            return lab_id
+
+    folder = path.resolve() if path.is_dir() else path.resolve().parent
+    for name in (path.stem, folder.name):
+        prefix = name[:2]
+        if prefix.isdecimal():
+            return _lab_in_file(path) or prefix  # the content comes first, since the digits may be a date
+    return ""

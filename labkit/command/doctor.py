@@ -27,22 +27,33 @@ FOR_INSTRUCTORS = {
 }
 LINUX_ONLY = ("bwrap",)
 SHARED = Path("/dev/shm")
-DISK_BYTES_MIN = 200 << 20
+"""The shared memory that holds Ray's object store."""
+DISK_BYTES_MIN = 200 * 1024 * 1024
 
 
 def main() -> int:
     """Print this machine's platform and any problems. Return 0 if there are none, else 1."""
     machine = this_machine()
-    print(f"labkit {version('labkit')}, Python {'.'.join(map(str, sys.version_info[:3]))}, {machine.name}")
+    python_version = ".".join(map(str, sys.version_info[:3]))
+    print(f"labkit {version('labkit')}, Python {python_version}, {machine.name}")
     print(f"clusters: {machine.clusters} ({machine.seen})")
-    found = [*_packages(), *_clusters(machine), *_disk(), *_browser(machine)]
-    print(*(f"- {line}" for line in found or ["no problems found"]), sep="\n")
+
+    problems = [
+        *_package_problems(),
+        *_cluster_problems(machine),
+        *_disk_problems(),
+        *_browser_problems(machine),
+    ]
+    for problem in problems:
+        print(f"- {problem}")
+    if not problems:
+        print("- no problems found")
     for tool in _missing_optional_tools():
         print(f"optional: {tool} is not on PATH. The labs do not need it, but {FOR_INSTRUCTORS[tool]}.")
-    return int(bool(found))
+    return 1 if problems else 0
 
 
-def _packages() -> Iterator[str]:
+def _package_problems() -> Iterator[str]:
     missing = [name for name in PACKAGES if find_spec(name) is None]
     if missing:
         yield (
@@ -51,43 +62,51 @@ def _packages() -> Iterator[str]:
         )
 
 
-def _clusters(machine: Machine) -> Iterator[str]:
+def _cluster_problems(machine: Machine) -> Iterator[str]:
+    """Yield the problems with running nodes as real processes."""
     try:
         if machine.clusters in (RAY, PROCESSES):
             session()
     except ClusterError as refusal:
         yield str(refusal)
+
     try:
-        launcher, _ = default_launcher(), idle_seconds()
+        launcher = default_launcher()
+        idle_seconds()  # raises if the setting is invalid
     except ClusterError as refusal:
         yield str(refusal)
         return
-    if machine.clusters != RAY or launcher in ("subprocess", "recorded"):
-        return
+    if machine.clusters == RAY and launcher not in ("subprocess", "recorded"):
+        yield from _ray_problems(launcher)
+
+
+def _ray_problems(launcher: str) -> Iterator[str]:
+    """Yield the reasons why Ray would not start, or would be slow."""
     try:
         look_before(default_address())
     except ClusterError as refusal:
         outcome = "cannot start" if launcher == "ray" else "run as plain processes"
         yield f"{refusal.problem} Until then, clusters {outcome}."
-    wanted = LOCAL_OPTIONS["object_store_memory"]
-    if SHARED.exists() and shutil.disk_usage(SHARED).free < wanted:
+    needed_bytes = LOCAL_OPTIONS["object_store_memory"]
+    if SHARED.exists() and shutil.disk_usage(SHARED).free < needed_bytes:
         yield (
-            f"{SHARED} is nearly full: Ray is slower with less than {wanted // 10**6} MB free there. "
+            f"{SHARED} is nearly full: Ray is slower with less than {needed_bytes // 10**6} MB free there. "
             "Delete files in it, or start your container with --shm-size=256m."
         )
 
 
-def _disk() -> Iterator[str]:
+def _disk_problems() -> Iterator[str]:
     root = course_around(Path.cwd()) or Path.cwd()
     if shutil.disk_usage(root).free < DISK_BYTES_MIN:
         yield f"The disk that holds {root} is nearly full, so saving may fail. Free a few hundred MB."
-    if not os.access(home := os.path.expanduser("~"), os.W_OK):
+    home = os.path.expanduser("~")
+    if not os.access(home, os.W_OK):
         yield f"Your home folder {home} is not writable, which JupyterLab needs. Set HOME to one that is."
     elif not os.access(root, os.W_OK):
         yield f"{root} is read-only. A course there still opens, and your answers are saved in ~/.labkit."
 
 
-def _browser(machine: Machine) -> Iterator[str]:
+def _browser_problems(machine: Machine) -> Iterator[str]:
     if machine == MACHINES["hub"]:
         return  # a hub user is already in a browser
     try:

@@ -1,46 +1,45 @@
-"""``hand_in()`` and ``labkit hand-in``: create a lab's submission ZIP, and check the answers in it."""
+"""``hand_in()`` and ``labkit hand-in``: create a lab's submission ZIP, and check the answers in it.
+
+``hand_in_notebooks`` chooses one of the student's *copies* of each notebook, and ``hand_in_checks`` checks
+them. The ZIP is written before the checks run, so that the student has it even if they never finish. It is
+then written again with their results.
+
+In this module, `current` is the notebook in which ``hand_in()`` was called, or None on the command line.
+"""
 
 from __future__ import annotations
 
-import ast
 import os
 import re
 import time
-from collections.abc import Collection, Iterable, Mapping, Sequence
-from contextlib import redirect_stdout, suppress
-from dataclasses import replace
-from functools import partial
-from io import StringIO
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
 from pathlib import Path
-from textwrap import indent
 
+from labkit.command.hand_in_checks import HandInChecker, print_warnings
 from labkit.command.hand_in_notebooks import Copy, LabNotebooks
-from labkit.command.saved import SavedNotebook, asked_in
 from labkit.command.update.files import write
 from labkit.command.work_folder import WorkFolder, lab_of_notebook, work_folder
-from labkit.judging.verdict import main_cause
-from labkit.loading.selection import select
-from labkit.loading.statements import parsed, rewritten
+from labkit.loading.statements import parsed
 from labkit.nodes import breakpoints
 from labkit.nodes.plain import counted
-from labkit.notebook.course.cells import Cell, answered_in, is_in_program, lab_in
-from labkit.notebook.course.given_edits import clone_warnings
+from labkit.notebook.course.cells import Cell, answered_in, lab_in
 from labkit.notebook.course.lab import CourseError, Lab, current_lab_id, is_in_package, is_strict, lab_at
-from labkit.notebook.display.report import Report, skipped_milestones
 from labkit.notebook.display.shell import notebook_file, notebook_shell
-from labkit.notebook.program import answers
-from labkit.notebook.program.earlier import with_earlier, with_unsaved_answers
 from labkit.notebook.program.exercise import current_code, recorder
 from labkit.notebook.program.hand_in_file import ARCHIVE_BYTES_MAX, Member, Results, packed
 from labkit.notebook.program.newer_syntax import OLDEST, RUNNING
 from labkit.notebook.program.project import project_of
-from labkit.notebook.program.warnings import LOCAL_MODULE, Ran, local_imports, unsaved
+from labkit.notebook.program.warnings import Ran, unsaved
 from labkit.notebook.saving import without_widget_state
 
 NEWER_PYTHON = (
     f"You use Python 3.{RUNNING}. Methods that are newer than 3.{OLDEST} may get no warning here, but fail "
     "in a grader with an older Python. Ask your instructor which version grades your work."
 )
+LAB_ARGUMENT = re.compile(r"(?:lab ?)?(?P<number>\d\d?)[a-z]?(?:_\w+)?", re.IGNORECASE)
+"""A way to name a lab, such as "9", "lab 09", "09b" or "09_raft"."""
 
 Argument = str | int | os.PathLike[str]
 
@@ -79,137 +78,181 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
         raise ValueError(f'budget={budget!r} is not valid; use "public" or "small"')
     shell = notebook_shell()
     current = notebook_file(shell) if shell else None
-    work, named = _folder_and_notebooks(what, current)
-    lab, notebooks = work.lab, LabNotebooks(*work)
-    copies = notebooks.choose(named, current)
-    if not copies:
-        raise CourseError("\n".join(["No hand-in file was written.", *notebooks.warnings, *_outdated(work)]))
-    notebooks.warnings += () if named or current else work.other_work()
-    for code in (copy.program for copy in copies if copy.program and not copy.program.cells):
-        raise CourseError("\n".join([f"No hand-in file was written: {code.problem}", *_outdated(work)]))
-    _refuse_unsaved_edits(lab, copies, current, is_chosen_by_name=bool(named))
-    target = _write(lab, copies, to or work.folder, {})
-    print(f"Wrote {target}")
-    for copy in copies:
-        origin = "" if copy.path.name == copy.name else f", from {copy.path.name}"
-        print(f"  {copy.name}{origin}, saved {_age(copy.path)}")
-        for file in map(copy.path.with_name, _embedded_files(lab, copy)):
-            print(f"  {file.name}, {f'saved {_age(file)}' if file.exists() else 'as embedded earlier'}")
-    notebooks.warnings += dict.fromkeys(notebooks.document(copies).warnings())
-    _warn(notebooks.warnings)
+    arguments = _parse_arguments(what)
+    work = _find_work(arguments, current)
+    lab = work.lab
+    notebooks = LabNotebooks(lab, work.folder)
+    copies = _choose_copies(work, notebooks, arguments.notebooks, current)
+
+    archive = _write_archive(lab, copies, to or work.folder, results={})
+    _print_contents(lab, copies, archive)
+    notebooks.warnings.extend(dict.fromkeys(notebooks.document(copies).warnings()))
+    print_warnings(notebooks.warnings)
+
     is_blank = _is_blank(lab, copies)
     interruption = "" if is_blank else " The file is complete, so you can interrupt this."
     print(f"\nChecking the saved answers.{interruption}", flush=True)
-    results: dict[str, dict[str, dict[str, str]]] = {copy.name: {} for copy in copies}
-    given_edits = list(clone_warnings(lab))
-    passed = 0
+    checker = HandInChecker(notebooks, copies, budget)
     try:
-        for copy in copies:
-            _announce(notebooks, copy.name)
-            if copy.name in notebooks.settings.optional:
-                continue
-            notebook = _as_graded(lab, copies, copy)
-            count, warnings = _check(
-                lab, notebook, copy, notebooks.graded(copy.name), budget, results[copy.name]
-            )
-            warnings = list(dict.fromkeys([*warnings, *given_edits, *notebook.portability_warnings()]))
-            _warn(warnings)
-            notebooks.warnings += warnings
-            passed += count
+        checker.run()
     finally:  # also record the results of an interrupted run
         with suppress(CourseError):  # the file is valid without them
-            _write(lab, copies, target, results)
-    total = sum(map(len, map(notebooks.graded, notebooks.questions)))
+            _write_archive(lab, copies, archive, checker.results)
+
+    total = sum(len(notebooks.graded(name)) for name in notebooks.questions)
     if not total:
         print("\nNothing in this lab is graded.")
         return 0
-    print(f"\n{passed} of {total} pass the public checks. The grader also runs hidden checks.")
-    if RUNNING > OLDEST and not is_blank:
-        print(NEWER_PYTHON)
-    print(_no_work(work, target) if is_blank else _next_step(target, len(notebooks.warnings)))
-    return int(passed < total)
+    print(f"\n{checker.passed} of {total} pass the public checks. The grader also runs hidden checks.")
+    if is_blank:
+        print(_no_work_message(work, archive))
+    else:
+        if RUNNING > OLDEST:
+            print(NEWER_PYTHON)
+        print(_upload_message(archive, len(notebooks.warnings)))
+    return 1 if checker.passed < total else 0
 
 
-def _announce(notebooks: LabNotebooks, name: str) -> None:
-    """Print the heading of a notebook's results, and say what is not checked because it is not graded."""
-    ungraded = [id for id in notebooks.questions[name] if id not in notebooks.graded(name)]
-    note = ""
-    if name in notebooks.settings.optional:
-        note = " (optional, so not checked or graded)"
-    elif ungraded:
-        note = f" (worth 0 points, so not checked: {', '.join(ungraded)})"
-    print(name + note, flush=True)
+@dataclass
+class _HandInArguments:
+    """The student's arguments, sorted by their meaning. One argument may add to several lists."""
+
+    lab_ids: list[str] = field(default_factory=list)
+    """The labs that the arguments belong to, with "" for a notebook of an unknown lab."""
+    notebooks: list[Path] = field(default_factory=list)
+    """The copies that the student chose by name."""
+    places: list[Path] = field(default_factory=list)
+    """The files and folders at which the search for the student's work starts."""
 
 
-def _outdated(work: WorkFolder) -> list[str]:
-    """Return a note about the file from an earlier hand-in, if there is one."""
-    earlier = work.folder.glob(f"lab{work.lab.id}-hand-in.zip")
-    return [f"{path.name} is from an earlier hand-in, written {_age(path)}." for path in earlier]
-
-
-def _is_blank(lab: Lab, copies: Sequence[Copy]) -> bool:
-    """Whether the lab asks for code, and the notebooks have only the starter code."""
-    if project_of(lab):
-        return all(copy.program and copy.program.unwritten for copy in copies)
-    exercises = [cell for copy in copies for cell in copy.cells if answered_in(cell.source)]
-    has_syntax_error = any(not parsed(cell.source).every for cell in exercises)
-    return bool(exercises) and not has_syntax_error and not any(copy.answers for copy in copies)
-
-
-def _no_work(work: WorkFolder, target: Path) -> str:
-    return (
-        f"No work was found in {work.folder}, so {target.name} has only the starter code. "
-        "Save your files, or change to the folder that has them, and hand in again."
-    )
-
-
-def _next_step(target: Path, warnings: int) -> str:
-    see_above = f" Read the {counted(warnings, 'warning')} above first." if warnings else ""
-    return f"Upload {target.name}; nothing has been submitted yet.{see_above}"
-
-
-def _embedded_files(lab: Lab, copy: Copy) -> list[str]:
-    """Return the names of a project's Python files that are handed in with this notebook."""
-    if not (copy.program and (project := project_of(lab))):
-        return []
-    return [project.file] * bool(copy.program.file_text) + [one.name for one in copy.program.modules]
-
-
-def _folder_and_notebooks(what: Sequence[Argument], current: Path | None) -> tuple[WorkFolder, list[Path]]:
-    """Return the folder of the lab to hand in, and the notebook paths among the arguments in `what`.
-
-    The lab is inferred from the arguments, or else from the executed cells, or else from the working
-    directory.
-    """
-    ids, named, places = [], [], []
-    for text in map(str, what):
+def _parse_arguments(values: Sequence[Argument]) -> _HandInArguments:
+    arguments = _HandInArguments()
+    for text in map(str, values):
         path = Path(text).expanduser()
-        number = re.fullmatch(r"(?:lab ?)?(\d\d?)[a-z]?(?:_\w+)?", path.name, re.IGNORECASE)
         if path.suffix.lower() == ".py":
             raise CourseError(
                 f"{path.name} is not a notebook. Name the lab or its notebook instead; "
                 "a project's Python file is included automatically, with the modules that it imports."
             )
         if path.is_file():
-            named.append(path)
-            places.append(path)
-            ids.append(lab_of_notebook(path))
+            arguments.notebooks.append(path)
+            arguments.places.append(path)
+            arguments.lab_ids.append(lab_of_notebook(path))
         elif lab := lab_at(path.resolve()):
-            places.append(path)
-            ids.append(lab.id)
-        elif number:
-            places += [path] if path.is_dir() else []
-            ids.append(number[1].zfill(2))
+            arguments.places.append(path)
+            arguments.lab_ids.append(lab.id)
+        elif match := LAB_ARGUMENT.fullmatch(path.name):
+            if path.is_dir():
+                arguments.places.append(path)
+            arguments.lab_ids.append(match["number"].zfill(2))
         elif path.is_dir():
-            places.append(path)
+            arguments.places.append(path)
         else:
             raise CourseError(f"{text!r} is neither a lab's number, such as 01, nor an existing notebook.")
-    if len(labs := sorted(set(ids) - {""})) > 1:
-        raise CourseError(f"A hand-in file holds one lab, but you named labs {' and '.join(labs)}.")
-    in_kernel = lab_in(ran.cell for ran in recorder.executed())
-    if not (id := labs[0] if labs else in_kernel or current_lab_id()):
+    return arguments
+
+
+def _find_work(arguments: _HandInArguments, current: Path | None) -> WorkFolder:
+    """Return the folder of the lab to hand in.
+
+    The lab is inferred from the arguments, or else from the executed cells, or else from the working
+    directory.
+    """
+    named_labs = sorted(set(arguments.lab_ids) - {""})
+    if len(named_labs) > 1:
+        raise CourseError(f"A hand-in file holds one lab, but you named labs {' and '.join(named_labs)}.")
+    named_lab = named_labs[0] if named_labs else None
+    lab_in_kernel = lab_in(ran.cell for ran in recorder.executed())
+    lab_id = named_lab or lab_in_kernel or current_lab_id()
+    if not lab_id:
         raise CourseError('Name the lab to hand in, as in hand_in("01") or labkit hand-in 01.')
-    return work_folder(id, [*places, current] if current else places), named
+
+    places = list(arguments.places)
+    if current:
+        places.append(current)
+    return work_folder(lab_id, places)
+
+
+def _choose_copies(
+    work: WorkFolder, notebooks: LabNotebooks, named: Sequence[Path], current: Path | None
+) -> list[Copy]:
+    """Return the notebooks to hand in. Raise CourseError if the work is missing, unusable or unsaved."""
+    copies = notebooks.choose(named, current)
+    if not copies:
+        raise _refusal(work, "No hand-in file was written.", *notebooks.warnings)
+    if not (named or current):
+        notebooks.warnings.extend(work.other_work())
+    for copy in copies:
+        if copy.program and not copy.program.cells:
+            raise _refusal(work, f"No hand-in file was written: {copy.program.problem}")
+    _refuse_unsaved_edits(work.lab, copies, current, is_chosen_by_name=bool(named))
+    return copies
+
+
+def _refusal(work: WorkFolder, *reasons: str) -> CourseError:
+    """Return an error that also points out an earlier ZIP, which the student might take for a new one."""
+    lines = list(reasons)
+    for path in work.folder.glob(_archive_name(work.lab)):
+        lines.append(f"{path.name} is from an earlier hand-in, written {_age(path)}.")
+    return CourseError("\n".join(lines))
+
+
+def _archive_name(lab: Lab) -> str:
+    return f"lab{lab.id}-hand-in.zip"
+
+
+def _print_contents(lab: Lab, copies: Sequence[Copy], archive: Path) -> None:
+    print(f"Wrote {archive}")
+    for copy in copies:
+        origin = "" if copy.path.name == copy.name else f", from {copy.path.name}"
+        print(f"  {copy.name}{origin}, saved {_age(copy.path)}")
+        for name in _embedded_files(lab, copy):
+            file = copy.path.with_name(name)
+            version = f"saved {_age(file)}" if file.exists() else "as embedded earlier"
+            print(f"  {file.name}, {version}")
+
+
+def _is_blank(lab: Lab, copies: Sequence[Copy]) -> bool:
+    """Whether the lab asks for code, and the notebooks have only the starter code."""
+    if project_of(lab):
+        return all(copy.program and copy.program.unwritten for copy in copies)
+
+    exercise_cells = []
+    for copy in copies:
+        exercise_cells += [cell for cell in copy.cells if answered_in(cell.source)]
+    if not exercise_cells or any(map(_has_syntax_error, exercise_cells)):
+        return False
+    return not any(copy.answers for copy in copies)
+
+
+def _has_syntax_error(exercise_cell: Cell) -> bool:
+    statements = parsed(exercise_cell.source).every
+    return not statements
+
+
+def _no_work_message(work: WorkFolder, archive: Path) -> str:
+    return (
+        f"No work was found in {work.folder}, so {archive.name} has only the starter code. "
+        "Save your files, or change to the folder that has them, and hand in again."
+    )
+
+
+def _upload_message(archive: Path, warnings: int) -> str:
+    see_above = f" Read the {counted(warnings, 'warning')} above first." if warnings else ""
+    return f"Upload {archive.name}; nothing has been submitted yet.{see_above}"
+
+
+def _embedded_files(lab: Lab, copy: Copy) -> list[str]:
+    """Return the names of a project's Python files that are handed in with this notebook."""
+    if not copy.program:
+        return []
+    project = project_of(lab)
+    if not project:
+        return []
+    names = [module.name for module in copy.program.modules]
+    if copy.program.file_text:
+        names.insert(0, project.file)
+    return names
 
 
 def _refuse_unsaved_edits(
@@ -219,27 +262,41 @@ def _refuse_unsaved_edits(
     executed = recorder.executed()
     if lab_in(ran.cell for ran in executed) != lab.id:
         return
-    if current is not None and is_chosen_by_name and current.resolve() not in [copy.path for copy in copies]:
+    chosen_paths = [copy.path for copy in copies]
+    if current is not None and is_chosen_by_name and current.resolve() not in chosen_paths:
         return
-    # In a project lab, a generated last cell marks the required classes as answers. Treat that cell as
-    # executed, so that `unsaved` detects edits to those classes.
-    if code := current_code(lab):
-        executed = [] if code.file_text else [*executed, *(Ran(cell, None) for cell in code.cells[-1:])]
-    files = [current] if current else [copy.path for copy in copies]
-    if edit := unsaved(executed, files):
+
+    files = [current] if current else chosen_paths
+    if edit := unsaved(_cells_to_compare(lab, executed), files):
         raise CourseError(
             f"This notebook has unsaved changes to {edit}, so no hand-in file was written. "
             "Save it with Ctrl+S (Cmd+S on a Mac), then run this cell again."
         )
 
 
-def _write(lab: Lab, copies: Iterable[Copy], to: Path, results: Mapping[str, Results]) -> Path:
+def _cells_to_compare(lab: Lab, executed: Sequence[Ran]) -> Sequence[Ran]:
+    """Return the cells whose answers must also be in the saved notebook."""
+    project_code = current_code(lab)
+    if not project_code:
+        return executed
+    if project_code.file_text:  # the program is in a file, and not in cells
+        return []
+    # In a project lab, a generated last cell marks the required classes as answers. Treat that cell as
+    # executed, so that `unsaved` detects edits to those classes.
+    generated = [Ran(cell, None) for cell in project_code.cells[-1:]]
+    return [*executed, *generated]
+
+
+def _write_archive(lab: Lab, copies: Iterable[Copy], to: Path, results: Mapping[str, Results]) -> Path:
+    """Write the ZIP to the file or folder `to`, and return its path."""
     target = to.expanduser().absolute()
-    target = target / f"lab{lab.id}-hand-in.zip" if target.is_dir() else target
+    if target.is_dir():
+        target /= _archive_name(lab)
     if target.suffix.lower() != ".zip":
         raise CourseError(f"{target} is neither a folder nor a name that ends in .zip. Nothing was written.")
     if is_in_package(target):
         raise CourseError(f"{target} is inside the installed package. Name another folder with to= or --to.")
+
     members = (Member(copy.name, copy.path.name, without_widget_state(copy.data)) for copy in copies)
     data = packed(lab.id, members, results)
     if len(data) > ARCHIVE_BYTES_MAX:
@@ -254,102 +311,6 @@ def _write(lab: Lab, copies: Iterable[Copy], to: Path, results: Mapping[str, Res
             f"{target} cannot be written: {error.strerror}. Name another folder with to= or --to."
         ) from error
     return target
-
-
-def _local_imports(copy: Copy) -> dict[str, list[ast.stmt]]:
-    return {} if copy.program else local_imports(copy.cells, copy.path.parent)
-
-
-def _as_graded(lab: Lab, copies: Sequence[Copy], copy: Copy) -> SavedNotebook:
-    """Return `copy` as the grader sees it: without local modules, and with the earlier notebooks' answers."""
-    imports = {statement for statements in _local_imports(copy).values() for statement in statements}
-    cells = [_without(cell, imports) for cell in copy.cells]
-    return SavedNotebook(
-        lab, cells, partial(_with_earlier_answers, lab, copy.cells_before(copies)), copy.program
-    )
-
-
-def _check(
-    lab: Lab,
-    notebook: SavedNotebook,
-    copy: Copy,
-    questions: Sequence[str],
-    budget: str,
-    results: dict[str, dict[str, str]],
-) -> tuple[int, list[str]]:
-    """Run the public checks of `copy`, and print the results. Return how many pass, and the warnings.
-
-    A question is an exercise ("9.1") or a group of checks on the whole system ("9.E"). The status of each
-    check is added to `results`.
-    """
-    must_fail, saved, written = asked_in(copy.cells), answers.kept(lab)["answers"], copy.answers
-    warnings, passed = [LOCAL_MODULE.format(module) for module in _local_imports(copy)], 0
-    warnings += [copy.program.problem] if copy.program and copy.program.problem else []
-    for number, question in enumerate(questions, 1):
-        with redirect_stdout(StringIO()):  # discard the output of the student's code
-            report = notebook.report(question, budget)
-        results[question] = {verdict.check.name: verdict.status for verdict in report.verdicts}
-        passes = report.passed != must_fail.get(question, False)
-        passed += passes
-        print(f"  ✓ {question}" if passes else f"  {_failure(report)}", flush=True)
-        warnings += report.warnings
-        is_saved = question in saved and not copy.program
-        if not passes and is_saved and saved[question]["source"].strip() != written.get(question):
-            warnings.append(f"A different answer to {question} passed earlier. Is {copy.path.name} saved?")
-        if report.never_returned and copy.program and (later := questions[number:]):
-            print(indent(skipped_milestones(later, report), "  "))
-            warnings.append("The skipped milestones are in the file, and the grader will check them.")
-            break
-    return passed, warnings
-
-
-def _failure(report: Report) -> str:
-    failed = [verdict for verdict in report.verdicts if not verdict.passed]
-    if not failed or all(verdict.status in ("unwritten", "waits") for verdict in report.verdicts):
-        return f"○ {report.exercise}: {failed[0].what if failed else 'passes, but it should fail'}"
-    if report.never_returned:
-        skipped = f", so {counted(report.left, 'more check')} did not run" if report.left else ""
-        return f"✗ {report.exercise}: your code does not return{skipped}"
-    for verdict in failed:
-        if cause := main_cause(verdict):  # the problem is in the use of Python, and not in the protocol
-            return f"✗ {report.exercise}: {verdict.causes[cause].splitlines()[0]}"
-    return f"✗ {report.exercise}: fails {len(failed)} of {counted(len(report.verdicts), 'check')}"
-
-
-def _with_earlier_answers(lab: Lab, earlier: Sequence[Cell], cells: Sequence[Cell]) -> list[Cell]:
-    """Return `cells` plus the answers that their ``use_answers`` calls load from earlier notebooks.
-
-    labkit stores each passing answer together with its helper functions. The grader sees only the submitted
-    notebooks, so two corrections are needed to match its result. First, `cells` may need a stored helper that
-    no submitted notebook defines. That helper is removed. Second, an answer that was never stored may appear
-    in `earlier`, the cells of the preceding notebooks. In that case, `earlier` is prepended.
-    """
-    program = list(filter(is_in_program, cells))
-    every = (use for cell in (*earlier, *program) for use in parsed(cell.source).every)
-    lost = select(tuple(cell.source for cell in program)).needed.difference(*(use.made for use in every))
-    result = [
-        cell if cell in cells or answered_in(cell.source) else _without(cell, _defining(cell, lost))
-        for cell in with_earlier(cells, lab.root)
-    ]
-    return with_unsaved_answers(earlier, result)
-
-
-def _defining(cell: Cell, names: frozenset[str]) -> list[ast.stmt]:
-    return [use.statement for use in parsed(cell.source).every if use.made & names]
-
-
-def _without(cell: Cell, statements: Collection[ast.stmt]) -> Cell:
-    """Return `cell` with each of `statements` replaced by ``pass``."""
-    nodes = (
-        (node for use in parsed(cell.source).every for node in ast.walk(use.statement)) if statements else ()
-    )
-    own = {node: "pass" for node in nodes if isinstance(node, ast.stmt) and node in statements}
-    return replace(cell, source=rewritten(cell.source, own))
-
-
-def _warn(warnings: Iterable[str]) -> None:
-    for warning in dict.fromkeys(warnings):
-        print(f"! {warning}")
 
 
 def _age(path: Path) -> str:

@@ -1,15 +1,19 @@
-"""Identify a student's saved notebooks for one lab by their content, and choose among duplicates."""
+"""Identify a student's saved notebooks for one lab by their content, and choose among duplicates.
+
+Students rename and duplicate notebooks, so a file's name proves nothing. Its cells are compared with the
+lab's *cell history*, which has the id and text digests of every *released* cell: one that came with the lab.
+"""
 
 from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from labkit.command.update.cells import cell_digest
-from labkit.command.update.history import read_history
+from labkit.command.update.history import CellHistory, read_history
 from labkit.notebook.course.cells import (
     OWN,
     Cell,
@@ -46,18 +50,30 @@ class Copy:
     @property
     def answers(self) -> dict[str, str]:
         """A mapping from each exercise id to the source of the last cell that answers the exercise."""
-        found = {id: cell.source.strip() for cell in self.cells for id in sorted(written_in(cell))}
-        return found | ({"project": self.classes} if self.classes else {})
+        answers = {}
+        for cell in self.cells:
+            for exercise in sorted(written_in(cell)):
+                answers[exercise] = cell.source.strip()
+        if self.classes:
+            answers["project"] = self.classes
+        return answers
 
     @property
     def code(self) -> set[str]:
         """The text of each answer and of each cell that the student added."""
-        own = (cell for cell in self.cells if is_in_program(cell) and kind_of(cell.id) == OWN)
-        return {*self.answers.values(), *(cell.source.strip() for cell in own)} - {""}
+        texts = set(self.answers.values())
+        for cell in self.cells:
+            if is_in_program(cell) and kind_of(cell.id) == OWN:
+                texts.add(cell.source.strip())
+        return texts - {""}
 
     def cells_before(self, copies: Iterable[Copy]) -> list[Cell]:
         """Return the program's cells in those `copies` that are earlier notebooks of the lab."""
-        return [cell for one in copies if one.name < self.name for cell in one.cells if is_in_program(cell)]
+        cells = []
+        for copy in copies:
+            if copy.name < self.name:
+                cells += [cell for cell in copy.cells if is_in_program(cell)]
+        return cells
 
 
 class OtherNotebook(ValueError):
@@ -71,6 +87,22 @@ def _has_same_text(cells: Sequence[Cell], other: bytes, path: Path) -> bool:
         return False
 
 
+def _cell_histories(lab: Lab) -> dict[str, CellHistory]:
+    """Return the cell history of each of the lab's notebooks, by file name."""
+    histories = read_history(lab.folder)
+    if not histories and lab.is_standalone:  # copying with * leaves out hidden files
+        histories = read_history(load_lab(lab.id, installed_course()).folder)
+    if not histories:
+        raise CourseError(f"{lab.folder} has no list of its notebooks. To restore it, {lab.remedy}.")
+    return histories
+
+
+def _questions_in(history: CellHistory, lab_questions: Container[str | None]) -> list[str]:
+    """Return those of the lab's questions that have a check cell in a notebook's history."""
+    checked = [exercise_of(cell_id) for cell_id in history.digests if kind_of(cell_id) == "check"]
+    return [str(question) for question in checked if question in lab_questions]
+
+
 class LabNotebooks:
     """Matches the files in `folder` to a lab's original notebooks. `warnings` collects the problems found.
 
@@ -78,26 +110,22 @@ class LabNotebooks:
     """
 
     def __init__(self, lab: Lab, folder: Path | None = None) -> None:
-        self.lab, self.folder, self.warnings = lab, folder or lab.folder, list[str]()
+        self.lab = lab
+        self.folder = folder or lab.folder
+        self.warnings: list[str] = []
         self._unreadable: set[str] = set()
-        history = read_history(lab.folder)
-        if not history and lab.is_standalone:  # copying with * leaves out hidden files
-            history = read_history(load_lab(lab.id, installed_course()).folder)
-        if not history:
-            raise CourseError(f"{lab.folder} has no list of its notebooks. To restore it, {lab.remedy}.")
-        self._names = {id: name for name, one in history.items() for id in one.digests}
-        self._ids = {
-            mark: id for one in history.values() for id, marks in one.digests.items() for mark in marks
-        }
-        judged = lab.questions()
-        self.questions = {
-            name: [
-                str(exercise_of(id))
-                for id in one.digests
-                if kind_of(id) == "check" and exercise_of(id) in judged
-            ]
-            for name, one in sorted(history.items())
-        }
+
+        histories = _cell_histories(lab)
+        self._notebook_by_cell_id: dict[str, str] = {}
+        self._cell_id_by_digest: dict[str, str] = {}
+        for name, history in histories.items():
+            for cell_id, digests in history.digests.items():
+                self._notebook_by_cell_id[cell_id] = name
+                for digest in digests:
+                    self._cell_id_by_digest[digest] = cell_id
+
+        lab_questions = lab.questions()
+        self.questions = {name: _questions_in(histories[name], lab_questions) for name in sorted(histories)}
         """Maps each notebook's original file name to the ids of its checks, such as "9.1" or "9.E"."""
         self.settings = self._read_settings()
 
@@ -113,7 +141,7 @@ class LabNotebooks:
         """Return a notebook's questions, except those that the instructor made optional or gave 0 points."""
         if name in self.settings.optional:
             return []
-        return [id for id in self.questions[name] if self.settings.points.get(id) != 0]
+        return [question for question in self.questions[name] if self.settings.points.get(question) != 0]
 
     def choose(self, named: Sequence[Path], current: Path | None) -> list[Copy]:
         """Choose one file for each of the lab's notebooks.
@@ -121,29 +149,53 @@ class LabNotebooks:
         Prefer a file in `named`, then the `current` notebook if it has answers, then the copy with the most
         answers.
         """
-        wanted = [self._read(path) for path in dict.fromkeys(path.resolve() for path in named)]
-        if twice := [name for name, count in Counter(one.name for one in wanted).items() if count > 1]:
-            raise CourseError(f"You named several copies of {twice[0]}. Name only the one to hand in.")
-        paths = [*filter(None, [current]), *sorted(self.folder.glob("[!.]*.ipynb"))]
-        found = list(self._readable(dict.fromkeys(Path(os.path.realpath(path)) for path in paths)))
+        named_copies = self._named_copies(named)
+        available = self._available_copies(current)
+
         chosen = []
         for name in self.questions:
-            copies = [one for one in found if one.name == name]
-            if best := next((one for one in wanted if one.name == name), None) or self._best(copies, current):
-                chosen.append(best)
+            candidates = [copy for copy in available if copy.name == name]
+            if name in named_copies:
+                chosen.append(named_copies[name])
+            elif candidates:
+                chosen.append(self._best(candidates, current))
             elif questions := self.graded(name):
-                self.warnings.append(self._absence(name, ", ".join(questions)))
+                self.warnings.append(self._missing_warning(name, ", ".join(questions)))
         if not (chosen or self.warnings):
             self.warnings.append(f"{self.folder} has no notebook of lab {self.lab.id}.")
         return chosen
 
     def document(self, copies: Iterable[Copy]) -> Document:
         """Return the text and figures that the student added to `copies`, as the marker will get them."""
-        texts = (cell for copy in copies for cell in copy.cells if cell.cell_type != "code")
-        own = (cell for cell in texts if cell_digest(cell.source) not in self._ids)
-        return Document(cell for cell in own if not (is_embedded(cell) or is_settings_note(cell.source)))
+        cells = []
+        for copy in copies:
+            cells += [cell for cell in copy.cells if self._is_students_text(cell)]
+        return Document(cells)
 
-    def _absence(self, name: str, questions: str) -> str:
+    def _is_students_text(self, cell: Cell) -> bool:
+        if cell.cell_type == "code":
+            return False
+        is_released = cell_digest(cell.source) in self._cell_id_by_digest
+        return not (is_released or is_embedded(cell) or is_settings_note(cell.source))
+
+    def _named_copies(self, named: Sequence[Path]) -> dict[str, Copy]:
+        """Read the files that the student named, and return them by their original names."""
+        distinct_paths = dict.fromkeys(path.resolve() for path in named)
+        copies = [self._read(path) for path in distinct_paths]
+        for name, count in Counter(copy.name for copy in copies).items():
+            if count > 1:
+                raise CourseError(f"You named several copies of {name}. Name only the one to hand in.")
+        return {copy.name: copy for copy in copies}
+
+    def _available_copies(self, current: Path | None) -> list[Copy]:
+        """Read the `current` notebook and those in the folder."""
+        paths = sorted(self.folder.glob("[!.]*.ipynb"))
+        if current:
+            paths.insert(0, current)
+        distinct_paths = dict.fromkeys(Path(os.path.realpath(path)) for path in paths)
+        return list(self._readable(distinct_paths))
+
+    def _missing_warning(self, name: str, questions: str) -> str:
         if name in self._unreadable:
             return f"Until {name} can be read, {questions} cannot be handed in."
         return (
@@ -151,14 +203,18 @@ class LabNotebooks:
             f"If you moved it, put it back into {self.folder}."
         )
 
-    def _best(self, copies: Sequence[Copy], current: Path | None) -> Copy | None:
-        def rank(one: Copy) -> tuple[bool, int, bool]:
-            is_current = current is not None and one.path == current.resolve()
-            return is_current and bool(one.answers), len(one.answers), one.path.name == one.name
+    def _best(self, copies: Sequence[Copy], current: Path | None) -> Copy:
+        """Choose among copies of one notebook. Warn about each other copy with code that would be lost."""
 
-        best = max(copies, key=rank, default=None)
+        def rank(copy: Copy) -> tuple[bool, int, bool]:
+            is_current = current is not None and copy.path == current.resolve()
+            is_being_worked_on = is_current and bool(copy.answers)
+            has_original_name = copy.path.name == copy.name
+            return is_being_worked_on, len(copy.answers), has_original_name
+
+        best = max(copies, key=rank)
         for other in copies:
-            if best and other.answers and not other.code <= best.code:
+            if other.answers and not other.code.issubset(best.code):
                 path = other.path.name if other.path.parent == Path.cwd().resolve() else str(other.path)
                 self.warnings.append(
                     f"{other.path.name} has different answers from {best.path.name}, and was not included. "
@@ -194,11 +250,13 @@ class LabNotebooks:
         project = project_of(self.lab)
         if project is None or not saved_code(project, [], path.parent, self.lab.folder).file_text:
             raise conflict
+
         first, second = (text.encode() for text in versions(data.decode(errors="replace")))
         try:
             cells = cells_in(first, path)
         except ValueError:
             raise conflict from None
+
         warning = f"{conflict.problem} The program in {project.file} is not affected."
         if not _has_same_text(cells, second, path):
             warning += (
@@ -212,28 +270,38 @@ class LabNotebooks:
     def _read(self, path: Path) -> Copy:
         data, cells = self._content(path)
         cells = [self._with_released_id(cell) for cell in cells]
-        ids = [cell.id for cell in cells]
-        ids += [
-            f"ex-{self.lab.id}-{id.partition('.')[2]}" for cell in cells for id in sorted(written_in(cell))
-        ]
-        votes = Counter(self._names[id] for id in ids if id in self._names)
-        if lab_in(cells) != self.lab.id or not votes:
+        name = self._original_name(cells)
+        if lab_in(cells) != self.lab.id or name is None:
             raise OtherNotebook(f"{path.name} is not a notebook of lab {self.lab.id}.")
-        copy = Copy(votes.most_common(1)[0][0], path, data, cells)
-        if project := project_of(self.lab):
-            code = saved_code(project, cells, path.parent, self.lab.folder)
-            classes = "\n".join(cell.source.strip() for cell in project.defining(cells))
-            data = with_embedded(project, data, code.file_text, code.modules)
-            return Copy(copy.name, path, data, cells, code, classes)
-        return copy
+
+        project = project_of(self.lab)
+        if not project:
+            return Copy(name, path, data, cells)
+        code = saved_code(project, cells, path.parent, self.lab.folder)
+        classes = "\n".join(cell.source.strip() for cell in project.defining(cells))
+        data = with_embedded(project, data, code.file_text, code.modules)
+        return Copy(name, path, data, cells, code, classes)
+
+    def _original_name(self, cells: Sequence[Cell]) -> str | None:
+        """Return the name of the lab's notebook that most of the cells and answers belong to, if any."""
+        cell_ids = [cell.id for cell in cells]
+        for cell in cells:
+            for exercise in sorted(written_in(cell)):
+                _, _, number = exercise.partition(".")
+                cell_ids.append(f"ex-{self.lab.id}-{number}")  # the id of the exercise's released cell
+
+        votes: Counter[str] = Counter()
+        for cell_id in cell_ids:
+            if cell_id in self._notebook_by_cell_id:
+                votes[self._notebook_by_cell_id[cell_id]] += 1
+        return max(votes, key=lambda name: votes[name], default=None)
 
     def _with_released_id(self, cell: Cell) -> Cell:
         """Return `cell` with its original id, in case an editor has replaced the id.
 
         The original cell is identified by its source text, as it is in the grader.
         """
-        return (
-            replace(cell, id=self._ids.get(cell_digest(cell.source), cell.id))
-            if kind_of(cell.id) == OWN
-            else cell
-        )
+        if kind_of(cell.id) != OWN:
+            return cell
+        released_id = self._cell_id_by_digest.get(cell_digest(cell.source), cell.id)
+        return replace(cell, id=released_id)

@@ -19,6 +19,8 @@ OPERATIONS_MAX = 60
 
 A longer history is reduced to its counterexample and nearby operations.
 """
+EXCERPT_OPERATIONS = OPERATIONS_MAX // 4
+"""Nearby operations are added to a counterexample until the excerpt has this many."""
 
 
 def main(argv: list[str]) -> int:
@@ -31,29 +33,46 @@ def save_picture(result: Result, path: Path) -> None:
     from labkit.figures import history_figure
 
     shown = [replace(operation, invoked_us=None, returned_us=None) for operation in _excerpt(result)]
-    judgement, title = result.judgement, result.judgement.reason
+    judgement = result.judgement
+    title = judgement.reason
     if len(shown) < len(result.history):
         judgement = replace(judgement, witness=None)
         title += f" (showing {len(shown)} of {len(result.history):,} operations)"
-    notes = {op.id: f"line {result.lines[op.id][0]}" for op in result.counterexample}
+
+    notes = {}
+    for operation in result.counterexample:
+        invocation_line, _ = result.lines[operation.id]
+        notes[operation.id] = f"line {invocation_line}"
     history_figure(History(_renumbered(shown)), judgement, title=title, highlight=notes).save(path)
 
 
 def _excerpt(result: Result) -> list[Operation]:
-    operations, core = result.history.operations, result.counterexample[-OPERATIONS_MAX:]
-    if len(operations) <= OPERATIONS_MAX or not core:
+    """Choose the operations to draw: in a long history, the counterexample and others on its keys."""
+    operations = result.history.operations
+    counterexample = result.counterexample[-OPERATIONS_MAX:]
+    if len(operations) <= OPERATIONS_MAX or not counterexample:
         return operations[:OPERATIONS_MAX]
-    keys, ids = [operation.key for operation in core], {operation.id for operation in core}
-    others = (op for op in operations if op.id not in ids and any(same(op.key, key) for key in keys))
-    nearest = sorted(others, key=lambda op: abs(op.invoked - core[-1].invoked))
-    return sorted([*core, *nearest[: max(0, OPERATIONS_MAX // 4 - len(core))]], key=lambda op: op.invoked)
+
+    keys = [operation.key for operation in counterexample]
+    ids = {operation.id for operation in counterexample}
+
+    def is_context(operation: Operation) -> bool:
+        return operation.id not in ids and any(same(operation.key, key) for key in keys)
+
+    def distance(operation: Operation) -> int:
+        return abs(operation.invoked - counterexample[-1].invoked)
+
+    nearest = sorted(filter(is_context, operations), key=distance)
+    context_size = max(0, EXCERPT_OPERATIONS - len(counterexample))
+    return sorted([*counterexample, *nearest[:context_size]], key=lambda operation: operation.invoked)
 
 
 def _renumbered(operations: list[Operation]) -> list[Operation]:
     """Renumber the invoke and return events consecutively, so that omitted operations leave no gaps."""
-    events = sorted(at for op in operations for at in (op.invoked, op.returned) if at is not None)
-    position = {at: number for number, at in enumerate(events, 1)}
+    events = [operation.invoked for operation in operations]
+    events += [operation.returned for operation in operations if operation.returned is not None]
+    numbers = {event: number for number, event in enumerate(sorted(events), 1)}
     return [
-        replace(op, invoked=position[op.invoked], returned=position.get(op.returned or 0))
-        for op in operations
+        replace(operation, invoked=numbers[operation.invoked], returned=numbers.get(operation.returned or 0))
+        for operation in operations
     ]

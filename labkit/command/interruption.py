@@ -11,7 +11,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from types import FrameType
-from typing import Any
 
 from labkit.nodes.interrupts import Interrupt, interrupt_later
 
@@ -22,13 +21,19 @@ WRITERS = (Path.write_text.__code__, Path.write_bytes.__code__, shutil.copyfile.
 
 
 def until_interrupted(command: Callable[[], int]) -> int:
-    """Run a command and return its exit status, or ``INTERRUPTED``. It should import its modules itself."""
+    """Run a command and return its exit status, or ``INTERRUPTED``.
+
+    The command should import its modules itself, so that Ctrl-C during those imports is handled too.
+    """
     if threading.current_thread() is not threading.main_thread():  # only that thread receives signals
         return command()
+
     was_pressed = False
-    previous, previous_hook = signal.getsignal(signal.SIGINT), sys.unraisablehook
+    previous_handler = signal.getsignal(signal.SIGINT)
+    previous_hook = sys.unraisablehook
 
     def on_sigint(_signal: int, frame: FrameType | None) -> None:
+        """Interrupt now or, on the first Ctrl-C while a file is being written, once it is complete."""
         nonlocal was_pressed
         caller = None if was_pressed else _caller_of_writer(frame)
         was_pressed = True
@@ -36,14 +41,14 @@ def until_interrupted(command: Callable[[], int]) -> int:
             raise Interrupt
         interrupt_later(caller)
 
-    def on_unraisable(unraisable: Any) -> None:
+    def on_unraisable(unraisable: sys.UnraisableHookArgs) -> None:
         if unraisable.exc_type is Interrupt:  # it arrived in a callback whose exceptions Python ignores
             interrupt_later(sys._getframe(1))
         else:
             previous_hook(unraisable)
 
     try:
-        if previous is not signal.SIG_IGN:  # a background job ignores Ctrl-C
+        if previous_handler is not signal.SIG_IGN:  # a background job ignores Ctrl-C
             signal.signal(signal.SIGINT, on_sigint)
         sys.unraisablehook = on_unraisable
         return command()
@@ -56,7 +61,7 @@ def until_interrupted(command: Callable[[], int]) -> int:
     finally:
         atexit.unregister(_ignore_sigint)
         atexit.register(_ignore_sigint)  # it runs first, and lets the other exit handlers finish
-        signal.signal(signal.SIGINT, previous)
+        signal.signal(signal.SIGINT, previous_handler)
         sys.unraisablehook = previous_hook
 
 
@@ -84,11 +89,13 @@ def ignore_in_worker() -> None:
 
 
 def _mask_sigint(how: str) -> None:
+    """Block or unblock SIGINT. `how` is the name of a constant, because Windows lacks the constants."""
     if sys.platform != "win32":
         signal.pthread_sigmask(getattr(signal, how), {signal.SIGINT})
 
 
 def _caller_of_writer(frame: FrameType | None) -> FrameType | None:
+    """Return the frame that called one of the ``WRITERS``, or None if none of them is on the stack."""
     while frame is not None and frame.f_code not in WRITERS:
         frame = frame.f_back
-    return frame and frame.f_back
+    return frame.f_back if frame else None

@@ -20,7 +20,9 @@ class Machine(NamedTuple):
     seen: str
 
 
-RAY, PROCESSES = "Ray, one process per node", "plain processes, without Ray"
+FIRST_PYTHON_WITHOUT_RAY = (3, 15)
+RAY = "Ray, one process per node"
+PROCESSES = "plain processes, without Ray"
 UNSEEN = "not tested"
 
 MACHINES = {
@@ -47,7 +49,9 @@ def this_machine() -> Machine:
         return MACHINES["darwin intel"]
     if kind not in MACHINES:
         return Machine(kind, "unknown", PROCESSES, "not a supported platform")
-    return MACHINES[f"{kind} new" if sys.version_info >= (3, 15) and f"{kind} new" in MACHINES else kind]
+    if sys.version_info >= FIRST_PYTHON_WITHOUT_RAY:
+        return MACHINES.get(f"{kind} new", MACHINES[kind])
+    return MACHINES[kind]
 
 
 def table() -> str:

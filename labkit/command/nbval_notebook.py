@@ -31,10 +31,11 @@ STRICT = '__import__("os").environ.update(LABKIT_STRICT="1")\nfrom labkit import
 KERNEL_RETRIES = 2
 
 
-class CourseCell(IPyNbCell):
+class CourseCell(IPyNbCell):  # type: ignore[misc]  # nbval has no type annotations
     """The pytest item that runs one code cell of a course notebook."""
 
     question = ""
+    """The id that the cell checks, such as "9.1", or "" if it is not a check cell."""
     content: Cell
     output_timeout: float
 
@@ -44,7 +45,7 @@ class CourseCell(IPyNbCell):
         self.parent.recover()
         super().setup()
 
-    def reportinfo(self) -> Any:
+    def reportinfo(self) -> tuple[Path, int, str]:
         return self.path, 0, f"{self.name} in {self.parent.nodeid}"
 
     def runtest(self) -> None:
@@ -59,19 +60,23 @@ class CourseCell(IPyNbCell):
 class CourseCheck(CourseCell):
     """The pytest item that runs one ``check(...)`` cell."""
 
-    def repr_failure(self, excinfo: Any) -> str:
+    def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException]) -> str:
         """Return the check's report as the student would see it, or else nbval's failure message."""
-        shown = [o.data["text/plain"] for o in self.test_outputs or [] if "text/plain" in o.get("data", ())]
-        return "\n".join(shown) or str(super().repr_failure(excinfo))
+        outputs = self.test_outputs or []
+        texts = [output.data["text/plain"] for output in outputs if "text/plain" in output.get("data", ())]
+        return "\n".join(texts) or str(super().repr_failure(excinfo))
 
     @property
     def uses_failing(self) -> list[str]:
         """The earlier exercises that this check uses and that also fail, as ``check`` reported them."""
-        metadata = [output.get("metadata", {}) for output in self.test_outputs or []]
-        return [str(id) for entries in metadata for id in entries.get(USES_FAILING, ())]
+        exercises = []
+        for output in self.test_outputs or []:
+            metadata = output.get("metadata", {})
+            exercises += [str(exercise) for exercise in metadata.get(USES_FAILING, ())]
+        return exercises
 
 
-class CourseNotebook(IPyNbFile):
+class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type annotations
     """A submitted notebook. Set `cells` and `checks` before it is collected."""
 
     cell_class: ClassVar[type[CourseCell]] = CourseCell
@@ -91,26 +96,29 @@ class CourseNotebook(IPyNbFile):
     def collect(self) -> Iterator[pytest.Item]:
         """Yield a test item per code cell. Check cells that the student deleted are run at the end."""
         self._varying = set(varying_cells(self.cells, has_other_answers=self.has_other_answers()))
-        self._names: Counter[str] = Counter()
+        self._name_counts: Counter[str] = Counter()
         self._items = list(self._in_order())
         yield from self._items
 
     def _in_order(self) -> Iterator[CourseCell]:
-        saved = json.loads(self.saved_file().read_bytes())["cells"]
-        waiting = dict(self.checks)
-        by_text = {source: id for id, source in waiting.items()}
-        yield from (self._cell("setup (current release)", 0, cell, {}) for cell in self.first)
-        for number, (cell, stored) in enumerate(zip(self.cells, saved, strict=False), 1):
-            id = cell.id if cell.id in self.checks else by_text.get(cell.source.strip(), "")
-            if id in waiting:
-                yield self._check(number, id, waiting.pop(id))
-            elif not id and cell.cell_type == "code":
-                yield self._cell(_name(cell, number), number, cell, stored)
-        yield from (self._check(len(self.cells) + 1, id, source) for id, source in waiting.items())
+        stored_cells = json.loads(self.saved_file().read_bytes())["cells"]
+        pending_checks = dict(self.checks)
+        check_id_by_source = {source: check_id for check_id, source in pending_checks.items()}
+
+        for cell in self.first:
+            yield self._cell_item("setup (current release)", 0, cell, {})
+        for number, (cell, stored) in enumerate(zip(self.cells, stored_cells, strict=False), 1):
+            check_id = cell.id if cell.id in self.checks else check_id_by_source.get(cell.source.strip(), "")
+            if check_id in pending_checks:
+                yield self._check_item(number, check_id, pending_checks.pop(check_id))
+            elif not check_id and cell.cell_type == "code":
+                yield self._cell_item(_item_name(cell, number), number, cell, stored)
+        for check_id, source in pending_checks.items():
+            yield self._check_item(len(self.cells) + 1, check_id, source)
 
     def setup(self) -> None:
         """Start a kernel of the current environment, ignoring the kernel that the notebook names."""
-        self._ran: list[str] = []
+        self._executed_sources: list[str] = []
         self.started: set[CourseCell] = set()
         self.kernel = self._new_kernel()
         self.setup_sanitize_files()
@@ -141,7 +149,7 @@ class CourseNotebook(IPyNbFile):
 
     def ran(self, source: str) -> None:
         """Record an executed cell, so that ``recover`` can replay it in a new kernel."""
-        self._ran.append(source)
+        self._executed_sources.append(source)
 
     def recover(self) -> None:
         """If the last cell timed out or killed the kernel, restart the kernel and replay earlier cells.
@@ -153,8 +161,9 @@ class CourseNotebook(IPyNbFile):
             return
         with suppress(AttributeError):  # nbval has already stopped the kernel
             self.kernel.stop()
-        self.kernel, self.timed_out = self._new_kernel(), False
-        for source in self._ran:
+        self.kernel = self._new_kernel()
+        self.timed_out = False
+        for source in self._executed_sources:
             with suppress(Empty):
                 request = self.kernel.execute_cell_input(source, allow_stdin=False)
                 self.kernel.await_idle(request, self.config.option.nbval_cell_timeout)
@@ -173,29 +182,32 @@ class CourseNotebook(IPyNbFile):
             startup_timeout=option.nbval_kernel_startup_timeout * slowdown(self.config),
         )
 
-    def _cell(self, name: str, number: int, cell: Cell, stored: Mapping[str, Any]) -> CourseCell:
+    def _cell_item(self, name: str, number: int, cell: Cell, stored: Mapping[str, Any]) -> CourseCell:
         """Build a cell's test item. nbval's tags and comment markers apply, except in exercise cells."""
         options = defaultdict(bool, check=self.compare_outputs and cell not in self._varying)
         if kind_of(cell.id) != "ex" and isinstance(stored.get("metadata"), dict):
             options.update([*find_metadata_tags(stored["metadata"]), *find_comment_markers(cell.source)])
+
         count = stored.get("execution_count")
         outputs = _saved_outputs(stored) if count is not None else []
         node = nbformat.from_dict({"source": cell.source, "execution_count": count, "outputs": outputs})
-        self._names[name] += 1
-        if self._names[name] > 1:  # xdist would run only the first item with a name
-            name = f"{name} ({self._names[name]})"
+
+        self._name_counts[name] += 1
+        if self._name_counts[name] > 1:  # xdist would run only the first item with a name
+            name = f"{name} ({self._name_counts[name]})"
         item: CourseCell = self.cell_class.from_parent(
             self, name=name, cell_num=number, cell=node, options=options
         )
         item.content = cell
         return item
 
-    def _check(self, number: int, id: str, source: str) -> CourseCheck:
+    def _check_item(self, number: int, cell_id: str, source: str) -> CourseCheck:
         node = nbformat.from_dict({"source": STRICT + source, "execution_count": None, "outputs": []})
         item: CourseCheck = self.check_class.from_parent(
-            self, name=f"check {exercise_of(id)}", cell_num=number, cell=node, options=defaultdict(bool)
+            self, name=f"check {exercise_of(cell_id)}", cell_num=number, cell=node, options=defaultdict(bool)
         )
-        item.question, item.content = str(exercise_of(id)), Cell(id, "")
+        item.question = str(exercise_of(cell_id))
+        item.content = Cell(cell_id, "")
         return item
 
 
@@ -209,7 +221,7 @@ class Unreadable(pytest.Item):
     def runtest(self) -> None:
         pytest.fail(self.problem, pytrace=False)
 
-    def reportinfo(self) -> Any:
+    def reportinfo(self) -> tuple[Path, int, str]:
         return self.path, 0, self.nodeid
 
 
@@ -224,7 +236,7 @@ class UnreadableNotebook(pytest.File):
 
 def slowdown(config: pytest.Config) -> float:
     """Return the number of xdist workers that share a core, or 1. nbval's timeouts count elapsed time."""
-    workers = getattr(config, "workerinput", {}).get("workercount", 1)
+    workers: int = getattr(config, "workerinput", {}).get("workercount", 1)
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
     return max(1.0, workers / (cores or 1))
 
@@ -238,8 +250,12 @@ def _saved_outputs(stored: Mapping[str, Any]) -> list[Any]:
         return []
 
 
-def _name(cell: Cell, number: int) -> str:
+def _item_name(cell: Cell, number: int) -> str:
     kind = kind_of(cell.id)
-    if kind in ("ex", "hint"):
-        return f"{'exercise' if kind == 'ex' else kind} {exercise_of(cell.id)}"
-    return f"cell {number}" if kind == OWN else f"{kind} (cell {number})"
+    if kind == "ex":
+        return f"exercise {exercise_of(cell.id)}"
+    if kind == "hint":
+        return f"hint {exercise_of(cell.id)}"
+    if kind == OWN:  # the student added the cell
+        return f"cell {number}"
+    return f"{kind} (cell {number})"

@@ -25,51 +25,57 @@ def varying_cells(cells: Sequence[Cell], *, has_other_answers: bool) -> Iterator
     `has_other_answers` says that reference solutions may replace the learner's answers to earlier notebooks.
     Every simulation may then have another result.
     """
-    varying = {*SAVED_STATE, *INTERACTIVE, *REAL_TIME}
+    varying_names = {*SAVED_STATE, *INTERACTIVE, *REAL_TIME}
     if has_other_answers:
-        varying.add("simulate")
-    keys = set(_prediction_keys(cells))
+        varying_names.add("simulate")
+    prediction_keys = set(_prediction_keys(cells))
+
     for cell in cells:
         if cell.cell_type != "code":
             continue
         is_real_time = _is_real_time(cell)
-        shows_guess = _mentions(cell, keys)
+        shows_guess = _mentions(cell, prediction_keys)
         uses_other_answers = has_other_answers and not is_in_program(cell)
-        uses_varying = kind_of(cell.id) in VARYING_KINDS or not varying.isdisjoint(names_read(cell))
+        uses_varying = kind_of(cell.id) in VARYING_KINDS or not varying_names.isdisjoint(names_read(cell))
         if is_real_time or shows_guess or uses_other_answers or uses_varying:
             yield cell
-        for use in parsed(cell.source).every:
-            if not isinstance(use.statement, IMPORTS) and (is_real_time or varying & use.read):
-                varying |= use.made
+        _add_derived_names(varying_names, cell, is_real_time=is_real_time)
+
+
+def _add_derived_names(varying_names: set[str], cell: Cell, *, is_real_time: bool) -> None:
+    """Add the names that `cell` defines from varying ones. All results of a real-time cell vary."""
+    for top_level in parsed(cell.source).every:
+        if isinstance(top_level.statement, IMPORTS):
+            continue
+        if is_real_time or varying_names & top_level.read:
+            varying_names.update(top_level.made)
 
 
 def _is_real_time(cell: Cell) -> bool:
+    """Whether a cell's results depend on the machine or the real clock, unlike those of a simulation."""
     is_declared = kind_of(cell.id) == "cluster" or IGNORE_OUTPUT in cell.source
-    return is_declared or any(isinstance(node, ast.Await) for node in _nodes(cell))
+    return is_declared or any(isinstance(node, ast.Await) for node in _syntax_nodes(cell))
 
 
 def _mentions(cell: Cell, constants: set[object]) -> bool:
-    return any(isinstance(node, ast.Constant) and node.value in constants for node in _nodes(cell))
+    return any(isinstance(node, ast.Constant) and node.value in constants for node in _syntax_nodes(cell))
 
 
 def _prediction_keys(cells: Sequence[Cell]) -> Iterator[object]:
     """Yield the key of each prediction. A lab's own functions take such a key to show the learner's guess."""
     for cell in cells:
-        if cell.cell_type == "code" and "predict" in names_read(cell):
-            for node in _nodes(cell):
-                if (
-                    isinstance(node, ast.keyword)
-                    and node.arg == "key"
-                    and isinstance(node.value, ast.Constant)
-                ):
-                    yield node.value.value
+        if cell.cell_type != "code" or "predict" not in names_read(cell):
+            continue
+        for node in _syntax_nodes(cell):
+            if isinstance(node, ast.keyword) and node.arg == "key" and isinstance(node.value, ast.Constant):
+                yield node.value.value
 
 
-def _nodes(cell: Cell) -> Iterator[ast.AST]:
-    for use in parsed(cell.source).every:
-        yield from ast.walk(use.statement)
+def _syntax_nodes(cell: Cell) -> Iterator[ast.AST]:
+    for top_level in parsed(cell.source).every:
+        yield from ast.walk(top_level.statement)
 
 
 def names_read(cell: Cell) -> set[str]:
     """Return the global names that a cell reads, also inside its functions."""
-    return {name for use in parsed(cell.source).every for name in use.read}
+    return {name for top_level in parsed(cell.source).every for name in top_level.read}

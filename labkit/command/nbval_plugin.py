@@ -5,13 +5,12 @@ from __future__ import annotations
 import warnings
 from collections.abc import Generator, Iterable
 from pathlib import Path
-from typing import Any
 
 import pytest
 from nbval.plugin import IPyNbFile
 
 from labkit.command.nbval_notebook import CourseNotebook, slowdown
-from labkit.notebook.course.cells import Cell, answered_in, exercise_of, kind_of, lab_in, read_notebook
+from labkit.notebook.course.cells import OWN, Cell, answered_in, exercise_of, kind_of, lab_in, read_notebook
 from labkit.notebook.course.lab import PACKED, CourseError, course_around
 from labkit.notebook.course.settings import read_course_settings
 from labkit.notebook.program.project_file import is_embedded
@@ -36,12 +35,16 @@ def pytest_report_header(config: pytest.Config) -> str | None:
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> Generator[None, Any, Any]:
+def pytest_collect_file(
+    file_path: Path, parent: pytest.Collector
+) -> Generator[None, list[pytest.Collector], list[pytest.Collector]]:
     """Replace nbval's collector for course notebooks, and leave other notebooks alone."""
-    collected = yield
-    return [
-        _course_collector(file_path, parent) or one if type(one) is IPyNbFile else one for one in collected
-    ]
+    original_collectors = yield
+    collectors = []
+    for collector in original_collectors:
+        replacement = _course_collector(file_path, parent) if type(collector) is IPyNbFile else None
+        collectors.append(replacement or collector)
+    return collectors
 
 
 def _course_collector(path: Path, parent: pytest.Collector) -> CourseNotebook | None:
@@ -49,11 +52,14 @@ def _course_collector(path: Path, parent: pytest.Collector) -> CourseNotebook | 
         cells = read_notebook(path)
     except ValueError:
         return None  # nbval's collector will report the unreadable file
-    if not (checks := _released_checks(cells)):
+    checks = _released_checks(cells)
+    if not checks:
         return None
+
     set_cell_timeout(parent.config)
     notebook: CourseNotebook = CourseNotebook.from_parent(parent, path=path)
-    notebook.cells, notebook.checks = cells, checks
+    notebook.cells = cells
+    notebook.checks = checks
     if any(map(is_embedded, cells)):  # checks need the notebook's path to read the embedded project files
         notebook.first = [Cell("", f'__import__("os").environ["JPY_SESSION_NAME"] = {str(path)!r}')]
     if _is_optional(path, checks) and not parent.session.isinitpath(path):
@@ -85,6 +91,11 @@ def _released_checks(cells: list[Cell]) -> dict[str, str]:
 
 def _features(cells: list[Cell]) -> set[str]:
     """Return the features that identify a notebook: original cell ids, check calls and exercise ids."""
-    checks = [cell.source.strip() for cell in cells if cell.source.startswith("check(")]
-    answers = [id for cell in cells for id in answered_in(cell.source)]
-    return {*(cell.id for cell in cells if kind_of(cell.id) != "own"), *checks, *answers}
+    features = set()
+    for cell in cells:
+        if kind_of(cell.id) != OWN:
+            features.add(cell.id)
+        if cell.source.startswith("check("):
+            features.add(cell.source.strip())
+        features.update(answered_in(cell.source))
+    return features

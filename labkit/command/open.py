@@ -1,4 +1,8 @@
-"""``labkit lab [FOLDER]``: copy or update the course in a folder, and open it in JupyterLab."""
+"""``labkit lab [FOLDER]``: copy or update the course in a folder, and open it in JupyterLab.
+
+The *source* of the copy is the installed course, or a *handout* that an instructor has prepared for a class.
+Its labs may need a newer *kit* (labkit) than the installed one, in which case nothing is copied.
+"""
 
 from __future__ import annotations
 
@@ -40,37 +44,60 @@ LINES_MAX = 10
 
 def main(argv: Sequence[str]) -> int:
     """Run the command, and return its exit status."""
-    given, rest = _parser().parse_known_args(argv)
-    named, options = _split(rest)
-    lab = lab_at(Path(named).resolve()) if named else lab_around(Path.cwd())
-    if lab and lab.is_standalone and not given.fresh:
-        return _open_standalone(lab, options)
-    folder, source = _folder(named, given.fresh), course_source(given.source)
-    # The course folder that was found is the instructor's handout itself. Use a separate folder, because
-    # downloading the next handout would overwrite the learner's work.
-    if folder == source != _source() and not named:
-        folder = (source.parent if Path.cwd().is_relative_to(source) else Path.cwd()) / COURSE
-    has_labs_to_open = is_course(folder) and not given.fresh
+    options, other_words = _parser().parse_known_args(argv)
+    named_folder, jupyter_options = _split_folder_argument(other_words)
+    lab = lab_at(Path(named_folder).resolve()) if named_folder else lab_around(Path.cwd())
+    if lab and lab.is_standalone and not options.fresh:
+        return _open_standalone(lab, jupyter_options)
+
+    folder = _choose_folder(named_folder, options.fresh)
+    source = course_source(options.source)
+    if not named_folder:
+        folder = _apart_from_handout(folder, source)
+
+    has_labs_to_open = is_course(folder) and not options.fresh
     if has_labs_to_open and (problem := kit_problem(source)):
         print(f"{folder} is opened without an update. {problem}", flush=True)
-        return _open(folder / "labs", options)
+        return _open(folder / "labs", jupyter_options)
+    _prepare_folder(source, folder, options, has_labs_to_open=has_labs_to_open)
+
+    if options.fresh:
+        print(renew(source, folder, options.fresh))
+        return 0
+    if problem := kit_problem(folder):
+        print(problem, flush=True)
+    return _open(folder / "labs", jupyter_options)
+
+
+def _apart_from_handout(folder: Path, source: Path) -> Path:
+    """Return `folder`, or a separate course folder if it is the instructor's handout itself.
+
+    Work inside the handout would be overwritten when the learner downloads the next one.
+    """
+    is_handout = folder == source and source != _default_source()
+    if not is_handout:
+        return folder
+    if Path.cwd().is_relative_to(source):
+        return source.parent / COURSE
+    return Path.cwd() / COURSE
+
+
+def _prepare_folder(
+    source: Path, folder: Path, options: argparse.Namespace, *, has_labs_to_open: bool
+) -> None:
+    """Copy or update the course in `folder`, unless that is a Git clone or holds another course."""
     require_kit_for(source)
-    if (folder / "grading" / "__main__.py").exists():  # a clone is updated with git
-        if given.fresh:
-            raise CourseError(f"{folder} is a clone. To reset the notebook, run: git restore {given.fresh}")
+    is_clone = (folder / "grading" / "__main__.py").exists()
+    if is_clone:  # it is updated with git
+        if options.fresh:
+            raise CourseError(f"{folder} is a clone. To reset the notebook, run: git restore {options.fresh}")
     elif _is_our_copy(source, folder):
-        _update(source, folder, downgrade=given.downgrade)
+        _update(source, folder, downgrade=options.downgrade)
     elif has_labs_to_open:
         print(f"{folder} has labs from another course, so it is opened without an update.", flush=True)
     else:
         _require_no_conflict(source, folder)
         _update(source, folder, downgrade=False)
-    if given.fresh:
-        print(renew(source, folder, given.fresh))
-        return 0
-    if problem := kit_problem(folder):
-        print(problem, flush=True)
-    return _open(folder / "labs", options)
 
 
 def _open_standalone(lab: Lab, options: Sequence[str]) -> int:
@@ -85,7 +112,7 @@ def course_source(named: Path | None = None) -> Path:
     The first of these that is set is used.
     """
     chosen = named or os.environ.get("LABKIT_SOURCE")
-    source = Path(chosen or _source()).resolve()
+    source = Path(chosen or _default_source()).resolve()
     labs = [lab for lab in lab_folders(source) if not chosen or uses_labkit(lab)]
     if not labs:  # updating from an empty source would delete the labs' code from the learner's folder
         raise CourseError(
@@ -131,7 +158,7 @@ def _parser() -> argparse.ArgumentParser:
     return parser
 
 
-def _split(words: Sequence[str]) -> tuple[str, list[str]]:
+def _split_folder_argument(words: Sequence[str]) -> tuple[str, list[str]]:
     """Separate the FOLDER argument from JupyterLab's arguments, which may come before or after it."""
     for index, word in enumerate(words):
         if word.startswith("-"):
@@ -147,11 +174,16 @@ def _takes_value(option: str) -> bool:
         return False
     from jupyterlab.labapp import LabApp
 
-    flags = {name for key in LabApp().flags for name in ([key] if isinstance(key, str) else key)}
+    flags: set[str] = set()
+    for spelling in LabApp().flags:
+        if isinstance(spelling, str):
+            flags.add(spelling)
+        else:  # a tuple of aliases
+            flags.update(spelling)
     return option.lstrip("-") not in flags
 
 
-def _folder(named: str, fresh: Path | None) -> Path:
+def _choose_folder(named: str, fresh: Path | None) -> Path:
     """Choose the course folder: `named`, or else an existing copy, or else a new folder.
 
     The search for an existing copy starts from the folder of `fresh` (the notebook passed to ``--fresh``),
@@ -159,48 +191,61 @@ def _folder(named: str, fresh: Path | None) -> Path:
     """
     if named:
         return Path(named).resolve()
-    found = course_around(*([fresh.parent] if fresh else []), Path.cwd()) or renamed_course(Path.cwd())
-    if found is None and fresh:
+    places = [Path.cwd()]
+    if fresh:
+        places.insert(0, fresh.parent)
+    existing = course_around(*places) or renamed_course(Path.cwd())
+    if existing is None and fresh:
         raise CourseError(f"{fresh.absolute()} is not in a course folder. Give the notebook's full path.")
-    return (found or Path.cwd() / COURSE).resolve()
+    return (existing or Path.cwd() / COURSE).resolve()
 
 
 def _is_our_copy(source: Path, folder: Path) -> bool:
     """Return whether `folder` is a copy of the course in `source`, made by ``labkit lab`` or by hand."""
-    labs, ours = lab_folders(folder), {lab.name for lab in lab_folders(source)}
-    return has_record(folder) or (all(map(uses_labkit, labs)) and any(lab.name in ours for lab in labs))
+    labs = lab_folders(folder)
+    source_names = {lab.name for lab in lab_folders(source)}
+    if has_record(folder):  # only labkit writes the update record
+        return True
+    return all(map(uses_labkit, labs)) and any(lab.name in source_names for lab in labs)
 
 
 def _require_no_conflict(source: Path, folder: Path) -> None:
     """Raise CourseError if copying the course would mix it with unrelated files."""
     labs = folder / "labs"
-    found = sorted(path for path in labs.iterdir() if not path.name.startswith(".")) if labs.is_dir() else []
-    found += [folder / name for name in learners_files(source) if os.path.lexists(folder / name)]
-    if found:
+    conflicts = []
+    if labs.is_dir():
+        conflicts += sorted(path for path in labs.iterdir() if not path.name.startswith("."))
+    conflicts += [folder / name for name in learners_files(source) if os.path.lexists(folder / name)]
+    if conflicts:
         raise CourseError(
             f"{folder} is not a copy of this course, and it already contains "
-            f"{found[0].relative_to(folder)}. Nothing was changed. Name a new folder: labkit lab FOLDER"
+            f"{conflicts[0].relative_to(folder)}. Nothing was changed. Name a new folder: labkit lab FOLDER"
         )
 
 
 def _update(source: Path, folder: Path, *, downgrade: bool) -> None:
+    """Copy or update the course, and tell the learner what has changed."""
     if folder == source:  # nothing to copy
         return
-    is_new, routine, backed_up = not (folder / "labs").exists(), 0, False
+    is_new = not (folder / "labs").exists()
     if not is_new:
         print(f"The course is in {folder}", flush=True)
+
+    routine_count = 0
+    backed_up = False
     try:
         for notice in update(source, folder, installed_version(), downgrade=downgrade):
-            routine += notice.routine
+            routine_count += notice.routine
             backed_up |= notice.backed_up
-            if not notice.routine or routine <= LINES_MAX:
+            if not notice.routine or routine_count <= LINES_MAX:
                 print(notice.text, flush=True)
     except OSError as error:
         raise CourseError(
             f"The course cannot be written to {folder} ({error.strerror}). Name a folder: labkit lab FOLDER"
         ) from error
-    if routine > LINES_MAX:
-        print(f"and {routine - LINES_MAX} more notebooks added or updated", flush=True)
+
+    if routine_count > LINES_MAX:
+        print(f"and {routine_count - LINES_MAX} more notebooks added or updated", flush=True)
     if backed_up:
         print(f"The previous versions are in {folder / BACKUPS}")
         print("If an updated notebook is open, choose File > Reload Notebook from Disk.", flush=True)
@@ -208,6 +253,6 @@ def _update(source: Path, folder: Path, *, downgrade: bool) -> None:
         print(f"The course is now in {folder}", flush=True)
 
 
-def _source() -> Path:
+def _default_source() -> Path:
     """Return the default source: the course inside the installed package, or else the clone's root."""
     return PACKED if PACKED.exists() else PACKED.parents[1]

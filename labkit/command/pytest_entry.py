@@ -20,7 +20,8 @@ from labkit.command.pytest_labs import pytest_runtest_setup as pytest_runtest_se
 from labkit.nodes import breakpoints
 from labkit.nodes.interrupts import Interrupt
 
-GRADER_PLUGIN, KIT_PLUGIN = "grading.nbval_plugin", "labkit.command.nbval_plugin"
+GRADER_PLUGIN = "grading.nbval_plugin"
+KIT_PLUGIN = "labkit.command.nbval_plugin"
 OPTIONS_WITH_VALUES = (
     "--course",
     "--lab-host",
@@ -41,18 +42,30 @@ def pytest_load_initial_conftests(early_config: pytest.Config, args: list[str]) 
     """Load the plugin for notebooks after the project's ``conftest.py``, whose names take precedence."""
     options = early_config.known_args_namespace
     uses_nbval = getattr(options, "nbval", False) or getattr(options, "nbval_lax", False)
-    named = [option for option in GRADER_OPTIONS if any(one.partition("=")[0] == option for one in args)]
-    for option, value in pairwise(args):  # pytest takes the value of an unknown option for a path to test
-        if option in OPTIONS_WITH_VALUES and value in options.file_or_dir:
-            options.file_or_dir.remove(value)
-    if uses_nbval and "--lab-judge" in named:
+    grader_options = _grader_options_in(args)
+    _remove_option_values(options.file_or_dir, args)
+    if uses_nbval and "--lab-judge" in grader_options:
         options.noconftest = True  # a student's conftest.py would run in the judge's process
     else:
         enter_first_project(options.file_or_dir)
+
     yield
-    is_wanted = uses_nbval or named or getattr(options, "help", False)
+
+    is_wanted = uses_nbval or grader_options or getattr(options, "help", False)
     if is_wanted and find_spec("nbval") and not early_config.pluginmanager.has_plugin(GRADER_PLUGIN):
-        _load_notebook_plugin(early_config, named, uses_nbval=uses_nbval)
+        _load_notebook_plugin(early_config, grader_options, uses_nbval=uses_nbval)
+
+
+def _grader_options_in(args: list[str]) -> list[str]:
+    names = {argument.partition("=")[0] for argument in args}
+    return [option for option in GRADER_OPTIONS if option in names]
+
+
+def _remove_option_values(test_paths: list[str], args: list[str]) -> None:
+    """Correct `test_paths`: pytest does not know our options yet, and takes their values for paths."""
+    for option, value in pairwise(args):
+        if option in OPTIONS_WITH_VALUES and value in test_paths:
+            test_paths.remove(value)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -66,19 +79,24 @@ def pytest_runtest_call() -> Generator[None]:
         raise
 
 
-def _load_notebook_plugin(config: pytest.Config, named: list[str], *, uses_nbval: bool) -> None:
-    """Load the grader's plugin unless the project uses its names. `named` has its options that were given."""
+def _load_notebook_plugin(config: pytest.Config, grader_options: list[str], *, uses_nbval: bool) -> None:
+    """Load the grader's plugin if possible, or else labkit's own.
+
+    The tested project may have taken the names of the grader's options, or that of its package.
+    `grader_options` are the grader's options on the command line.
+    """
     has_grader = (GRADER_FOLDER / "nbval" / "plugin.py").exists()
-    is_taken = any(
+    has_option_clash = any(
         config.getoption(option, NotImplemented) is not NotImplemented for option in GRADER_OPTIONS
     )
-    if has_grader and not is_taken:
-        if (other := _other_grading_module(config)) is None:
+    if has_grader and not has_option_clash:
+        other_module = _other_grading_module(config)
+        if other_module is None:
             config.pluginmanager.import_plugin(GRADER_PLUGIN)
             return
-        if named:
+        if grader_options:
             raise pytest.UsageError(
-                f"{named[0]} needs labkit's package grading, but {other} hides it. Rename it."
+                f"{grader_options[0]} needs labkit's package grading, but {other_module} hides it. Rename it."
             )
     if uses_nbval:
         config.pluginmanager.import_plugin(KIT_PLUGIN)
@@ -88,8 +106,11 @@ def _other_grading_module(config: pytest.Config) -> Path | None:
     """Return the tested project's own module ``grading``, if it has one."""
     # pytest adds these folders to sys.path only later, when it collects their tests.
     folders = [config.rootpath, ".", *config.known_args_namespace.file_or_dir]
-    modules = [Path(folder, name) for folder in folders for name in ("grading.py", "grading/__init__.py")]
-    if (importable := find_spec("grading")) and importable.origin:
+    modules = []
+    for folder in folders:
+        modules += [Path(folder, "grading.py"), Path(folder, "grading/__init__.py")]
+    importable = find_spec("grading")
+    if importable and importable.origin:
         modules.append(Path(importable.origin))
     existing = (module.resolve() for module in modules if os.path.isfile(module))
     return next((module for module in existing if module.parent != GRADER_FOLDER), None)

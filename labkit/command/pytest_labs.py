@@ -11,10 +11,17 @@ import sys
 from collections.abc import Iterable
 from pathlib import Path
 from types import ModuleType
-from typing import Any
+from typing import Protocol
 
-_current: Path | None = None
+_current_project: Path | None = None
 _set_aside: dict[Path, dict[str, ModuleType]] = {}
+"""The modules that were taken out of ``sys.modules``, by their project's folder."""
+
+
+class _PytestNode(Protocol):
+    """A pytest collector or test item."""
+
+    path: Path
 
 
 def enter_first_project(arguments: Iterable[str]) -> None:
@@ -23,39 +30,50 @@ def enter_first_project(arguments: Iterable[str]) -> None:
     `arguments` also has the values of options that a ``conftest.py`` defines, which can be any text.
     """
     paths = (argument.partition("::")[0] for argument in arguments)
-    path = Path(os.path.abspath(next(filter(os.path.exists, paths), "")))
+    first_existing = next(filter(os.path.exists, paths), "")
+    path = Path(os.path.abspath(first_existing))
     for folder in (*path.parents, path, *path.glob("test*")):
         _enter_for_conftest(folder)
 
 
-def pytest_collectstart(collector: Any) -> None:
+def pytest_collectstart(collector: _PytestNode) -> None:
     """Switch projects before a test file, or a folder's ``conftest.py``, is imported."""
     _enter(collector.path)
     _enter_for_conftest(collector.path)
 
 
-def pytest_runtest_setup(item: Any) -> None:
+def pytest_runtest_setup(item: _PytestNode) -> None:
     """Switch projects before a test runs."""
     _enter(item.path)
 
 
 def _enter_for_conftest(folder: Path) -> None:
-    if os.path.isfile(conftest := folder / "conftest.py"):
+    conftest = folder / "conftest.py"
+    if os.path.isfile(conftest):
         _enter(conftest)
 
 
 def _enter(file: Path) -> None:
-    global _current
-    folder = next(filter(_is_project, file.parents), None) if file.suffix == ".py" else None
-    if folder is None or folder == _current:
+    """If `file` is a Python file in a project, make imports find that project's modules."""
+    global _current_project
+    if file.suffix != ".py":
         return
-    if _current is not None:
-        names = [name for name, module in list(sys.modules.items()) if _is_from(module, _current)]
-        _set_aside[_current] = {name: sys.modules.pop(name) for name in names}
-        sys.path[:] = [entry for entry in sys.path if Path(entry) != _current]
+    folder = next(filter(_is_project, file.parents), None)
+    if folder is None or folder == _current_project:
+        return
+
+    if _current_project is not None:
+        _leave(_current_project)
     sys.modules.update(_set_aside.pop(folder, {}))
     sys.path.insert(0, str(folder))
-    _current = folder
+    _current_project = folder
+
+
+def _leave(folder: Path) -> None:
+    """Set a project's modules aside, and take its folder off the import path."""
+    names = [name for name, module in list(sys.modules.items()) if _is_from(module, folder)]
+    _set_aside[folder] = {name: sys.modules.pop(name) for name in names}
+    sys.path[:] = [entry for entry in sys.path if Path(entry) != folder]
 
 
 def _is_project(folder: Path) -> bool:

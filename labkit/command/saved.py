@@ -1,4 +1,8 @@
-"""Run the public checks on the answers in a saved notebook, for ``labkit check`` and ``labkit hand-in``."""
+"""Run the public checks on the answers in a saved notebook, for ``labkit check`` and ``labkit hand-in``.
+
+The checks run on a *bundle*: the student's program as source text, with the *given* code that the lab
+provides, and the *bases*, which are the programs of earlier labs that the given code builds on.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +23,7 @@ from labkit.notebook.program.project import Code, project_of
 from labkit.notebook.program.run_order import RunOrder, without_scratch_code
 
 ASKED = re.compile(r"""(?m)^[^#\n]*\b(?:check|exercise)\(["'](\d{1,2}\.\w+)["'](.*should="fail")?""")
+"""A ``check("9.1")`` or ``exercise("9.1")`` call outside a comment, with its optional ``should="fail"``."""
 
 Completion = Callable[[Sequence[Cell]], Sequence[Cell]]
 """A function that adds the answers from earlier notebooks to a notebook's cells."""
@@ -30,12 +35,19 @@ class SavedNotebook:
     def __init__(
         self, lab: Lab, cells: Sequence[Cell], complete: Completion | None = None, code: Code | None = None
     ) -> None:
-        self._lab, self._bases, self._code = lab, bases(lab.given_source, lab.root), code
+        self._lab = lab
+        self._bases = bases(lab.given_source, lab.root)
+        self._code = code
         self._complete = complete or (lambda cells: with_earlier(cells, lab.root))
         self.given = Bundle(lab.given_source, (), self._bases).load_given().given
-        given, project = vars(self.given) if self.given else (), project_of(lab)
-        cells = code.ordered(given) if code else cells
-        self._order = RunOrder(cells, given, project.milestones if project else ())
+        """The module with the lab's given code, if there is any."""
+
+        given_names = vars(self.given) if self.given else ()
+        project = project_of(lab)
+        milestones = project.milestones if project else ()
+        if code:
+            cells = code.ordered(given_names)
+        self._order = RunOrder(cells, given_names, milestones)
 
     def report(
         self,
@@ -51,31 +63,36 @@ class SavedNotebook:
         Up to three versions of the program are tried. The first ignores changes made by cells below the check
         cell, the second includes those changes, and the third omits the student's top-level experiments. A
         report from the second or third version includes a warning.
+
+        If `names` is not empty, only the checks with those names run.
         """
         if self._code and (report := self._code.report(question)):
-            return report
+            return report  # the project is unwritten or cannot run
 
         def run(bundle: Bundle) -> Report:
             return run_job(Job(self._lab, bundle, question, budget, seed, names), executor)
 
-        order = self._order
         report = run(self.program_for(question))
         if report.passed:
             return report
-        warnings = [*order.replaced_helpers(question), *order.misplaced()]
-        warnings += self._code.omissions if self._code else ()
-        if order.later_changes(question):  # the student may have run the cells in another order
-            whole = run(self._bundle(order.cells))
-            if _points(whole) > _points(report):
-                report, warnings = whole, [order.relies_on_later_change(question)]
+        warnings = self._possible_causes(question)
+
+        if self._order.later_changes(question):  # the student may have run the cells in another order
+            with_later_changes = run(self._whole_program())
+            if _points(with_later_changes) > _points(report):
+                report = with_later_changes
+                warnings = [self._order.relies_on_later_change(question)]
+
         project_hangs = self._code is not None and report.never_returned  # do not wait for it a second time
-        if not (report.passed or project_hangs) and (
-            found := without_scratch_code(self._bundle(order.cells))
-        ):
-            plain = run(found[0])
-            if plain.passed:
-                report, warnings = plain, [found[1]]
-        return replace(report, warnings=(*report.warnings, *warnings))
+        if report.passed or project_hangs:
+            return _with_warnings(report, warnings)
+
+        if cleaned := without_scratch_code(self._whole_program()):
+            cleaned_program, warning = cleaned
+            without_experiments = run(cleaned_program)
+            if without_experiments.passed:
+                return _with_warnings(without_experiments, [warning])
+        return _with_warnings(report, warnings)
 
     def program_for(self, question: str) -> Bundle:
         """Return the program as it is when the check cell of `question` runs."""
@@ -83,10 +100,21 @@ class SavedNotebook:
 
     def portability_warnings(self) -> list[str]:
         """Return warnings about code that a grader with another Python or other packages cannot run."""
-        return portability_warnings(self._bundle(self._order.cells), self._lab.root)
+        return portability_warnings(self._whole_program(), self._lab.root)
+
+    def _possible_causes(self, question: str) -> list[str]:
+        """Return warnings about replaced, misplaced or omitted code, which may explain a failure."""
+        warnings = [*self._order.replaced_helpers(question), *self._order.misplaced()]
+        if self._code:
+            warnings.extend(self._code.omissions)
+        return warnings
+
+    def _whole_program(self) -> Bundle:
+        return self._bundle(self._order.cells)
 
     def _bundle(self, cells: Sequence[Cell]) -> Bundle:
-        sections, modules = program_cells(self._complete(cells)), self._code.modules if self._code else ()
+        sections = program_cells(self._complete(cells))
+        modules = self._code.modules if self._code else ()
         return Bundle(self._lab.given_source, tuple(sections), self._bases, modules)
 
 
@@ -96,8 +124,16 @@ def asked_in(cells: Iterable[Cell]) -> dict[str, bool]:
     >>> asked_in([Cell("", '@exercise("1.3")'), Cell("", 'check("0.C", should="fail")')])
     {'1.3': False, '0.C': True}
     """
-    texts = (cell.source for cell in cells if cell.cell_type == "code")
-    return {exercise: bool(should_fail) for text in texts for exercise, should_fail in ASKED.findall(text)}
+    asked = {}
+    for cell in cells:
+        if cell.cell_type == "code":
+            for exercise, should_fail in ASKED.findall(cell.source):
+                asked[exercise] = bool(should_fail)
+    return asked
+
+
+def _with_warnings(report: Report, warnings: Sequence[str]) -> Report:
+    return replace(report, warnings=(*report.warnings, *warnings))
 
 
 def _points(report: Report) -> float:

@@ -1,4 +1,7 @@
-"""``labkit check --seeds``: run checks with many seeds on all cores, to find a rare bug."""
+"""``labkit check --seeds``: run checks with many seeds on all cores, to find a rare bug.
+
+An *executor* is called with a *suite*, the checks of one exercise, and returns a report with their verdicts.
+"""
 
 from __future__ import annotations
 
@@ -27,8 +30,10 @@ class SeedSweep:
     """
 
     def __init__(self, seeds: Sequence[str], processes: int) -> None:
-        self._seeds, self._processes = seeds, processes
+        self._seeds = seeds
+        self._processes = processes
         self._not_passed: list[tuple[Verdict, str]] = []
+        """The failed and inconclusive verdicts of all calls so far, each with its seed."""
 
     def seed_of(self, report: Report) -> str:
         """Return the seed of a report's first verdict, if that did not pass. Otherwise, return "public".
@@ -43,17 +48,17 @@ class SeedSweep:
         return "public"
 
     def __call__(self, suite: Suite, _ticker: Ticker) -> Report:
-        # A check on real processes has no seed, and one with a fixed seed needs to run only once.
+        # A check on real processes has no seed.
         checks = [check for check in suite.checks if check.runtime == "simulation"]
-        first = self._seeds[0]
-        tasks = [(c, seed) for seed in self._seeds for c in checks if seed == first or not c.fixed_seed]
+        tasks = self._tasks(checks)
         if not tasks:
             return Report(suite.job.exercise, tuple(map(suite.run, suite.checks)))
+
         passes: Counter[str] = Counter()
-        not_passed: dict[str, Verdict] = {}
+        inconclusive: dict[str, Verdict] = {}
         causes: dict[Cause, str] = {}  # the report of a pass shows these as warnings
         with _ProgressBar(suite.job.exercise, len(tasks)) as bar:
-            for (verdict, _), (check, seed) in zip(
+            for (verdict, _output), (check, seed) in zip(
                 workers.verdicts(suite, tasks, self._processes), tasks, strict=True
             ):
                 bar.advance(seed)
@@ -65,19 +70,36 @@ class SeedSweep:
                 if verdict.passed:
                     passes[check.name] += 1
                     causes |= verdict.causes
-                elif check.name not in not_passed:
+                elif check.name not in inconclusive:
                     self._not_passed.append((verdict, seed))
-                    not_passed[check.name] = verdict
-        verdicts = [
-            *not_passed.values(),
-            *(_passed(c, passes[c.name], causes) for c in checks if c.name not in not_passed),
-        ]
-        skipped = len(suite.checks) - len(checks)
-        warnings = [f"--seeds leaves out {counted(skipped, 'check')} on real processes."] if skipped else []
-        return Report(suite.job.exercise, tuple(verdicts), tuple(warnings))
+                    inconclusive[check.name] = verdict
+
+        verdicts = list(inconclusive.values())
+        for check in checks:
+            if check.name not in inconclusive:
+                verdicts.append(_passed(check, passes[check.name], causes))
+        warnings = _skipped_warnings(len(suite.checks) - len(checks))
+        return Report(suite.job.exercise, tuple(verdicts), warnings)
+
+    def _tasks(self, checks: Sequence[Check]) -> list[workers.Task]:
+        """Pair each check with each seed. A check with a fixed seed needs to run only once."""
+        first_seed = self._seeds[0]
+        tasks = []
+        for seed in self._seeds:
+            for check in checks:
+                if seed == first_seed or not check.fixed_seed:
+                    tasks.append((check, seed))
+        return tasks
+
+
+def _skipped_warnings(skipped: int) -> tuple[str, ...]:
+    if not skipped:
+        return ()
+    return (f"--seeds leaves out {counted(skipped, 'check')} on real processes.",)
 
 
 def _passed(check: Check, seeds: int, causes: dict[Cause, str]) -> Verdict:
+    """Return one verdict for a check that passed with this many seeds."""
     return Verdict(replace(check, not_shown=""), "passed", evidence=counted(seeds, "seed"), causes=causes)
 
 
@@ -85,8 +107,11 @@ class _ProgressBar:
     """A progress bar on stderr. Outside a terminal, it prints a line for each tenth of the work."""
 
     def __init__(self, subject: str, total: int) -> None:
-        self._subject, self._total, self._done = subject, total, 0
-        self._started, self._is_terminal = time.monotonic(), sys.stderr.isatty()
+        self._subject = subject
+        self._total = total
+        self._done = 0
+        self._started = time.monotonic()
+        self._is_terminal = sys.stderr.isatty()
 
     def __enter__(self) -> _ProgressBar:
         self._draw("starting")
@@ -98,11 +123,15 @@ class _ProgressBar:
 
     def advance(self, seed: str) -> None:
         """Count one finished check."""
+        tenths_before = self._tenths_done()
         self._done += 1
-        is_new_tenth = 10 * self._done // self._total > 10 * (self._done - 1) // self._total
-        if self._is_terminal or is_new_tenth:
-            left_s = (time.monotonic() - self._started) * (self._total - self._done) / self._done
-            self._draw(f"seed {seed}, {left_s:.0f} s left")
+        if self._is_terminal or self._tenths_done() > tenths_before:
+            elapsed_s = time.monotonic() - self._started
+            remaining_s = elapsed_s * (self._total - self._done) / self._done
+            self._draw(f"seed {seed}, {remaining_s:.0f} s left")
+
+    def _tenths_done(self) -> int:
+        return 10 * self._done // self._total
 
     def _draw(self, note: str) -> None:
         bar = "#" * (BAR_COLUMNS * self._done // self._total)

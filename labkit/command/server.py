@@ -27,7 +27,8 @@ FIRST_PAGE = "README.md"
 """The course map, which opens if there is no home page."""
 SETTINGS = Path(__file__).with_name("jupyter_settings")
 """A Jupyter config directory that only servers started by labkit read (docs/jupyter.md)."""
-ROOT_DIR, DEFAULT_URL = "--ServerApp.root_dir", "--LabApp.default_url"
+ROOT_DIR = "--ServerApp.root_dir"
+DEFAULT_URL = "--LabApp.default_url"
 DEFAULT_WORKSPACE = "default-37a8.jupyterlab-workspace"
 """JupyterLab's name for the file with the open tabs. The digits are a hash of "default"."""
 ALIASES = {"--notebook-dir": ROOT_DIR}
@@ -42,6 +43,7 @@ def start(labs: Path, options: Sequence[str], page: str = FIRST_PAGE) -> int:
         if page.endswith(".md"):
             print("If it opens as plain text, right-click it and choose Open With > Markdown Preview.")
         return 0
+
     _require_runtime_folder()
     os.environ.update(ENVIRONMENT)
     from jupyter_core.paths import SYSTEM_CONFIG_PATH
@@ -50,10 +52,11 @@ def start(labs: Path, options: Sequence[str], page: str = FIRST_PAGE) -> int:
     # The end of the search path has the lowest priority, so the user's config files win.  JUPYTER_CONFIG_PATH
     # would have the highest priority, and kernels and terminals would inherit it.
     SYSTEM_CONFIG_PATH.append(str(SETTINGS))
+
     # JupyterLab rejects an option that is given twice, so the user's options replace the defaults.
-    given = {_option_name(option) for option in options}
-    defaults = [argument for argument in arguments(labs, page) if _option_name(argument) not in given]
-    if page == HOME_PAGE.name and given.isdisjoint([ROOT_DIR, DEFAULT_URL]):
+    overridden = {_option_name(option) for option in options}
+    defaults = [argument for argument in arguments(labs, page) if _option_name(argument) not in overridden]
+    if page == HOME_PAGE.name and overridden.isdisjoint([ROOT_DIR, DEFAULT_URL]):
         add_to_workspace(page, without=continued_notebook(labs, labs))
     LabApp.launch_instance([*defaults, *options])
     return 0
@@ -73,7 +76,10 @@ def prepare_start_page(labs: Path) -> str:
 
 
 def continued_notebook(labs: Path, root: Path) -> str:
-    """Return the notebook that Continue opens, relative to the server's `root`, or "" if there is none."""
+    """Return the notebook that the home page's Continue link opens, or "" if there is none.
+
+    The path is relative to the server's `root`.
+    """
     with suppress(Exception):  # `prepare_start_page` reports a damaged folder
         if suggested := read_overview(labs_in(labs.parent)).suggested:
             return suggested[0].entry.relative_to(root).as_posix()
@@ -107,9 +113,11 @@ def arguments(labs: Path, page: str = FIRST_PAGE) -> list[str]:
 
     Add ``--allow-root`` if the current user is root.
     """
+    defaults = [f"{ROOT_DIR}={labs}", f"{DEFAULT_URL}=/lab/tree/{quote(page)}"]
     is_root = hasattr(os, "getuid") and os.getuid() == 0
-    first = [f"{ROOT_DIR}={labs}", f"{DEFAULT_URL}=/lab/tree/{quote(page)}"]
-    return [*first, *(["--allow-root"] if is_root else [])]
+    if is_root:
+        defaults.append("--allow-root")
+    return defaults
 
 
 def _require_runtime_folder() -> None:

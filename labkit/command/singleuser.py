@@ -33,6 +33,8 @@ from labkit.notebook.course.minimum_kit import kit_problem
 UPDATES_PAGE = "course-updates.md"
 RUNTIME_BYTES_MAX = 107 - len("/kernel-00000000-0000-0000-0000-000000000000-ipc-10")
 """The longest runtime folder path that keeps kernel socket paths within Linux's limit of 107 bytes."""
+TERMINAL_SETTINGS = "--ServerApp.terminado_settings"
+MARKDOWN_SYNTAX = re.compile(r"([\\`*_<>\[\]&~])")
 
 
 def main() -> int:
@@ -44,22 +46,26 @@ def main() -> int:
             file=sys.stderr,
         )
         return 2
+
     page = prepare(Path.home() / COURSE)
     root = root_for(page, os.environ.get("JUPYTERHUB_ROOT_DIR", ""))
+    relative_page = page.relative_to(root).as_posix()
     os.environ.update(ENVIRONMENT, JUPYTERHUB_ROOT_DIR=str(root))
-    os.environ["JUPYTERHUB_DEFAULT_URL"] = f"/lab/tree/{quote(page.relative_to(root).as_posix())}"
+    os.environ["JUPYTERHUB_DEFAULT_URL"] = f"/lab/tree/{quote(relative_page)}"
     os.environ["PATH"] = os.pathsep.join([str(Path(sys.executable).parent), *os.get_exec_path()])
     shorten_runtime_folder()
-    add_to_workspace(page.relative_to(root).as_posix(), without=continued_notebook(page.parent, root))
+    add_to_workspace(relative_page, without=continued_notebook(page.parent, root))
 
     from jupyter_core.paths import SYSTEM_CONFIG_PATH
     from jupyterhub.singleuser import main as serve
 
     SYSTEM_CONFIG_PATH.append(str(SETTINGS))  # last on the path, so that the user's settings override ours
-    # Use a non-login shell in terminals. A login shell reads /etc/profile, which resets PATH.
-    shell = f"--ServerApp.terminado_settings=shell_command={os.environ.get('SHELL') or '/bin/sh'}"
-    has_own = any(word.startswith("--ServerApp.terminado_settings") for word in sys.argv)
-    serve([*([] if has_own else [shell]), *sys.argv[1:]])
+    arguments = sys.argv[1:]
+    if not any(word.startswith(TERMINAL_SETTINGS) for word in sys.argv):
+        # Use a non-login shell in terminals. A login shell reads /etc/profile, which resets PATH.
+        shell = os.environ.get("SHELL") or "/bin/sh"
+        arguments.insert(0, f"{TERMINAL_SETTINGS}=shell_command={shell}")
+    serve(arguments)
     return 0
 
 
@@ -76,6 +82,23 @@ def prepare(folder: Path) -> Path:
 
     The server starts even if the update fails, because the student may need the server to free disk space.
     """
+    notices = _update_course(folder)
+    for notice in notices:
+        print(notice.text, file=sys.stderr, flush=True)
+
+    if has_record(folder):
+        with suppress(OSError):
+            folder.chmod(0o700)  # the home directory may be readable by other students
+        if page := _first_page(folder / "labs", notices):
+            return page
+
+    error_page = Path(tempfile.mkdtemp(prefix="labkit-"), UPDATES_PAGE)
+    error_page.write_bytes(_updates_page(notices, start_page=""))
+    return error_page
+
+
+def _update_course(folder: Path) -> list[Notice]:
+    """Update the course, and return the messages for the student, including any error."""
     notices: list[Notice] = []
     try:
         for notice in checked_update(course_source(), folder):
@@ -88,24 +111,21 @@ def prepare(folder: Path) -> Path:
         notices.append(
             Notice(f"The course cannot be written to {folder} ({error.strerror}). Tell your instructor.")
         )
-    for notice in notices:
-        print(notice.text, file=sys.stderr, flush=True)
-    labs = folder / "labs"
-    if has_record(folder):
-        with suppress(OSError):
-            folder.chmod(0o700)  # the home directory may be readable by other students
-        start_page = prepare_start_page(labs)
-        with suppress(OSError):
-            if notices:
-                files.write(labs / UPDATES_PAGE, _page(notices, start_page))
-            return labs / (start_page if all(notice.routine for notice in notices) else UPDATES_PAGE)
-        # The updates page could not be written. Open the course anyway, so that the student can read their
-        # work and use a terminal.
-        if os.path.isfile(labs / start_page):
-            return labs / start_page
-    page = Path(tempfile.mkdtemp(prefix="labkit-"), UPDATES_PAGE)
-    page.write_bytes(_page(notices, start_page=""))
-    return page
+    return notices
+
+
+def _first_page(labs: Path, notices: Sequence[Notice]) -> Path | None:
+    """Write the start page and the updates page. Return the one to open, or None if neither is available."""
+    start_page = prepare_start_page(labs)
+    try:
+        if notices:
+            files.write(labs / UPDATES_PAGE, _updates_page(notices, start_page))
+    except OSError:
+        # Open the course anyway, so that the student can read their work and use a terminal.
+        return labs / start_page if os.path.isfile(labs / start_page) else None
+    if all(notice.routine for notice in notices):
+        return labs / start_page
+    return labs / UPDATES_PAGE
 
 
 def root_for(page: Path, configured: str) -> Path:
@@ -118,9 +138,18 @@ def root_for(page: Path, configured: str) -> Path:
     return root if configured and page.is_relative_to(root) else page.parent
 
 
-def _page(notices: Sequence[Notice], start_page: str) -> bytes:
+def _updates_page(notices: Sequence[Notice], start_page: str) -> bytes:
     """Render the notices as a Markdown page, escaping any Markdown syntax in their text."""
-    items = ["- " + re.sub(r"([\\`*_<>\[\]&~])", r"\\\1", " ".join(one.text.split())) for one in notices]
-    title = f"Course update of {time.strftime('%Y-%m-%d')}" if start_page else "The course is not available"
-    end = f"[Continue to the course]({start_page})" if start_page else "Files saved here will be lost."
-    return "\n".join([f"# {title}", "", *items, "", end, ""]).encode(errors="replace")
+    if start_page:
+        title = f"Course update of {time.strftime('%Y-%m-%d')}"
+        footer = f"[Continue to the course]({start_page})"
+    else:
+        title = "The course is not available"
+        footer = "Files saved here will be lost."
+    items = [_list_item(notice.text) for notice in notices]
+    return "\n".join([f"# {title}", "", *items, "", footer, ""]).encode(errors="replace")
+
+
+def _list_item(text: str) -> str:
+    single_line = " ".join(text.split())
+    return "- " + MARKDOWN_SYNTAX.sub(r"\\\1", single_line)

@@ -1,4 +1,8 @@
-"""Find the folder that holds a student's work on a lab, for ``labkit check`` and ``labkit hand-in``."""
+"""Find the folder that holds a student's work on a lab, for ``labkit check`` and ``labkit hand-in``.
+
+The work may be in a course folder, in a *standalone* copy of one lab's folder, or in *loose files*: only the
+student's notebook or program, which are then checked against the installed lab.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +61,8 @@ class WorkFolder(NamedTuple):
 
     def other_work(self) -> Iterator[str]:
         """Yield a warning for each other folder with work that the student may have meant."""
-        for folder in (Path.cwd(), *(lab.folder for lab in _labs_below(self.lab.id))):
+        folders_below = [lab.folder for lab in _labs_below(self.lab.id)]
+        for folder in (Path.cwd(), *folders_below):
             if folder != self.folder.resolve() and WorkFolder(self.lab, folder).has_work():
                 yield (
                     f"{folder} also has work on lab {self.lab.id}, but the files in {self.folder} were used. "
@@ -79,62 +84,72 @@ def work_folder(id: str, named: Sequence[Path] = ()) -> WorkFolder:
     The search starts at the files and folders that the student `named`, and then at the working directory.
     The labs in the installed package never count, because they hold nobody's work.
     """
-    work = _search(id, [path if path.is_dir() else path.parent for path in named])
-    chosen = (WorkFolder(work.lab, path.resolve()) for path in named if path.is_dir())
-    return next(filter(WorkFolder.has_work, chosen), work)
+    places = [path if path.is_dir() else path.parent for path in named]
+    default = _search(id, places)
+    for path in named:
+        if path.is_dir():
+            named_folder = WorkFolder(default.lab, path.resolve())
+            if named_folder.has_work():
+                return named_folder
+    return default
 
 
-def _search(id: str, places: Sequence[Path]) -> WorkFolder:
-    if packaged := next(filter(is_in_package, places), None):
-        raise CourseError(f"{packaged} is part of the installed package. Name your own copy of the lab.")
+def _search(lab_id: str, places: Sequence[Path]) -> WorkFolder:
+    """Find the lab near one of the folders `places`, or else near the working directory."""
+    for place in places:
+        if is_in_package(place):
+            raise CourseError(f"{place} is part of the installed package. Name your own copy of the lab.")
+
     if not places:
-        lab = _lab_near(id, Path.cwd()) or _only_lab_below(id)
-        return WorkFolder(lab, lab.folder) if lab else _loose_files(id)
+        lab = _lab_near(lab_id, Path.cwd()) or _only_lab_below(lab_id)
+        return WorkFolder(lab, lab.folder) if lab else _loose_files(lab_id)
     for place in (*places, Path.cwd()):
         with suppress(CourseError):  # this course lacks the lab, but a named file can still be checked
-            if lab := _lab_near(id, place):
+            if lab := _lab_near(lab_id, place):
                 return WorkFolder(lab, lab.folder)
-    return WorkFolder(load_lab(id, installed_course()), places[0].resolve())
+    return WorkFolder(load_lab(lab_id, installed_course()), places[0].resolve())
 
 
-def _lab_near(id: str, place: Path) -> Lab | None:
+def _lab_near(lab_id: str, place: Path) -> Lab | None:
     """Return the lab's folder that contains `place`, or else the one in the course around it."""
     if is_in_package(place):
         return None
-    if lab := lab_containing(id, place):
+    if lab := lab_containing(lab_id, place):
         return lab
     root = course_around(place)
-    return load_lab(id, root) if root and not is_in_package(root) else None
+    return load_lab(lab_id, root) if root and not is_in_package(root) else None
 
 
-def _only_lab_below(id: str) -> Lab | None:
+def _only_lab_below(lab_id: str) -> Lab | None:
     """Return the lab in a course or a standalone folder directly below the working directory."""
     if root := renamed_course(Path.cwd()):
-        return load_lab(id, root)
-    labs = _labs_below(id)
+        return load_lab(lab_id, root)
+    labs = _labs_below(lab_id)
     if len(labs) > 1:
+        names = ", ".join(lab.folder.name for lab in labs)
         raise CourseError(
-            f"There are several copies of lab {id} here: {', '.join(lab.folder.name for lab in labs)}. "
+            f"There are several copies of lab {lab_id} here: {names}. "
             "Change into the one that you want to use, then run the command again."
         )
     return labs[0] if labs else None
 
 
-def _labs_below(id: str) -> list[Lab]:
+def _labs_below(lab_id: str) -> list[Lab]:
     labs = []
     for folder in sorted(Path.cwd().glob("[!.]*")):
         with suppress(CourseError):  # the damaged checks of an unrelated folder
             labs.append(lab_at(folder))
-    return [lab for lab in labs if lab and lab.id == id and not lab.is_packaged]
+    return [lab for lab in labs if lab and lab.id == lab_id and not lab.is_packaged]
 
 
-def _loose_files(id: str) -> WorkFolder:
+def _loose_files(lab_id: str) -> WorkFolder:
     """Look for work in the working directory itself, and then in the clone that labkit runs from."""
-    lab = load_lab(id, installed_course())
+    lab = load_lab(lab_id, installed_course())
     for folder in (Path.cwd(), lab.folder):
-        if not is_in_package(folder) and (found := WorkFolder(lab, folder)).has_work():
-            return found
+        work = WorkFolder(lab, folder)
+        if not is_in_package(folder) and work.has_work():
+            return work
     raise NoWork(
-        f"No work on lab {id} was found in {Path.cwd()}. Change to your course folder or to your copy of the "
-        "lab's folder, or name your notebook. If you have no course folder yet, run: labkit lab"
+        f"No work on lab {lab_id} was found in {Path.cwd()}. Change to your course folder or to your copy of "
+        "the lab's folder, or name your notebook. If you have no course folder yet, run: labkit lab"
     )
