@@ -85,3 +85,22 @@ bug(
         ],
     },
 )
+bug(
+    "25.4",
+    misconception="an empty append needs no session entry",
+    rejected_by="exactly_once",
+    edits={
+        "reference": [
+            (
+                "            self.sessions[command.client] = seq",
+                '            if command.f != "append" or command.value:\n                self.sessions[command.client] = seq',
+            )
+        ],
+        "read_index": [
+            (
+                "                self.sessions[command.client] = (",
+                '                if command.f != "append" or command.value:\n                    self.sessions[command.client] = (',
+            )
+        ],
+    },
+)

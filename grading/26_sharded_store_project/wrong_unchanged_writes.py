@@ -574,3 +574,60 @@ bug(
         ],
     },
 )
+bug(
+    "26.2",
+    misconception="an empty append needs no session entry",
+    rejected_by="store_exactly_once",
+    edits={
+        "reference": [
+            (
+                "        elif self.is_free(command.keys):\n",
+                '        elif isinstance(command, Command) and command.f == "append" and not command.value and self.is_free(command.keys):\n            self.answer(command.client, ClientReply(command.sequence, self.store.execute(command)))\n        elif self.is_free(command.keys):\n',
+            )
+        ],
+        "no_wait": [
+            (
+                "        elif command.key in self.locks:\n",
+                '        elif isinstance(command, Command) and command.f == "append" and not command.value and command.key not in self.locks:\n            self.answer(command.client, ClientReply(command.sequence, self.store.execute(command)))\n        elif command.key in self.locks:\n',
+            )
+        ],
+    },
+)
+bug(
+    "26.5",
+    misconception="an empty append need not wait for a lock",
+    rejected_by="isolation",
+    edits={
+        "reference": [
+            (
+                "        elif self.is_free(command.keys):\n",
+                '        elif self.is_free(command.keys) or (isinstance(command, Command) and command.f == "append" and not command.value):\n',
+            )
+        ],
+        "no_wait": [
+            (
+                "        elif command.key in self.locks:\n",
+                '        elif command.key in self.locks and not (isinstance(command, Command) and command.f == "append" and not command.value):\n',
+            )
+        ],
+    },
+)
+bug(
+    "26.5",
+    misconception="a transaction with only an empty append need not wait for a lock",
+    rejected_by="transactions_under_faults",
+    edits={
+        "reference": [
+            (
+                "        elif self.is_free(command.keys):\n",
+                '        elif self.is_free(command.keys) or (len(command.keys) == 1 and all(getattr(s, "value", None) == "" for s in getattr(command, "steps", [None]))):\n',
+            )
+        ],
+        "no_wait": [
+            (
+                "        elif isinstance(command, Transaction):\n",
+                '        elif len(command.keys) == 1 and all(getattr(s, "value", None) == "" for s in getattr(command, "steps", [None])):\n            self.conclude(command.client, ClientReply(command.sequence, self.store.execute(command)))\n        elif isinstance(command, Transaction):\n',
+            )
+        ],
+    },
+)

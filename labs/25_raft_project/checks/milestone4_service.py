@@ -102,6 +102,9 @@ def unchanged_writes(driver: Driver) -> None:
     driver.call("put", "x", "same", client="c2")
     copies = driver.hold("c1", kinds=ClientRequest, copy=True)
     driver.call("append", "x", "")
+    copies.release()  # before c1's next command, whose session entry would hide a missing one
+    driver.call("get", client="c2")
+    copies = driver.hold("c1", kinds=ClientRequest, copy=True)
     driver.call("put", "x", "same")
     driver.call("append", client="c2")
     copies.release()

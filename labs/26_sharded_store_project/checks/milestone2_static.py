@@ -14,7 +14,14 @@ from checks.lost_entries import retry_lost_command
 from checks.milestone1_controller import DUPLICATING, SESSIONS
 from checks.retries import EVENTS, SNAPSHOT_DUE_MS, Call, old_requests, retry_after
 from checks.slow_commits import await_step, commit_behind
-from checks.unchanged_writes import PUT, WRITES, duplicate_of_unchanged, unchanged_at_deposed_leader
+from checks.unchanged_writes import (
+    EMPTY_APPEND,
+    PUT,
+    WRITES,
+    duplicate_of_unchanged,
+    retry_of_unchanged,
+    unchanged_at_deposed_leader,
+)
 from labkit import NodeId, checks, expect
 from labkit.nodes.program import Program
 
@@ -77,6 +84,7 @@ def store_exactly_once(program: Program) -> None:
     for event in EVENTS:
         drive(program, partial(lost_write_replies, event=event), groups=(3,), clients="c1 c2")
     drive(program, partial(duplicate_of_unchanged, call=PUT), groups=(1,))
+    drive(program, partial(retry_of_unchanged, call=EMPTY_APPEND), groups=(1,))
 
 
 def deposed_server(driver: Driver) -> None:

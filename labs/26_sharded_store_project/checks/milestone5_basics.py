@@ -32,7 +32,7 @@ from checks.milestone5_steps import (
     sweep_messages,
     transact,
 )
-from checks.unchanged_writes import unchanged_put_on_locked_key
+from checks.unchanged_writes import unchanged_on_locked_key
 from labkit import Link, checks
 from labkit.nodes.program import Program
 
@@ -199,7 +199,8 @@ def isolation(program: Program) -> None:
         drive(program, scenario, groups=(1, 1, 1), clients=FOUR_CLIENTS)
     drive(program, undisturbed)
     drive(program, in_lockstep, groups=(1, 1, 1), clients="c1 c2 c3")
-    drive(program, partial(unchanged_put_on_locked_key, in_transaction=False), clients="c1 c2 c3")
+    for f in "put", "append":
+        drive(program, partial(unchanged_on_locked_key, f=f, in_transaction=False), clients="c1 c2 c3")
 
 
 def collide(driver: Driver, orders: Sequence[Sequence[str]]) -> None:

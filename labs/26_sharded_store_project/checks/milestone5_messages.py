@@ -33,7 +33,7 @@ from checks.milestone5_steps import (
     transact,
 )
 from checks.sweeps import sweep_old_commit_messages
-from checks.unchanged_writes import UNCHANGING_TRANSACTIONS, duplicate_of_unchanged
+from checks.unchanged_writes import UNCHANGING_TRANSACTIONS, duplicate_of_unchanged, retry_of_unchanged
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -253,3 +253,4 @@ def late_commit_messages(program: Program) -> None:
     sweep_old_commit_messages(program)
     for call in UNCHANGING_TRANSACTIONS:
         drive(program, partial(duplicate_of_unchanged, call=call), groups=(1,))
+        drive(program, partial(retry_of_unchanged, call=call), groups=(1,))

@@ -46,7 +46,7 @@ from checks.unchanged_writes import (
     UNCHANGING_TRANSACTIONS,
     partly_unchanged_transaction,
     unchanged_at_old_owner,
-    unchanged_put_on_locked_key,
+    unchanged_on_locked_key,
 )
 from labkit import checks, expect
 from labkit.nodes.program import Program
@@ -326,5 +326,6 @@ def transactions_under_faults(program: Program) -> None:
         drive(program, partial(slow_transaction, group=group), groups=sizes, clients="c1 c2 c3 c4 c5 c6")
     drive(program, partial(slow_transaction, group="g1", loses_outcome=True), groups=(3, 1))
     drive(program, retry_during_slow_commit, groups=(3, 1))
-    drive(program, partial(unchanged_put_on_locked_key, in_transaction=True), clients="c1 c2 c3")
+    for f in "put", "append":
+        drive(program, partial(unchanged_on_locked_key, f=f, in_transaction=True), clients="c1 c2 c3")
     drive(program, partly_unchanged_transaction, groups=(1, 1, 1), clients="c1 c2 c3")

@@ -18,7 +18,8 @@ KEY = "x1"
 VALUE = "0"
 NEWER = "100"
 PUT: Call = ("put", KEY, VALUE)
-WRITES: tuple[Call, ...] = (PUT, ("append", KEY, ""))
+EMPTY_APPEND: Call = ("append", KEY, "")
+WRITES: tuple[Call, ...] = (PUT, EMPTY_APPEND)
 """These change nothing while `KEY` has `VALUE`. Their effect or their result differs once it has `NEWER`."""
 UNCOVERED_TRANSFER = ("transfer", KEY, ("y1", 1))
 UNCHANGING_TRANSACTIONS: tuple[Call, ...] = tuple(
@@ -78,6 +79,18 @@ def duplicate_of_unchanged(driver: Driver, *, call: Call) -> None:
     driver.read_back()
 
 
+def retry_of_unchanged(driver: Driver, *, call: Call) -> None:
+    """The reply to a write that changed nothing is lost, and the retry arrives after a newer write."""
+    driver.join("g1")
+    driver.call(*PUT, client=ADMIN)
+    lost = driver.drop_replies("c1")
+    driver.invoke("c1", *call)
+    driver.reach("a reply is lost", lambda: lost.messages)
+    driver.call("put", KEY, NEWER, client=ADMIN)
+    lost.lift()
+    driver.finish()
+
+
 def reset(driver: Driver, keys: Sequence[str]) -> None:
     """Read `keys`, so that the history shows a lost write, and give each of them `VALUE`."""
     puts = [("put", key, VALUE) for key in keys]
@@ -92,17 +105,21 @@ def finish_round(driver: Driver, keys: Sequence[str]) -> None:
     reset(driver, keys)
 
 
-def unchanged_put_on_locked_key(driver: Driver, *, in_transaction: bool) -> None:
-    """At each step of a transaction, clients read one of its keys, and put the other one's old value."""
+def unchanged_on_locked_key(driver: Driver, *, f: str, in_transaction: bool) -> None:
+    """At each step of a transaction, clients read one of its keys, and write to the other.
+
+    `f` is "put", of the key's old value, or "append", of an empty string.
+    """
+    value = VALUE if f == "put" else ""
     keys = start(driver)
     reset(driver, keys)
     for _ in sweep_messages(driver, lambda: transact(driver, "c1", each("append", keys)), stops="link"):
         for client, read, written in zip(("c2", "c3"), keys, reversed(keys), strict=True):
             driver.invoke(client, "get", read)
             if in_transaction:
-                driver.invoke(client, "txn", None, [("put", written, VALUE)])
+                driver.invoke(client, "txn", None, [(f, written, value)])
             else:
-                driver.invoke(client, "put", written, VALUE)
+                driver.invoke(client, f, written, value)
         finish_round(driver, keys)
 
 
