@@ -43,21 +43,22 @@ def _guarded_block(block: Sequence[Any], *, in_function: bool) -> list[Any]:
 
 def _guarded(node: Any, *, in_function: bool) -> list[Any]:
     """Evaluate a statement's annotations before it, each into a temporary variable of the same scope."""
-    is_inside = isinstance(node, FUNCTIONS) or (in_function and not isinstance(node, ast.ClassDef))
+    body_in_function = isinstance(node, FUNCTIONS) or (in_function and not isinstance(node, ast.ClassDef))
     for field in BLOCKS:
         if hasattr(node, field):
-            setattr(node, field, _guarded_block(getattr(node, field), in_function=is_inside))
+            setattr(node, field, _guarded_block(getattr(node, field), in_function=body_in_function))
 
-    places: list[tuple[ast.AST, str]] = []
+    annotation_fields: list[tuple[ast.AST, str]] = []  # (owner, field) for each place that may have one
     if isinstance(node, FUNCTIONS):
-        node.args = _with_own_parameters(node.args)
-        places = [(one, "annotation") for one in ast.iter_child_nodes(node.args)] + [(node, "returns")]
+        node.args = _copy_signature(node.args)
+        annotation_fields = [(parameter, "annotation") for parameter in ast.iter_child_nodes(node.args)]
+        annotation_fields.append((node, "returns"))
     elif isinstance(node, ast.AnnAssign) and not in_function:  # a function never evaluates these
-        places = [(node, "annotation")]
+        annotation_fields = [(node, "annotation")]
 
     before: list[ast.stmt] = []
     after: list[ast.stmt] = []
-    for number, (owner, field) in enumerate(places):
+    for number, (owner, field) in enumerate(annotation_fields):
         annotation = getattr(owner, field, None)
         if annotation is not None and not isinstance(annotation, ast.Starred):  # `*Ts` is not a value
             name = f"__annotation_{number}__"  # an Enum would take any other form of name for a member
@@ -67,7 +68,7 @@ def _guarded(node: Any, *, in_function: bool) -> list[Any]:
     return [*before, node, *after]
 
 
-def _with_own_parameters(arguments: ast.arguments) -> ast.arguments:
+def _copy_signature(arguments: ast.arguments) -> ast.arguments:
     """Copy a signature and its parameters. ``copy.deepcopy`` would be much slower."""
     copied = copy.copy(arguments)
     for field, value in ast.iter_fields(arguments):

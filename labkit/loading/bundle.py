@@ -88,7 +88,8 @@ class Loaded:
 
         `of` is a suffix for section names. The sections can import the learner's `modules`.
         """
-        sections, token = list(sections), _loading.set(self)
+        sections = list(sections)
+        token = _loading.set(self)
         try:
             # The program may keep a reference to sys.stderr, as a log handler does.
             with forbidden(), output_by_step(), recording_deprecations():
@@ -103,27 +104,36 @@ class Loaded:
                 self.namespace.setdefault(name, value)
             self._refuse_redefinitions(vars(self.given), sections)
 
-    def _run(self, sections: Sequence[Section | types.CodeType], of: str) -> None:
+    def _run(self, sections: Sequence[Section | types.CodeType], name_suffix: str) -> None:
         selection = select(own_sources(sections))
         for section, choices in zip(sections, selection.choices, strict=True):
-            _load_section(section, of, self, choices, selection.needed)
+            _load_section(section, name_suffix, self, choices, selection.needed)
 
     def _run_with_modules(
-        self, sections: Sequence[Section | types.CodeType], of: str, modules: Sequence[Section]
+        self, sections: Sequence[Section | types.CodeType], name_suffix: str, modules: Sequence[Section]
     ) -> None:
-        main, sources = main_file(sections), {one.name: one.source for one in modules}
-        files = sources | ({main.name: main.source} if main else {})
+        main = main_file(sections)
+        sources = {module.name: module.source for module in modules}
+        files = dict(sources)
+        if main:
+            files[main.name] = main.source
         import_libraries(files.values(), files)
-        own = OwnModules(self.namespace, sources, run_own_file, main.name if main else "the notebook")
+
+        importer = OwnModules(self.namespace, sources, run_own_file, main.name if main else "the notebook")
         if main:  # the analysis of cells cannot see what other files need, so run every statement
-            self.problems += own.run_main(main.source)
-        self._run([one for one in sections if one is not main], of)
-        self.problems += own.load_remaining()
-        if clash := own.name_clash(vars(self.given) if self.given else {}):
+            self.problems += importer.run_main(main.source)
+        self._run([section for section in sections if section is not main], name_suffix)
+        self.problems += importer.load_remaining()
+
+        given_names = vars(self.given) if self.given else {}
+        if clash := importer.name_clash(given_names):
             self._fail_at_start(clash)
 
+    def _answer_names(self) -> list[str]:
+        return " ".join(self.exercises.values()).split()
+
     def _answer_classes(self) -> list[Any]:
-        answers = [self.namespace.get(name) for name in " ".join(self.exercises.values()).split()]
+        answers = [self.namespace.get(name) for name in self._answer_names()]
         return [answer for answer in answers if isinstance(answer, type)]
 
     def _fail_at_start(self, message: str) -> None:
@@ -136,29 +146,31 @@ class Loaded:
         for answer in self._answer_classes():
             answer.on_start = on_start
 
-    def _refuse_redefinitions(self, given: Mapping[str, Any], sections: Sequence[Any]) -> None:
+    def _refuse_redefinitions(
+        self, given: Mapping[str, Any], sections: Sequence[Section | types.CodeType]
+    ) -> None:
         """Fail the program if it redefines a given message or node class.
 
         Such classes are looked up by name. After a redefinition, the notebook, the sandbox and a
         cluster would resolve the same name to different classes. If the answers are only functions, a class
         counts only if it is a message or Enum class that they use.
         """
-        names, sources = list(classes_of(given)), own_sources(sections)
-        places = {
-            use.statement.name: f" ({section.name}, line {use.statement.lineno})"
-            for section, source in zip(sections, sources, strict=True)
-            for use in uses(source)
-            if isinstance(use.statement, ast.ClassDef)
-        }
+        protected = list(classes_of(given))
+        locations = _class_locations(sections)
         if self._answer_classes():
-            names += [name for name, one in given.items() if isinstance(one, type) and issubclass(one, Node)]
+            protected += [name for name, value in given.items() if _is_node_class(value)]
         else:
-            names = [name for name in names if name in places and name in select(sources).needed]
-        if reused := next((name for name in names if self.namespace.get(name) is not given.get(name)), None):
-            self._fail_at_start(
-                f"your code redefines {reused}, which is a given class{places.get(reused, '')}. "
-                "Rename or delete yours. If it is in a cell, restart the kernel and rerun the cells."
-            )
+            sources = own_sources(sections)
+            protected = [name for name in protected if name in locations and name in select(sources).needed]
+
+        for name in protected:
+            if self.namespace.get(name) is not given.get(name):
+                location = locations.get(name, "")
+                self._fail_at_start(
+                    f"your code redefines {name}, which is a given class{location}. "
+                    "Rename or delete yours. If it is in a cell, restart the kernel and rerun the cells."
+                )
+                return
 
     def missing_names(self) -> list[str]:
         """List the undefined global names that the answers use, each with the function or class using it.
@@ -166,13 +178,12 @@ class Loaded:
         The search also covers every class in the program, and the helper functions that those classes or the
         answers use.
         """
-        missing = undefined_names(self.namespace, " ".join(self.exercises.values()).split())
-        found = [f"{name} (in {user}{self._origin_of(name)})" for name, user in missing]
+        missing = undefined_names(self.namespace, self._answer_names())
+        entries = [f"{name} (in {user}{self._origin_of(name)})" for name, user in missing]
         for module in namespaces_of(self.namespace)[1:]:
-            found += [
-                f"{name} (in {user}, {file_of(module)})" for name, user in undefined_names(module, module)
-            ]
-        return sorted(found)
+            for name, user in undefined_names(module, module):
+                entries.append(f"{name} (in {user}, {file_of(module)})")
+        return sorted(entries)
 
     def _origin_of(self, name: str) -> str:
         return f", made from {self.left_out[name]}" if name in self.left_out else ""
@@ -197,9 +208,9 @@ class Bundle:
         Pass `lab` when loading an earlier lab. It is appended to the file names, so that tracebacks do not
         confuse that lab's ``given.py`` with the current lab's.
         """
-        of = f" of lab {lab}" if lab else ""
-        loaded = self.load_given(of)
-        loaded.add(self.sections, of, self.modules)
+        name_suffix = f" of lab {lab}" if lab else ""
+        loaded = self.load_given(name_suffix)
+        loaded.add(self.sections, name_suffix, self.modules)
         return loaded
 
     def load_given(self, of: str = "", *, given: types.ModuleType | None = None) -> Loaded:
@@ -211,21 +222,30 @@ class Bundle:
         if self.given:
             loaded.given = _load_given(self.given, self.bases, of)
         names = program_builtins({"given": loaded.given} if loaded.given else {})
-        own = {"__import__": Substitutes(names["__import__"]), "input": guarded_input, "open": watched_open}
-        loaded.namespace["__builtins__"] = names | own
+        guards = {
+            "__import__": Substitutes(names["__import__"]),
+            "input": guarded_input,
+            "open": watched_open,
+        }
+        loaded.namespace["__builtins__"] = names | guards
         return loaded
 
     def encoded(self) -> dict[str, Any]:
         """Serialize the bundle to JSON values."""
-        raw = {"given": self.given, "sections": [[s.name, s.source] for s in self.sections]}
+        raw: dict[str, Any] = {
+            "given": self.given,
+            "sections": [[section.name, section.source] for section in self.sections],
+        }
         if self.modules:
             raw["modules"] = [[module.name, module.source] for module in self.modules]
-        return raw | ({"bases": [[id, base.encoded()] for id, base in self.bases]} if self.bases else {})
+        if self.bases:
+            raw["bases"] = [[lab, bundle.encoded()] for lab, bundle in self.bases]
+        return raw
 
     @classmethod
     def from_encoded(cls, raw: Any) -> Bundle:
         """Rebuild a bundle from the output of ``encoded``."""
-        bases = tuple((id, cls.from_encoded(base)) for id, base in raw.get("bases", ()))
+        bases = tuple((lab, cls.from_encoded(base)) for lab, base in raw.get("bases", ()))
         sections = tuple(Section(name, source) for name, source in raw["sections"])
         modules = tuple(Section(name, source) for name, source in raw.get("modules", ()))
         return cls(raw["given"], sections, bases, modules)
@@ -261,12 +281,13 @@ def base_module(bundle: Bundle, lab: str = "") -> types.ModuleType:
 
 def _load_section(
     section: Section | types.CodeType,
-    of: str,
+    name_suffix: str,
     loaded: Loaded,
     choices: Mapping[int, Choice],
     needed: Set[str],
 ) -> None:
-    name = section.name + of if isinstance(section, Section) else section.co_filename
+    """Run a section in the namespace of `loaded`, and record its errors and skipped statements there."""
+    name = section.name + name_suffix if isinstance(section, Section) else section.co_filename
     try:
         if not isinstance(section, Section):
             exec(section, loaded.namespace)
@@ -274,19 +295,43 @@ def _load_section(
         file = register_source(section.source, name)
         if name.endswith(".py"):  # in a cell, the kernel has already stopped there
             choices = {**dict(top_level_breakpoints(section.source)), **choices}
-        runs_whole = not choices and not any(optional_imports(use, needed) for use in uses(section.source))
-        if runs_whole and reachable(section.source, loaded.namespace)[0] == section.source:
+        if not choices and _can_run_whole(section.source, needed, loaded.namespace):
             exec(compiled_cell(section.source, file), loaded.namespace)
             return
-        for omission, missed in run_statements(file, section.source, choices, needed, loaded.namespace):
-            loaded.omissions += [omission] if omission else []
-            loaded.left_out |= missed
+        for omission, missing_by_target in run_statements(
+            file, section.source, choices, needed, loaded.namespace
+        ):
+            if omission:
+                loaded.omissions.append(omission)
+            loaded.left_out |= missing_by_target
     except SyntaxError as error:
         loaded.problems.append(f"{name}, line {error.lineno}: {error.msg}")
     except KeyboardInterrupt:
         raise
     except BaseException as error:  # report anything that a learner's cell raises, even SystemExit
         loaded.problems.append(f"{name}: {explain(error)}")
+
+
+def _can_run_whole(source: str, needed: Set[str], namespace: Mapping[str, Any]) -> bool:
+    """Whether a cell has no optional import, and no assignment that reads an undefined name."""
+    if any(optional_imports(use, needed) for use in uses(source)):
+        return False
+    runnable_source, _ = reachable(source, namespace)
+    return runnable_source == source
+
+
+def _is_node_class(value: object) -> bool:
+    return isinstance(value, type) and issubclass(value, Node)
+
+
+def _class_locations(sections: Sequence[Section | types.CodeType]) -> dict[str, str]:
+    """Map each class that the learner defines to a phrase such as " (cell 3, line 1)"."""
+    locations = {}
+    for section, source in zip(sections, own_sources(sections), strict=True):
+        for use in uses(source):
+            if isinstance(section, Section) and isinstance(use.statement, ast.ClassDef):
+                locations[use.statement.name] = f" ({section.name}, line {use.statement.lineno})"
+    return locations
 
 
 def module_from(path: Path, known: Mapping[str, types.ModuleType]) -> types.ModuleType:
@@ -298,19 +343,19 @@ def module_from(path: Path, known: Mapping[str, types.ModuleType]) -> types.Modu
     return module
 
 
-def _load_given(source: str, bases: Iterable[tuple[str, Bundle]], of: str) -> types.ModuleType:
+def _load_given(source: str, bases: Iterable[tuple[str, Bundle]], name_suffix: str) -> types.ModuleType:
     """Load the given code as a module. It inherits its bases' public names, including message classes."""
     module = fresh_module("given")
     module.__dict__["__builtins__"] = program_builtins({"given": module})
     files = [GIVEN, *LATER_FILE.split(source)]  # alternating file names and source texts
-    known = {id: base_module(bundle, id) for id, bundle in bases}
-    token = _bases.set(known)
+    earlier_labs = {lab: base_module(bundle, lab) for lab, bundle in bases}
+    token = _bases.set(earlier_labs)
     try:
         for name, text in zip(files[::2], files[1::2], strict=True):
-            run_text(text, name + of, module.__dict__)
+            run_text(text, name + name_suffix, module.__dict__)
     finally:
         _bases.reset(token)
-    for earlier in known.values():
+    for earlier in earlier_labs.values():
         for name, value in vars(earlier).items():
             if not name.startswith("_"):
                 module.__dict__.setdefault(name, value)

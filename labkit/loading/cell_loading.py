@@ -21,6 +21,7 @@ from labkit.loading.cell_text import lines_of
 from labkit.loading.mutations import effects_of
 from labkit.loading.selection import COPY_THE_RESULT, SPLIT, Choice
 from labkit.loading.statements import IMPORTS, Uses, first_line, imported_names, missing_input, parsed
+from labkit.loading.syntax import find_nodes, package_of
 from labkit.nodes.breakpoints import is_paused
 from labkit.nodes.legacy_text import OMISSION as OMISSION  # a released name
 from labkit.nodes.loading_guard import StartedExperiment, is_optional
@@ -30,6 +31,7 @@ from labkit.nodes.source_files import label_of
 QUOTE_CHARS_MAX = 60
 CPU_S = 2.0
 """The CPU time limit for one statement, in seconds. The grader applies it to the entire program load."""
+TIMER_REPEAT_S = 0.01
 UNDEFINED = "which the program does not define"
 
 
@@ -65,30 +67,50 @@ def run_statements(
     is undone and left out. So is the import of a missing module that no answer needs.
     """
     cell = parsed(source)
-    kept = {id(use) for use in cell.kept}
-    future = tuple(use.statement for use in cell.kept if getattr(use.statement, "module", "") == "__future__")
-    for index, use in enumerate(cell.every):
-        reason, missed = "", {}
+    always_loaded = {id(use) for use in cell.always_loaded}
+    future_imports = [use.statement for use in cell.always_loaded if _is_future_import(use.statement)]
+
+    def compiled(statement: ast.stmt) -> types.CodeType:
+        return _compiled((*future_imports, statement), name)
+
+    def omission(use: Uses, reason: str) -> Omission:
+        return left_out(label_of(name), source, first_line(use.statement), reason)
+
+    for index, use in enumerate(cell.statements):
         if choice := choices.get(index):
-            run = choice.run
-            reason = _attempt(_compiled((*future, run), name), choice, namespace) if run else choice.reason
+            reason = _attempt(compiled(choice.run), choice, namespace) if choice.run else choice.reason
             reason = reason or _failed_import(use, needed, namespace)
-        elif missing := id(use) in kept and missing_input(use, namespace):
-            missed = dict.fromkeys(use.made, missing)
-            reason = _lacks(missing) if (use.made | effects_of(use.statement).filled) & needed else ""
-        elif id(use) in kept:
-            try:
-                exec(_compiled((*future, use.statement), name), namespace)
-            except ModuleNotFoundError as error:
-                if error.name not in optional_imports(use, needed):
-                    raise
-        if reason or missed:
-            yield reason and left_out(label_of(name), source, first_line(use.statement), reason), missed
+            if reason:
+                yield omission(use, reason), {}
+        elif id(use) not in always_loaded:
+            continue
+        elif missing := missing_input(use, namespace):
+            missing_by_target = dict.fromkeys(use.defined_names, missing)
+            affected = use.defined_names | effects_of(use.statement).filled
+            if affected & needed:
+                yield omission(use, _undefined_name_reason(missing)), missing_by_target
+            elif missing_by_target:
+                yield "", missing_by_target
+        else:
+            _run_ignoring_missing(compiled(use.statement), namespace, optional_imports(use, needed))
+
+
+def _is_future_import(statement: ast.stmt) -> bool:
+    return isinstance(statement, ast.ImportFrom) and statement.module == "__future__"
+
+
+def _run_ignoring_missing(code: types.CodeType, namespace: dict[str, Any], packages: Set[str]) -> None:
+    """Run a statement. It is no error if one of `packages` is not installed."""
+    try:
+        exec(code, namespace)
+    except ModuleNotFoundError as error:
+        if error.name not in packages:
+            raise
 
 
 def optional_imports(use: Uses, needed: Set[str]) -> set[str]:
     """Return the packages that a statement imports only for experiments, and that a grader may lack."""
-    if not isinstance(use.statement, IMPORTS) or use.made & needed:
+    if not isinstance(use.statement, IMPORTS) or use.defined_names & needed:
         return set()
     packages = {name.partition(".")[0] for name in imported_names(use.statement)}
     return packages - sys.stdlib_module_names - {"labkit", "given"}
@@ -96,7 +118,7 @@ def optional_imports(use: Uses, needed: Set[str]) -> set[str]:
 
 def top_level_breakpoints(source: str) -> Iterator[tuple[int, Choice]]:
     """Yield a choice to run each statement that calls a debugger. By default, such a call is left out."""
-    for index, use in enumerate(parsed(source).every):
+    for index, use in enumerate(parsed(source).statements):
         match use.statement:
             case ast.Expr(ast.Call(ast.Name("breakpoint" | "set_trace") | ast.Attribute(attr="set_trace"))):
                 yield index, Choice(use.statement)
@@ -107,15 +129,17 @@ def _compiled(body: tuple[ast.stmt, ...], name: str) -> types.CodeType:
     return compile_statements(body, name)
 
 
-def _lacks(name: str | None) -> str:
+def _undefined_name_reason(name: str | None) -> str:
     return f"it needs {name}, {UNDEFINED}. {COPY_THE_RESULT}, or define {name} above it"
 
 
 def _failed_import(use: Uses, needed: Set[str], namespace: Mapping[str, Any]) -> str:
     """Return an explanation if a ``try: import ...`` statement left a needed name undefined, or else ""."""
-    tried = use.statement.body if isinstance(use.statement, ast.Try) else ()
-    aliases = (alias for one in tried if isinstance(one, IMPORTS) for alias in one.names)
-    for name in (alias.asname or alias.name.partition(".")[0] for alias in aliases):
+    if not isinstance(use.statement, ast.Try):
+        return ""
+    imports = [statement for statement in use.statement.body if isinstance(statement, IMPORTS)]
+    for alias in find_nodes(ast.alias, *imports):
+        name = alias.asname or package_of(alias.name)
         if name != "*" and name in needed and name not in namespace:
             return (
                 f"it fails to import {name}. Only code in the notebook is graded, so copy {name} into a cell"
@@ -125,7 +149,8 @@ def _failed_import(use: Uses, needed: Set[str], namespace: Mapping[str, Any]) ->
 
 def _attempt(code: types.CodeType, choice: Choice, namespace: dict[str, Any]) -> str:
     """Run a statement, and return "" if it succeeds. If it fails, undo its changes and return the reason."""
-    undo, token = _snapshot(namespace, choice.changed), is_optional.set(True)
+    undo = _snapshot(namespace, choice.changed)
+    token = is_optional.set(True)
     try:
         with time_limit():
             exec(code, namespace)
@@ -134,7 +159,7 @@ def _attempt(code: types.CodeType, choice: Choice, namespace: dict[str, Any]) ->
     except StartedExperiment:
         reason = "" if choice.is_sweep else f"it starts a simulation, a cluster or a check. {SPLIT}"
     except NameError as error:
-        reason = "" if choice.is_sweep else _lacks(error.name)
+        reason = "" if choice.is_sweep else _undefined_name_reason(error.name)
     except (Exception, SystemExit) as error:
         reason = f"it raises {type(error).__name__}: {str(error)[:200]}. Fix the statement or delete it"
     else:
@@ -152,22 +177,23 @@ def time_limit() -> Iterator[None]:
 
     def interrupt(_signal: int, frame: types.FrameType | None) -> None:
         if is_running and is_paused(frame):
-            signal.setitimer(signal.ITIMER_PROF, CPU_S, 0.01)
+            signal.setitimer(signal.ITIMER_PROF, CPU_S, TIMER_REPEAT_S)
         elif is_running:
             raise OutOfTime
 
     try:
-        if is_free := signal.getsignal(signal.SIGPROF) is signal.SIG_DFL:
+        owns_timer = signal.getsignal(signal.SIGPROF) is signal.SIG_DFL
+        if owns_timer:
             signal.signal(signal.SIGPROF, interrupt)
             # The timer repeats, because a bare ``except`` in the statement may swallow OutOfTime.
-            signal.setitimer(signal.ITIMER_PROF, CPU_S, 0.01)
+            signal.setitimer(signal.ITIMER_PROF, CPU_S, TIMER_REPEAT_S)
     except (AttributeError, ValueError, OSError):  # Windows, a browser, or not the main thread
-        is_free = False
+        owns_timer = False
     try:
         yield
     finally:
         is_running = False
-        if is_free:
+        if owns_timer:
             signal.setitimer(signal.ITIMER_PROF, 0)
             signal.signal(signal.SIGPROF, signal.SIG_DFL)
 
@@ -184,7 +210,10 @@ def _snapshot(namespace: dict[str, Any], changed: Iterable[str]) -> Callable[[],
     def undo() -> None:
         for container, before in containers:
             container.clear()
-            (container.extend if isinstance(container, list) else container.update)(before)
+            if isinstance(container, list):
+                container.extend(before)
+            else:
+                container.update(before)
         for cls, members in classes:
             for name in vars(cls).keys() - members.keys():
                 delattr(cls, name)

@@ -23,15 +23,20 @@ def as_python(source: str) -> tuple[str, ast.Module]:
     >>> as_python("  x = 1\\n  !ls\\n  %time y = f(x)")[0]
     'x = 1\\npass\\nif True: y = f(x)'
     """
-    first = source.lstrip()
-    if first.startswith("%%") and not first.startswith(RUNNING_MAGICS):
+    stripped = source.lstrip()
+    if stripped.startswith("%%") and not stripped.startswith(RUNNING_MAGICS):
         return "", ast.Module([], [])
     lines = lines_of(source)
-    if first.startswith("%%"):
-        lines[next(number for number, line in enumerate(lines) if line.strip())] = ""
-    if first.startswith((">>>", "In [")):
+    if stripped.startswith("%%"):
+        magic_line = next(number for number, line in enumerate(lines) if line.strip())
+        lines[magic_line] = ""
+    if stripped.startswith((">>>", "In [")):
         lines = [PROMPT.sub("", line) for line in lines]
-    lines = _dedented(lines)
+    return _parse_replacing_magics(_dedented(lines))
+
+
+def _parse_replacing_magics(lines: list[str]) -> tuple[str, ast.Module]:
+    """Replace one line magic after another until the lines parse. Return their text and syntax tree."""
     for _ in range(MAGICS_MAX):
         try:
             return "\n".join(lines), ast.parse("\n".join(lines))
@@ -68,7 +73,8 @@ def _replace_magic(lines: list[str], number: int) -> None:
     lines[number] = line[: len(line) - len(line.lstrip())] + _timed_statement(line)
     while line.endswith("\\") and number + 1 < len(lines):
         number += 1
-        line, lines[number] = lines[number], ""
+        line = lines[number]
+        lines[number] = ""
 
 
 def _timed_statement(line: str) -> str:

@@ -24,9 +24,15 @@ CLASSES = ("IPython.core.debugger.Pdb", "IPython.terminal.debugger.TerminalPdb")
 POST_MORTEM = "pdb.post_mortem"
 SHELLS = ("IPython.embed", "code.interact")
 """These are always ignored, because a check cannot suspend its time limits for them."""
-MODULES = frozenset(
-    path.rsplit(".", parts)[0] for path in (*DEBUGGERS, *SHELLS) for parts in range(1, path.count(".") + 1)
-)
+
+
+def _parents(path: str) -> list[str]:
+    """Return ["a", "a.b"] for "a.b.c"."""
+    parts = path.split(".")
+    return [".".join(parts[:length]) for length in range(1, len(parts))]
+
+
+MODULES = frozenset(module for path in (*DEBUGGERS, *SHELLS) for module in _parents(path))
 """The modules that have one of these functions, and their packages."""
 
 

@@ -29,11 +29,15 @@ def program_builtins(known: Mapping[str, types.ModuleType]) -> dict[str, Any]:
     importing any of them returns ``known["given"]``.
     """
 
-    def import_(name: str, *rest: Any, **more: Any) -> Any:
+    def import_(name: str, *args: Any, **kwargs: Any) -> Any:
         resolved = "given" if is_given(name) else name
         if resolved in known:
             return known[resolved]
-        return builtins.__import__(name, *rest, **more)
+        return builtins.__import__(name, *args, **kwargs)
 
-    own = {"__import__": import_, "print": capture_print, "breakpoint": Breakpoint(lambda: breakpoint)}
-    return vars(builtins) | own
+    replacements = {
+        "__import__": import_,
+        "print": capture_print,
+        "breakpoint": Breakpoint(lambda: breakpoint),
+    }
+    return vars(builtins) | replacements

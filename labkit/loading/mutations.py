@@ -2,6 +2,9 @@
 
 ``selection`` uses this to find the notebook statements that the learner's *answers* depend on. An answer is a
 function or class marked ``@exercise``.
+
+Objects are tracked by variable name. The *root* of ``table[key].append`` is ``table``, and an *alias* is a
+variable that may refer to another variable's object or to a part of it, like ``row`` in ``for row in grid``.
 """
 
 from __future__ import annotations
@@ -20,6 +23,7 @@ from labkit.loading.statements import (
     imported_names,
     marked_exercise,
 )
+from labkit.loading.syntax import assigned_names, find_nodes, last_name, names_in, package_of, parameter_names
 
 ANSWER = "@exercise"
 """A pseudo-variable that each answer's definition mutates. It forces every answer to be loaded."""
@@ -54,99 +58,150 @@ class Effects(NamedTuple):
     """Each name that the code calls, with the names in that call's arguments."""
 
 
+class _CallEffects(NamedTuple):
+    """The effects of calling a function or class. The fields mean the same as in ``Effects``."""
+
+    changed: frozenset[str]
+    receivers: frozenset[str]
+
+
+class _AliasBinding(NamedTuple):
+    """An assignment or loop that makes `names` aliases of the variables in `origins`."""
+
+    names: set[str]
+    origins: set[str]
+
+
 class Mutations:
     """Side-effect analysis of a whole program. It follows calls into functions that the program defines."""
 
     def __init__(self, every: Iterable[Uses]) -> None:
-        self.definitions: dict[str, Uses] = {}
-        self.imported: dict[str, str] = {}
+        """Index `every` top-level statement of the program."""
+        self.definitions: dict[str, Uses] = {}  # functions, classes and named lambdas
+        self.imported: dict[str, str] = {}  # name -> "module.name", or the top-level package
         self.starred: list[str] = []  # the modules in ``from module import *``
         self.variables: set[str] = set()
-        self._aliases: dict[str, set[str]] = {}
-        self._contents: dict[str, set[str]] = {}
-        self._constructors: dict[str, str] = {}
-        self._objects: set[str] = set()  # variables that may hold a mutable object
+        self._aliases: dict[str, set[str]] = {}  # variable or "f()" -> the variables that it may refer to
+        self._contents: dict[str, set[str]] = {}  # container -> the variables whose objects it holds
+        self._constructors: dict[str, str] = {}  # variable -> the class or function that created its value
+        self._mutable_variables: set[str] = set()  # variables that may hold a mutable object
         for use in every:
-            statement = use.statement
-            if isinstance(statement, DEFINITIONS):
-                self.definitions[statement.name] = use
-                returned = (node.value for node in ast.walk(statement) if isinstance(node, ast.Return))
-                self._aliases[statement.name + "()"] = _roots(*returned) & use.read
-            elif isinstance(statement, ast.Assign | ast.AnnAssign):
-                self.variables |= use.made
-                self._add_assignment(use, statement.value)
-            elif isinstance(statement, IMPORTS):
-                self.imported |= _origins(statement)
-                self.starred += imported_names(statement) if "*" in use.made else ()
-            elif use.made:
-                self._add_nested(use)
+            self._add_statement(use)
+
+    def _add_statement(self, use: Uses) -> None:
+        statement = use.statement
+        if isinstance(statement, DEFINITIONS):
+            self.definitions[statement.name] = use
+            returned = (node.value for node in find_nodes(ast.Return, statement))
+            self._aliases[statement.name + "()"] = _roots(*returned) & use.read
+        elif isinstance(statement, ast.Assign | ast.AnnAssign):
+            self.variables |= use.defined_names
+            self._add_assignment(use, statement.value)
+        elif isinstance(statement, IMPORTS):
+            self.imported |= _origins(statement)
+            if "*" in use.defined_names:
+                self.starred += imported_names(statement)
+        elif use.defined_names:
+            self._add_nested(use)
 
     def _add_assignment(self, use: Uses, value: ast.expr | None) -> None:
-        self._objects.update(() if isinstance(value, ast.Constant) and value.value is not None else use.made)
+        is_constant = isinstance(value, ast.Constant) and value.value is not None
+        if not is_constant:
+            self._mutable_variables.update(use.defined_names)
+
         if isinstance(value, ast.Lambda):
-            self.definitions |= dict.fromkeys(use.made, use)
+            self.definitions |= dict.fromkeys(use.defined_names, use)
         elif isinstance(value, ast.Call) and isinstance(value.func, ast.Name):
-            self._constructors |= dict.fromkeys(use.made, value.func.id)
+            self._constructors |= dict.fromkeys(use.defined_names, value.func.id)
         elif isinstance(value, ast.Dict | ast.List | ast.Tuple):
-            self._contents |= dict.fromkeys(use.made, _roots(value) & self._objects - use.made)
+            contents = _roots(value) & (self._mutable_variables - use.defined_names)
+            self._contents |= dict.fromkeys(use.defined_names, contents)
         elif roots := _roots(value):
-            self._aliases |= dict.fromkeys(use.made, roots)
+            self._aliases |= dict.fromkeys(use.defined_names, roots)
 
     def _add_nested(self, use: Uses) -> None:
+        """Index the names that a compound statement, such as an ``if`` or a loop, defines."""
         for node in _executed(use.statement):
             if isinstance(node, IMPORTS):
                 self.imported |= _origins(node)
             elif isinstance(node, DEFINITIONS):
                 self.definitions[node.name] = use._replace(statement=node)
-        variables = use.made - self.imported.keys() - self.definitions.keys()
+        variables = use.defined_names - self.imported.keys() - self.definitions.keys()
         self.variables |= variables
-        self._objects |= variables
+        self._mutable_variables |= variables
 
     def changed(self, use: Uses) -> set[str]:
         """The names that a statement changes without assigning to them at the top level."""
         effects = effects_of(use.statement)
-        names = effects.changed | (effects.receivers & self._objects)
-        # Include calls through an alias, such as ``add(x)`` after ``add = table.append``.
-        names |= {name for name, _ in effects.calls if name in self._aliases}
+        names = effects.changed | (effects.receivers & self._mutable_variables)
+        names |= self._changed_by_calls(effects)
+        # Ignore mutations of imported modules, such as sys.path.append(...).
+        names -= {name for name in names if self.imported.get(name) == name}
+
+        # Assume that mutating a container also mutates its contents, unless the statement calls the
+        # notebook API (NOTEBOOK_API), as in ``runs[n] = simulate(...)``.
+        aliases = self._aliases
+        if not use.read_immediately & NOTEBOOK_API:
+            aliases = aliases | self._contents
+
+        waiting = list(names)
+        while waiting:
+            origins = aliases.get(waiting.pop(), set()) - names
+            names |= origins
+            waiting += origins
+        return names
+
+    def _changed_by_calls(self, effects: Effects) -> set[str]:
+        names: set[str] = set()
         for name, arguments in effects.calls:
-            if self.imported.get(name, "").rpartition(".")[2] in MUTATING_FUNCTIONS:  # imported with ``as``
-                names |= arguments & self._objects
-        for name, arguments in self._own_calls(effects):
+            if name in self._aliases:  # such as ``add(x)`` after ``add = table.append``
+                names.add(name)
+            _, _, original_name = self.imported.get(name, "").rpartition(".")
+            if original_name in MUTATING_FUNCTIONS:  # imported with ``as``
+                names |= arguments & self._mutable_variables
+
+        for name, arguments in self._calls_into_program(effects):
             for helper in self.reached({name}):
                 if not marked_exercise(helper.statement):  # ignore the effects of calling an answer
                     names |= self._changed_by_call(helper.statement, arguments)
-        # Ignore mutations of imported modules, such as sys.path.append(...).
-        names -= {name for name in names if self.imported.get(name) == name}
-        # Assume that mutating a container also mutates its contents, unless the statement calls the
-        # notebook API (NOTEBOOK_API), as in ``runs[n] = simulate(...)``.
-        aliases = self._aliases | ({} if use.needed & NOTEBOOK_API else self._contents)
-        while more := {root for name in names for root in aliases.get(name, ())} - names:
-            names |= more
         return names
 
     def _changed_by_call(self, definition: ast.stmt, arguments: set[str]) -> set[str]:
-        changed, receivers = _effects_of_call(definition)
+        effects = _effects_of_call(definition)
+        changed = set(effects.changed)
+        if ARGUMENT in changed:
+            changed |= arguments & self.variables
+        receivers = set(effects.receivers)
+        if ARGUMENT in receivers:
+            receivers |= arguments
+
+        # Here, an unknown method counts as a mutation only on an instance of one of the program's classes.
         instances = {name for name, cls in self._constructors.items() if cls in self.definitions}
-        names = {*changed, *(arguments & self.variables if ARGUMENT in changed else ())}
-        names |= {*receivers, *(arguments if ARGUMENT in receivers else ())} & instances
-        return names - {ARGUMENT}
+        changed |= receivers & instances
+        return changed - {ARGUMENT}
 
     def reached(self, names: Iterable[str]) -> list[Uses]:
         """Return the definitions reachable from `names`. References inside an answer are not followed."""
-        found: dict[str, Uses] = {}
+        visited: dict[str, Uses] = {}
         waiting = sorted(names)
         while waiting:
             name = waiting.pop()
-            if name in self.definitions and name not in found:
-                found[name] = self.definitions[name]
-                waiting += [] if marked_exercise(found[name].statement) else sorted(found[name].read)
-        return list(found.values())
+            if name in self.definitions and name not in visited:
+                visited[name] = self.definitions[name]
+                if not marked_exercise(visited[name].statement):
+                    waiting += sorted(visited[name].read)
+        return list(visited.values())
 
-    def _own_calls(self, effects: Effects) -> Iterator[tuple[str, set[str]]]:
+    def _calls_into_program(self, effects: Effects) -> Iterator[tuple[str, set[str]]]:
         """Yield (name, argument names) for each function or class of the program that may be called."""
-        yield from ((name, arguments) for name, arguments in effects.calls if name in self.definitions)
-        classes = (self._constructors.get(name, "") for name in effects.receivers | effects.changed)
-        yield from ((name, set()) for name in {*effects.receivers, *classes} & self.definitions.keys())
+        for name, arguments in effects.calls:
+            if name in self.definitions:
+                yield name, arguments
+
+        classes = {self._constructors.get(name, "") for name in effects.receivers | effects.changed}
+        for name in effects.receivers | classes:
+            if name in self.definitions:
+                yield name, set()
 
 
 @lru_cache(maxsize=1024)
@@ -157,90 +212,137 @@ def effects_of(statement: ast.stmt) -> Effects:
 
 def globals_changed_by(definition: ast.stmt) -> frozenset[str]:
     """Return the globals that calling a definition may mutate. A function's arguments count as ARGUMENT."""
-    changed = _effects_of_call(definition)[0]
+    changed = _effects_of_call(definition).changed
     return changed - {ARGUMENT} if isinstance(definition, ast.ClassDef) else changed
 
 
 @lru_cache(maxsize=256)
-def _effects_of_call(definition: ast.stmt) -> tuple[frozenset[str], frozenset[str]]:
+def _effects_of_call(definition: ast.stmt) -> _CallEffects:
     """Return the globals that a definition mutates, and those on which it calls an unknown method."""
     nodes = list(ast.walk(definition))
-    declared = {name for node in nodes if isinstance(node, ast.Global) for name in node.names}
-    parameters = {node.arg for node in nodes if isinstance(node, ast.arg)}
-    assigned = {node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
-    signatures = (node for node in nodes if isinstance(node, ast.arguments))
-    passed = _roots(*(value for one in signatures for value in (*one.defaults, *one.kw_defaults))) | {
-        ARGUMENT
-    }
+    parameters = parameter_names(nodes)
+    assigned = assigned_names(nodes)
+    declared_global: set[str] = set()
+    passed_in = {ARGUMENT}  # a parameter refers to an argument or to its default value
+    for node in nodes:
+        if isinstance(node, ast.Global):
+            declared_global.update(node.names)
+        elif isinstance(node, ast.arguments):
+            passed_in |= _roots(*node.defaults, *node.kw_defaults)
 
-    def outside(names: set[str]) -> frozenset[str]:
-        arguments = passed if names & parameters - {"self", "cls"} else ()
-        return frozenset({*(names - parameters - assigned), *(names & declared), *arguments})
+    def visible_to_caller(names: set[str]) -> frozenset[str]:
+        visible = (names - parameters - assigned) | (names & declared_global)
+        if names & (parameters - {"self", "cls"}):
+            visible |= passed_in
+        return frozenset(visible)
 
     effects = _effects(nodes)
-    own_class = {getattr(definition, "name", "")} if "cls" in effects.changed else set()
-    return outside(effects.changed) | (declared & assigned) | own_class, outside(effects.receivers)
+    changed = visible_to_caller(effects.changed) | (declared_global & assigned)
+    if "cls" in effects.changed:
+        changed |= {getattr(definition, "name", "")}
+    return _CallEffects(changed, visible_to_caller(effects.receivers))
 
 
 def _effects(nodes: Iterable[ast.AST]) -> Effects:
-    effects, aliases = Effects(set(), set(), set(), []), list[tuple[set[str], set[str]]]()
+    effects = Effects(changed=set(), filled=set(), receivers=set(), calls=[])
+    aliases: list[_AliasBinding] = []
     for node in nodes:
         if isinstance(node, ast.Call):
             _add_call(node, effects)
-        elif isinstance(node, ast.Attribute | ast.Subscript) and not isinstance(node.ctx, ast.Load):
-            effects.changed.update(_roots(node))
-            if isinstance(node, ast.Subscript) and not isinstance(node.slice, ast.Constant):
-                effects.filled.add(_root(node))
-        elif isinstance(node, ast.AugAssign):
-            effects.filled.add(_root(node.target))
-        elif isinstance(node, ast.Assign):
-            effects.filled.update(_names(node.value) & set(map(_root, node.targets)))
-            aliases += [
-                (_names(one), {_root(node.value)}) for one in node.targets if isinstance(one, ast.Name)
-            ]
-        elif isinstance(node, ast.Delete):  # deleting a variable matters only if it hides a builtin
-            effects.changed.update({getattr(one, "id", "") for one in node.targets} & vars(builtins).keys())
-        elif isinstance(node, ast.For | ast.comprehension):
-            aliases.append((_names(node.target), _names(node.iter) - vars(builtins).keys()))
         elif isinstance(node, DEFINITIONS):
-            effects.changed.update([ANSWER] if marked_exercise(node) else [])
-            effects.calls.extend((_root(mark), set()) for mark in node.decorator_list)
-    for names in (effects.changed, effects.filled, effects.receivers):
-        _add_aliased(aliases, names)
-    # Follow calls through aliases, as in ``for step in (first, second): step()``.
-    called = {name for name, _ in effects.calls}
-    effects.calls.extend((name, set()) for alias, origins in aliases if alias & called for name in origins)
+            if marked_exercise(node):
+                effects.changed.add(ANSWER)
+            effects.calls.extend((_root(decorator), set()) for decorator in node.decorator_list)
+        else:
+            _add_write(node, effects)
+            aliases += _aliases_bound_by(node)
+
+    _follow_aliases(aliases, effects)
     effects.changed.discard("")
     return effects
 
 
-def _add_aliased(aliases: list[tuple[set[str], set[str]]], names: set[str]) -> None:
-    """Add the source of each alias in `names`. In ``for row in grid``, the source of ``row`` is ``grid``."""
-    for alias, origins in reversed(aliases):
-        if alias & names:
-            names.update(origins - {""})
+def _add_write(node: ast.AST, effects: Effects) -> None:
+    """Add the effects of `node` if it is an assignment, a deletion, or the target of one."""
+    if isinstance(node, ast.Attribute | ast.Subscript) and not isinstance(node.ctx, ast.Load):
+        effects.changed.update(_roots(node))
+        if isinstance(node, ast.Subscript) and not isinstance(node.slice, ast.Constant):
+            effects.filled.add(_root(node))
+    elif isinstance(node, ast.AugAssign):
+        effects.filled.add(_root(node.target))
+    elif isinstance(node, ast.Assign):
+        effects.filled.update(names_in(node.value) & set(map(_root, node.targets)))
+    elif isinstance(node, ast.Delete):  # deleting a variable matters only if it hides a builtin
+        deleted = {target.id for target in node.targets if isinstance(target, ast.Name)}
+        effects.changed.update(deleted & vars(builtins).keys())
+
+
+def _aliases_bound_by(node: ast.AST) -> list[_AliasBinding]:
+    if isinstance(node, ast.Assign):
+        variables = [target.id for target in node.targets if isinstance(target, ast.Name)]
+        return [_AliasBinding({variable}, {_root(node.value)}) for variable in variables]
+    if isinstance(node, ast.For | ast.comprehension):
+        return [_AliasBinding(names_in(node.target), names_in(node.iter) - vars(builtins).keys())]
+    return []
+
+
+def _follow_aliases(aliases: list[_AliasBinding], effects: Effects) -> None:
+    """Extend each effect on an alias to the variables that the alias refers to."""
+    for names in (effects.changed, effects.filled, effects.receivers):
+        for alias in reversed(aliases):
+            if alias.names & names:
+                names.update(alias.origins - {""})
+
+    called = {name for name, _ in effects.calls}
+    for alias in aliases:
+        if alias.names & called:  # as in ``for step in (first, second): step()``
+            effects.calls.extend((name, set()) for name in alias.origins)
 
 
 def _add_call(call: ast.Call, effects: Effects) -> None:
-    name = getattr(call.func, "id", getattr(call.func, "attr", ""))
-    if name in LOGGING_SETUP or (name, _root(call.func)) == ("disable", "logging"):
+    name = last_name(call.func)
+    if name in LOGGING_SETUP or (name == "disable" and _root(call.func) == "logging"):
         effects.changed.add("*")
-    is_unbound = name in MUTATING_METHODS and _root(call.func) in CONTAINER_TYPES
-    methods = (one for one in call.args if isinstance(one, ast.Attribute) and one.attr in MUTATING_METHODS)
-    effects.changed.update(map(_root, methods))  # passed as a callback: ``map(table.append, values)``
-    if (name in MUTATING_FUNCTIONS or is_unbound) and call.args:
+    effects.changed.update(_mutated_by_callbacks(call))
+
+    if _mutates_first_argument(call):
         effects.changed.add(_root(call.args[0]))
     elif isinstance(call.func, ast.Name):
-        values = [*call.args, *(word.value for word in call.keywords)]
-        effects.calls.append((name, _roots(*values)))
-        effects.calls.extend((_root(one), set()) for one in call.args[:1] if name == "map")
-    elif name in MUTATING_METHODS:
-        effects.changed.update(_roots(call.func))
-        effects.filled.update([] if name == "clear" else [_root(call.func)])
-    # the decorator is called directly: ``exercise("1.1")(f)``
+        _add_function_call(call, effects)
     elif isinstance(call.func, ast.Call) and _root(call.func.func) == "exercise":
-        effects.changed.add(ANSWER)
-    elif name not in READING_METHODS:
+        effects.changed.add(ANSWER)  # the decorator is called directly: ``exercise("1.1")(f)``
+    else:
+        _add_method_call(call, effects)
+
+
+def _mutated_by_callbacks(call: ast.Call) -> set[str]:
+    """Return the owners of mutating methods that are passed along, as in ``map(table.append, values)``."""
+    attributes = (argument for argument in call.args if isinstance(argument, ast.Attribute))
+    return {_root(attribute) for attribute in attributes if attribute.attr in MUTATING_METHODS}
+
+
+def _mutates_first_argument(call: ast.Call) -> bool:
+    """Whether this is a call such as ``heappush(queue, x)`` or ``list.append(queue, x)``."""
+    name = last_name(call.func)
+    is_unbound_method = name in MUTATING_METHODS and _root(call.func) in CONTAINER_TYPES
+    return bool(call.args) and (name in MUTATING_FUNCTIONS or is_unbound_method)
+
+
+def _add_function_call(call: ast.Call, effects: Effects) -> None:
+    function = last_name(call.func)
+    arguments = call.args + [keyword.value for keyword in call.keywords]
+    effects.calls.append((function, _roots(*arguments)))
+    if function == "map" and call.args:
+        effects.calls.append((_root(call.args[0]), set()))
+
+
+def _add_method_call(call: ast.Call, effects: Effects) -> None:
+    method = last_name(call.func)
+    if method in MUTATING_METHODS:
+        effects.changed.update(_roots(call.func))
+        if method != "clear":
+            effects.filled.add(_root(call.func))
+    elif method not in READING_METHODS:
         effects.receivers.add(_root(call.func))
 
 
@@ -262,18 +364,18 @@ def _root(node: ast.AST) -> str:
 
 def _roots(*nodes: ast.AST | None) -> set[str]:
     """Return the variables that these expressions may alias or contain. "f()" denotes the result of ``f``."""
-    found: set[str] = set()
+    roots: set[str] = set()
     for start in map(_chain_start, filter(None, nodes)):
         match start:
             case ast.Name(id=name):
-                found.add(name)
+                roots.add(name)
             case ast.Call(func=ast.Name(id=name)):
-                found.add(name + "()")
+                roots.add(name + "()")
             case ast.IfExp():
-                found |= _roots(start.body, start.orelse)
+                roots |= _roots(start.body, start.orelse)
             case ast.Dict(values=parts) | ast.List(elts=parts) | ast.Tuple(elts=parts):
-                found |= _roots(*parts)
-    return found
+                roots |= _roots(*parts)
+    return roots
 
 
 def _chain_start(node: ast.AST) -> ast.AST:
@@ -284,13 +386,13 @@ def _chain_start(node: ast.AST) -> ast.AST:
     return node
 
 
-def _names(node: ast.AST) -> set[str]:
-    return {one.id for one in ast.walk(node) if isinstance(one, ast.Name)}
-
-
 def _origins(statement: ast.Import | ast.ImportFrom) -> dict[str, str]:
     """Map each name that an import defines to its source: "module.name", or the top-level package."""
-    if isinstance(statement, ast.ImportFrom):
-        return {one.asname or one.name: f"{statement.module}.{one.name}" for one in statement.names}
-    packages = ((one.asname, one.name.partition(".")[0]) for one in statement.names)
-    return {alias or package: package for alias, package in packages}
+    origins = {}
+    for alias in statement.names:
+        if isinstance(statement, ast.ImportFrom):
+            origins[alias.asname or alias.name] = f"{statement.module}.{alias.name}"
+        else:
+            package = package_of(alias.name)
+            origins[alias.asname or package] = package
+    return origins

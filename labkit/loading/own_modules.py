@@ -16,7 +16,8 @@ from typing import Any
 
 from labkit.loading.cell_loading import CPU_S, OutOfTime, time_limit
 from labkit.loading.modules import fresh_module
-from labkit.loading.statements import IMPORTS, imported_names, uses
+from labkit.loading.statements import IMPORTS, imported_names, statements_in
+from labkit.loading.syntax import package_of
 from labkit.nodes.handle import explain, is_given
 from labkit.nodes.loading_guard import StartedExperiment, is_optional
 from labkit.nodes.message import classes_of
@@ -37,26 +38,31 @@ class OwnModules:
     def __init__(
         self, namespace: dict[str, Any], sources: Mapping[str, str], run: RunText, main: str
     ) -> None:
-        self._sources, self._run_text, self._main = sources, run, main
+        self._sources = sources
+        self._run_text = run
+        self._main = main
         self._imported = {main: sys.modules[namespace["__name__"]]}
         self._attempted: set[str] = set()
         self._other_import = namespace["__builtins__"]["__import__"]
-        self._files = {main: namespace}
-        self._globals = {FILES: self._files, "__builtins__": namespace["__builtins__"] | {"__import__": self}}
+        self._namespaces = {main: namespace}
+        self._globals = {
+            FILES: self._namespaces,
+            "__builtins__": namespace["__builtins__"] | {"__import__": self},
+        }
         namespace |= self._globals
 
-    def __call__(self, name: str, *rest: Any, **more: Any) -> Any:
+    def __call__(self, name: str, *args: Any, **kwargs: Any) -> Any:
         """Replace ``__import__``. A learner's file never takes the place of the given code."""
         file = f"{name}.py"
         if is_given(name) or not (file in self._sources or file in self._imported):
-            return self._other_import(name, *rest, **more)
+            return self._other_import(name, *args, **kwargs)
         if file not in self._imported:
             self._load(file)
         return self._imported[file]
 
     def run_main(self, source: str) -> Iterator[str]:
         """Run the main file, and yield its error, if any."""
-        return _error_of(self._main, lambda: self._run(self._main, source, self._files[self._main]))
+        return _error_of(self._main, lambda: self._run(self._main, source, self._namespaces[self._main]))
 
     def load_remaining(self) -> Iterator[str]:
         """Load the modules that have not been imported yet, and yield their errors.
@@ -69,14 +75,15 @@ class OwnModules:
 
     def name_clash(self, given: Mapping[str, Any]) -> str:
         """Return an error message if two different message or Enum classes have the same name, or else ""."""
-        places = {names["__name__"]: file for file, names in self._files.items()}
-        first = classes_of(given)
-        for names in self._files.values():
-            for name, cls in classes_of(names).items():
-                other = first.setdefault(name, cls)
-                if other is not cls and cls.__module__ in places:
+        file_by_module = {namespace["__name__"]: file for file, namespace in self._namespaces.items()}
+        first_by_name = classes_of(given)
+        for namespace in self._namespaces.values():
+            for name, cls in classes_of(namespace).items():
+                first = first_by_name.setdefault(name, cls)
+                if first is not cls and cls.__module__ in file_by_module:
+                    first_file = file_by_module.get(first.__module__, "the given code")
                     return (
-                        f"{places.get(other.__module__, 'the given code')} and {places[cls.__module__]} each "
+                        f"{first_file} and {file_by_module[cls.__module__]} each "
                         f"define a class {name}. Message and Enum classes are identified by name when they "
                         "are sent or saved, so rename one of them."
                     )
@@ -87,11 +94,12 @@ class OwnModules:
         vars(module).update(self._globals)
         self._attempted.add(file)
         # Register the module before it runs, so that modules can import each other.
-        self._imported[file], self._files[file] = module, vars(module)
+        self._imported[file] = module
+        self._namespaces[file] = vars(module)
         try:
             self._run(file, self._sources[file], vars(module))
         except BaseException:
-            del self._imported[file], self._files[file]
+            del self._imported[file], self._namespaces[file]
             raise
 
     def _run(self, file: str, source: str, namespace: dict[str, Any]) -> None:
@@ -102,8 +110,8 @@ class OwnModules:
                 self._run_text(source, file, namespace)
         except (OutOfTime, StartedExperiment) as error:
             is_slow = isinstance(error, OutOfTime)
-            what = f"takes over {CPU_S:g} s of CPU time" if is_slow else "starts a simulation or a check"
-            raise RuntimeError(f"importing {file} {what}. {ADVICE}").with_traceback(
+            problem = f"takes over {CPU_S:g} s of CPU time" if is_slow else "starts a simulation or a check"
+            raise RuntimeError(f"importing {file} {problem}. {ADVICE}").with_traceback(
                 error.__traceback__
             ) from None
         finally:
@@ -124,9 +132,11 @@ def import_libraries(sources: Iterable[str], own_files: Collection[str]) -> None
 
     Errors are ignored here, because loading the program reports them.
     """
-    for statement in (use.statement for source in sources for use in uses(source)):
-        if isinstance(statement, IMPORTS):
-            names = [name.partition(".")[0] for name in imported_names(statement)]
-            if not any(is_given(name) or f"{name}.py" in own_files for name in names):
-                with suppress(Exception, SystemExit):
-                    exec(compile(ast.Module([statement], []), "<imports>", "exec"), {})
+    for use in statements_in(sources):
+        if not isinstance(use.statement, IMPORTS):
+            continue
+        packages = map(package_of, imported_names(use.statement))
+        if any(is_given(package) or f"{package}.py" in own_files for package in packages):
+            continue
+        with suppress(Exception, SystemExit):
+            exec(compile(ast.Module([use.statement], []), "<imports>", "exec"), {})

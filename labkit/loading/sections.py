@@ -58,21 +58,24 @@ def _compiled_own_file(source: str, name: str) -> types.CodeType:
 @lru_cache(maxsize=256)
 def compiled_cell(source: str, name: str) -> types.CodeType:
     """Compile the statements of a cell that always run, with a cache."""
-    kept = [] if label_of(name).startswith(REFERENCE) else [use.statement for use in uses(source)]
-    return compile_statements(kept or statements(source).body, name)
+    cached_statements = (
+        [] if label_of(name).startswith(REFERENCE) else [use.statement for use in uses(source)]
+    )
+    return compile_statements(cached_statements or statements(source).body, name)
 
 
 def precompiled(sections: Sequence[Section]) -> list[Section | types.CodeType]:
     """Replace reference solutions with code objects, and clear the caches that may hold their source."""
     result: list[Section | types.CodeType] = [
-        compiled_cell(one.source, one.name) if one.name.startswith(REFERENCE) else one for one in sections
+        compiled_cell(section.source, section.name) if section.name.startswith(REFERENCE) else section
+        for section in sections
     ]
     compiled_cell.cache_clear()
     parsed.cache_clear()
     select(own_sources(result))  # fill the cache now, so that forked processes inherit it
-    for one in result:
-        if isinstance(one, Section) and uses(one.source):
-            compiled_cell(one.source, one.name)
+    for section in result:
+        if isinstance(section, Section) and uses(section.source):
+            compiled_cell(section.source, section.name)
     return result
 
 
@@ -86,7 +89,8 @@ def precompile_files(files: Iterable[Section]) -> None:
 def own_sources(sections: Iterable[Section | types.CodeType]) -> tuple[str, ...]:
     """Return each section's source. Reference solutions are replaced with "" to hide them from learners."""
     return tuple(
-        s.source if isinstance(s, Section) and not s.name.startswith(REFERENCE) else "" for s in sections
+        section.source if isinstance(section, Section) and not section.name.startswith(REFERENCE) else ""
+        for section in sections
     )
 
 

@@ -17,7 +17,18 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from labkit.loading.mutations import ANSWER, Mutations, effects_of
-from labkit.loading.statements import ASSIGNMENTS, DEFINITIONS, KEPT, NOTEBOOK_API, Uses, parsed
+from labkit.loading.statements import (
+    ASSIGNMENTS,
+    DEFINITIONS,
+    KEPT,
+    NOTEBOOK_API,
+    Parsed,
+    Uses,
+    names_defined_by,
+    names_read_by,
+    parsed,
+)
+from labkit.loading.syntax import find_nodes, names_in
 
 EXPERIMENTS = frozenset({*NOTEBOOK_API, "Cluster", "Simulation", "practice", "reveal", "verify"})
 OUTPUT = frozenset({"display", "pprint", "print"})
@@ -38,6 +49,7 @@ class Choice(NamedTuple):
     run: ast.stmt | None
     """The statement to run, with calls such as ``print`` removed, or None if it is skipped."""
     changed: frozenset[str] = frozenset()
+    """The names that `run` defines or mutates. They are restored if it fails."""
     reason: str = ""
     """Why the statement is skipped although an answer needs it, and how to fix that."""
     is_sweep: bool = False
@@ -55,85 +67,115 @@ class Selection(NamedTuple):
 def select(sources: tuple[str, ...]) -> Selection:
     """Select the statements to run, given the source of each cell of a program."""
     cells = [parsed(source) for source in sources]
-    every = [use for cell in cells for use in cell.every]
-    program = _Program(every)
-    choices = []
-    for cell in cells:
-        kept = {id(use) for use in cell.kept}
-        found = ((index, program.choice(use, id(use) in kept)) for index, use in enumerate(cell.every))
-        choices.append({index: choice for index, choice in found if choice})
+    program = _Program([use for cell in cells for use in cell.statements])
+    choices = [program.choices_in(cell) for cell in cells]
     return Selection(frozenset(program.needed), choices)
 
 
 def closure(every: Iterable[Uses], needed: set[str], matters: Callable[[Uses, set[str]], object]) -> set[str]:
     """Extend `needed` with the names read by statements that satisfy `matters`, until nothing changes."""
     waiting = list(every)
-    while found := {id(use): use for use in waiting if matters(use, needed)}:
-        needed.update(*(use.read for use in found.values()))
-        waiting = [use for use in waiting if id(use) not in found]
-    return needed
+    while True:
+        relevant = {id(use): use for use in waiting if matters(use, needed)}
+        if not relevant:
+            return needed
+        needed.update(names_read_by(relevant.values()))
+        waiting = [use for use in waiting if id(use) not in relevant]
 
 
 def defined_answers(every: Iterable[Uses]) -> set[str]:
     """Return the global names of the answers, except those that become methods (see ``is_method``)."""
     answers = (use for use in every if ANSWER in effects_of(use.statement).changed)
-    return {name for use in answers if not is_method(use.statement) for name in use.made} - {"_marked"}
+    names = names_defined_by(use for use in answers if not is_method(use.statement))
+    return names - {"_marked"}  # a variable of the generated cell that marks a project's answers
 
 
 def is_method(statement: ast.stmt) -> bool:
     """Whether `statement` is marked ``@exercise(..., into=...)``, which makes it a method of a class."""
-    marks = (mark for mark in getattr(statement, "decorator_list", ()) if isinstance(mark, ast.Call))
-    return any(word.arg == "into" for mark in marks for word in mark.keywords)
+    for decorator in getattr(statement, "decorator_list", ()):
+        if isinstance(decorator, ast.Call) and any(keyword.arg == "into" for keyword in decorator.keywords):
+            return True
+    return False
 
 
 class _Program:
-    def __init__(self, every: Sequence[Uses]) -> None:
-        self._every, self._mutations = every, Mutations(every)
-        self._affected = {id(use): use.made | self._mutations.changed(use) for use in every}
-        self._own = self._mutations.definitions.keys() | self._mutations.variables
-        definitions = (use.needed for use in every if isinstance(use.statement, DEFINITIONS))
-        self.needed = {ANSWER, "*", *defined_answers(every)}.union(*definitions)
-        closure(every, self.needed, self._matters)
+    """Computes the `needed` names of a program, and from them the choice for each statement."""
+
+    def __init__(self, statements: Sequence[Uses]) -> None:
+        self._statements = statements
+        self._mutations = Mutations(statements)
+        # The names that each statement defines or mutates.
+        self._affected = {id(use): use.defined_names | self._mutations.changed(use) for use in statements}
+        self._learner_names = self._mutations.definitions.keys() | self._mutations.variables
+
+        self.needed = {ANSWER, "*", *defined_answers(statements)}
+        for use in statements:
+            if isinstance(use.statement, DEFINITIONS):  # it always runs, so its bases and decorators must too
+                self.needed |= use.read_immediately
+        closure(statements, self.needed, self._matters)
 
     def _matters(self, use: Uses, needed: set[str]) -> bool:
+        """Whether the names that a statement reads are needed too."""
         if not self._affected[id(use)] & needed:
             return False
-        return not (self._is_sweep(use) and self._obstacle(use.statement) and self._is_experiment(use))
+        is_skipped_sweep = self._is_sweep(use) and self._obstacle(use.statement) and self._is_experiment(use)
+        return not is_skipped_sweep
 
-    def choice(self, use: Uses, is_kept: bool) -> Choice | None:
-        """Decide how to load a statement, or return None to apply the default.
+    def choices_in(self, cell: Parsed) -> dict[int, Choice]:
+        """Return the choices that override the default, by the index of their statement in `cell`."""
+        always_loaded = {id(use) for use in cell.always_loaded}
+        choices = {}
+        for index, use in enumerate(cell.statements):
+            if id(use) in always_loaded:
+                if self._is_unused_experiment(use):
+                    choices[index] = Choice(run=None)
+            elif choice := self._choice(use):
+                choices[index] = choice
+        return choices
 
-        `is_kept` is true if the statement runs by default, as imports, definitions and most assignments do.
-        """
-        statement, affected = use.statement, self._affected[id(use)]
-        if is_kept:
-            is_unused = isinstance(statement, ASSIGNMENTS) and not affected & self.needed
-            return Choice(None) if is_unused and self._experiment(use.needed) else None
+    def _is_unused_experiment(self, use: Uses) -> bool:
+        """Whether this is an assignment that no answer needs, and that uses the notebook API."""
+        if not isinstance(use.statement, ASSIGNMENTS) or self._affected[id(use)] & self.needed:
+            return False
+        return bool(self._experiment_name(use.read_immediately))
+
+    def _choice(self, use: Uses) -> Choice | None:
+        """Decide on a statement that does not run by default. Return None to skip it without a warning."""
+        affected = self._affected[id(use)]
         if not affected & self.needed:
             return None
+
         if self._is_sweep(use):  # keep print's arguments, since they may start a simulation
-            run = _without_output(statement, OUTPUT - self._own, lambda _call: True)
-            if not self._obstacle(run):
-                return Choice(run, frozenset(affected), is_sweep=True)
+            sweep = _without_output(use.statement, OUTPUT - self._learner_names, lambda _call: True)
+            if not self._obstacle(sweep):
+                return Choice(sweep, affected, is_sweep=True)
             if self._is_experiment(use):
                 return None
-        is_loop = isinstance(statement, ast.For | ast.While)
+
+        statement = self._silenced(use)
+        reason = self._obstacle(statement)
+        if not reason:
+            return Choice(statement, affected)
+        if self._is_overwritten(use):
+            return None
+        return Choice(run=None, reason=reason)
+
+    def _silenced(self, use: Uses) -> ast.stmt:
+        """Return a statement without its output and, unless it is a loop, without notebook API calls."""
 
         def changes_a_needed_name(call: ast.stmt) -> bool:
             return bool(self._mutations.changed(use._replace(statement=call)) & self.needed)
 
-        calls = (OUTPUT if is_loop else OUTPUT | NOTEBOOK_API) - self._own
-        run = _without_output(statement, calls, changes_a_needed_name)
-        if reason := self._obstacle(run):
-            return None if self._is_overwritten(use) else Choice(None, reason=reason)
-        return Choice(run, frozenset(affected))
+        is_loop = isinstance(use.statement, ast.For | ast.While)
+        calls = OUTPUT if is_loop else OUTPUT | NOTEBOOK_API
+        return _without_output(use.statement, calls - self._learner_names, changes_a_needed_name)
 
     def _is_overwritten(self, use: Uses) -> bool:
         """Whether all needed names that `use` affects are redefined later, before any code reads them."""
         names = set(self._affected[id(use)] & self.needed)
-        for later in self._every[self._every.index(use) + 1 :]:
+        for later in self._statements[self._statements.index(use) + 1 :]:
             if isinstance(later.statement, KEPT):
-                names -= later.made - later.needed
+                names -= later.defined_names - later.read_immediately
             if names & later.read:
                 break
         return not names
@@ -146,15 +188,18 @@ class _Program:
         """
         if not isinstance(use.statement, ast.For | ast.While):
             return False
-        others = (other.made for other in self._every if isinstance(other.statement, KEPT))
-        effects, only_here = effects_of(use.statement), use.made.difference(*others)
-        return not (effects.filled | only_here | effects.changed & {ANSWER}) & self.needed
+        loaded_by_default = (other for other in self._statements if isinstance(other.statement, KEPT))
+        defined_only_here = use.defined_names - names_defined_by(loaded_by_default)
+        effects = effects_of(use.statement)
+        results = effects.filled | defined_only_here
+        return ANSWER not in effects.changed and results.isdisjoint(self.needed)
 
     def _is_experiment(self, sweep: Uses) -> bool:
         """Whether a loop uses the notebook API, or changes no needed name other than its loop variable."""
-        target = getattr(sweep.statement, "target", ast.Pass())
-        variables = {node.id for node in ast.walk(target) if isinstance(node, ast.Name)}
-        return bool(self._experiment(sweep.needed)) or self._affected[id(sweep)] & self.needed <= variables
+        if self._experiment_name(sweep.read_immediately):
+            return True
+        loop_variables = names_in(sweep.statement.target) if isinstance(sweep.statement, ast.For) else set()
+        return (self._affected[id(sweep)] & self.needed) <= loop_variables
 
     def _obstacle(self, statement: ast.stmt) -> str:
         """Return the reason why a statement must not run during loading, with advice, or "" if it may run."""
@@ -163,22 +208,26 @@ class _Program:
         remedy = COPY_THE_RESULT if isinstance(statement, ASSIGNMENTS) else SPLIT
         if any(isinstance(node, ast.Await | ast.AsyncFor | ast.AsyncWith) for node in nodes):
             return f"it uses await. {remedy}"
-        if called := self._experiment(names):
+        if called := self._experiment_name(names):
             return f"it uses {called}, which must not run inside a node. {remedy}"
         asks_for_modules = any(getattr(node, "attr", "") == "modules" for node in nodes)
-        if external := "sys.modules" if asks_for_modules and "sys" in names else self._among(names, EXTERNAL):
+        uses_sys_modules = asks_for_modules and "sys" in names
+        external = "sys.modules" if uses_sys_modules else self._first_reachable(names, EXTERNAL)
+        if external:
             return f"it uses {external}, so its result depends on the run or the machine. {remedy}"
         return ""
 
-    def _experiment(self, names: Iterable[str]) -> str:
-        return self._among(names, EXPERIMENTS)
+    def _experiment_name(self, names: Iterable[str]) -> str:
+        return self._first_reachable(names, EXPERIMENTS)
 
-    def _among(self, names: Iterable[str], listed: frozenset[str]) -> str:
+    def _first_reachable(self, names: Iterable[str], listed: frozenset[str]) -> str:
         """Return the first name in `listed` that is reachable from `names`, or "" if there is none."""
-        helpers = (use.read for use in self._mutations.reached(names))
-        for name in sorted({*names}.union(*helpers) - self._own):
+        reachable = names_read_by(self._mutations.reached(names)).union(names)
+        for name in sorted(reachable - self._learner_names):
             origin = self._mutations.imported.get(name, name).split(".")
-            if (origin[-1] if origin[0] == "labkit" else origin[0]) in listed:
+            # The kit's functions are listed by their own name, and other imports by their package.
+            listed_as = origin[-1] if origin[0] == "labkit" else origin[0]
+            if listed_as in listed:
                 return name
         return ""
 
@@ -194,6 +243,10 @@ def _evaluated(node: ast.AST) -> Iterable[ast.AST]:
 def _without_output(
     statement: ast.stmt, calls: frozenset[str], keeps_arguments: Callable[[ast.stmt], bool]
 ) -> ast.stmt:
+    """Copy a statement without its calls of the functions in `calls`.
+
+    `keeps_arguments` tells whether the arguments of such a call must still be evaluated.
+    """
     quiet = _Quiet(calls, keeps_arguments).visit(copy.deepcopy(statement))
     assert isinstance(quiet, ast.stmt)
     return quiet
@@ -203,20 +256,22 @@ class _Quiet(ast.NodeTransformer):
     """Removes nested calls that only produce output, and replaces ``__name__`` with ``"__main__"``."""
 
     def __init__(self, calls: frozenset[str], keeps_arguments: Callable[[ast.stmt], bool]) -> None:
-        self._calls, self._keeps_arguments = calls, keeps_arguments
+        self._calls = calls
+        self._keeps_arguments = keeps_arguments
 
     def visit(self, node: ast.AST) -> ast.AST:
-        if isinstance(node, DEFINITIONS):
-            return node
-        if isinstance(node, ast.Name) and node.id == "__name__" and isinstance(node.ctx, ast.Load):
-            return ast.copy_location(ast.Constant("__main__"), node)
-        if isinstance(node, ast.Expr) and isinstance(call := node.value, ast.Call):
-            name = getattr(call.func, "id", "")
-            assigns = any(isinstance(one, ast.NamedExpr) for one in ast.walk(call))
-            if name in self._calls and not (
-                assigns or effects_of(node).changed or self._keeps_arguments(node)
-            ):
-                return ast.copy_location(ast.Pass(), node)
-            if name in self._calls & OUTPUT:
-                node.value = ast.copy_location(ast.Tuple(call.args, ast.Load()), call)
+        match node:
+            case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.ClassDef():
+                return node
+            case ast.Name("__name__", ast.Load()):
+                return ast.copy_location(ast.Constant("__main__"), node)
+            case ast.Expr(ast.Call(ast.Name(function)) as call) if function in self._calls:
+                if not self._has_side_effects(node):
+                    return ast.copy_location(ast.Pass(), node)
+                if function in OUTPUT:  # evaluate only the arguments
+                    node.value = ast.copy_location(ast.Tuple(call.args, ast.Load()), call)
         return self.generic_visit(node)
+
+    def _has_side_effects(self, call: ast.Expr) -> bool:
+        assigns = any(find_nodes(ast.NamedExpr, call))
+        return assigns or bool(effects_of(call).changed) or self._keeps_arguments(call)

@@ -2,6 +2,8 @@
 
 Imports, definitions and assignments are always part of a program, unless they call the notebook API or read
 an undefined name. The ``selection`` module decides which other statements to include.
+
+A variable called ``use``, here and in the modules that build on this one, holds the ``Uses`` of a statement.
 """
 
 from __future__ import annotations
@@ -12,16 +14,18 @@ import builtins
 import dis
 import inspect
 import types
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import NamedTuple, TypeVar
 
 from labkit.loading.cell_text import as_python
+from labkit.loading.syntax import find_nodes, last_name, names_in
 
 ASSIGNMENTS = (ast.Assign, ast.AnnAssign, ast.AugAssign)
 DEFINITIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)
 IMPORTS = (ast.Import, ast.ImportFrom)
 KEPT = (*ASSIGNMENTS, *IMPORTS, *DEFINITIONS)
+"""The types of statement that are loaded by default."""
 
 NOTEBOOK_API = {
     "check", "debug", "hand_in", "hint", "panel", "predict", "progress", "replay", "show_source",
@@ -38,24 +42,42 @@ Located = TypeVar("Located", bound=ast.stmt | ast.expr)
 
 
 class Uses(NamedTuple):
-    """A statement with the global names that it defines (``made``) and reads (``read``).
-
-    ``read`` includes names in function bodies. ``needed`` contains only the names that are read when the
-    statement itself runs.
-    """
+    """A top-level statement, with the global names that it defines and reads."""
 
     statement: ast.stmt
     made: frozenset[str]
     read: frozenset[str]
+    """All names that the statement reads, including those in the bodies of its functions."""
     needed: frozenset[str]
+
+    @property
+    def defined_names(self) -> frozenset[str]:
+        """The names that the statement assigns, defines or imports. "*" stands for a wildcard import."""
+        return self.made
+
+    @property
+    def read_immediately(self) -> frozenset[str]:
+        """The names that are read when the statement itself runs, not later when its functions are called."""
+        return self.needed
 
 
 class Parsed(NamedTuple):
-    """A cell as plain Python: all its statements, and those that are always loaded."""
+    """An analysed cell or file."""
 
     text: str
+    """The source as plain Python, without IPython syntax."""
     every: tuple[Uses, ...]
     kept: tuple[Uses, ...]
+
+    @property
+    def statements(self) -> tuple[Uses, ...]:
+        """All top-level statements, in order."""
+        return self.every
+
+    @property
+    def always_loaded(self) -> tuple[Uses, ...]:
+        """The imports, definitions and assignments that satisfy ``is_always_loaded``."""
+        return self.kept
 
 
 def statements(source: str) -> ast.Module:
@@ -63,7 +85,8 @@ def statements(source: str) -> ast.Module:
 
     Raise SyntaxError, with the line number, if the cell is not valid Python.
     """
-    return ast.Module(list(filter(is_always_loaded, as_python(source)[1].body)), [])
+    _, tree = as_python(source)
+    return ast.Module([statement for statement in tree.body if is_always_loaded(statement)], [])
 
 
 @lru_cache(maxsize=1024)
@@ -71,15 +94,30 @@ def parsed(source: str) -> Parsed:
     """Parse and analyze a cell. The result has no statements if the cell is not valid Python."""
     try:
         text, tree = as_python(source)
-        every = tuple(filter(None, map(_uses_of, tree.body)))
+        analysed = tuple(filter(None, map(_uses_of, tree.body)))
     except Exception:  # invalid syntax or excessive nesting, which is reported when the cell loads
         return Parsed(source, (), ())
-    return Parsed(text, every, tuple(use for use in every if is_always_loaded(use.statement)))
+    return Parsed(text, analysed, tuple(use for use in analysed if is_always_loaded(use.statement)))
 
 
 def uses(source: str) -> tuple[Uses, ...]:
     """The imports, definitions and assignments of a cell, with the names that they define and read."""
-    return parsed(source).kept
+    return parsed(source).always_loaded
+
+
+def statements_in(sources: Iterable[str]) -> list[Uses]:
+    """Return all top-level statements of several cells or files, in order."""
+    return [use for source in sources for use in parsed(source).statements]
+
+
+def names_defined_by(code: Iterable[Uses]) -> set[str]:
+    """Return the global names that any of these statements defines."""
+    return {name for use in code for name in use.defined_names}
+
+
+def names_read_by(code: Iterable[Uses]) -> set[str]:
+    """Return the global names that any of these statements reads, immediately or in a function."""
+    return {name for use in code for name in use.read}
 
 
 def is_always_loaded(statement: ast.stmt) -> bool:
@@ -99,29 +137,40 @@ def reachable(source: str, names: Container[str]) -> tuple[str, dict[str, str]]:
     Also return a dict that maps the targets of each removed assignment to a missing name that the assignment
     reads.
     """
-    defined, skipped, missed = set[str](), list[ast.stmt](), dict[str, str]()
+    defined: set[str] = set()
+    skipped: list[ast.stmt] = []
+    missing_by_target: dict[str, str] = {}
     for use in uses(source):
-        if (missing := missing_input(use, names, defined)) and "*" not in defined:
+        missing = missing_input(use, names, defined)
+        if missing and "*" not in defined:
             skipped.append(use.statement)
-            missed |= dict.fromkeys(use.made, missing)
+            missing_by_target |= dict.fromkeys(use.defined_names, missing)
         else:
-            defined |= use.made
-    return rewritten(source, dict.fromkeys(skipped, "pass")), missed
+            defined |= use.defined_names
+    return rewritten(source, dict.fromkeys(skipped, "pass")), missing_by_target
 
 
 def missing_input(use: Uses, names: Container[str], more: Container[str] = ()) -> str:
     """Return the alphabetically first undefined name that an assignment reads, or "" if there is none."""
-    needed = use.needed if isinstance(use.statement, ASSIGNMENTS) else ()
-    return min(
-        (n for n in needed if n not in names and n not in more and n not in vars(builtins)), default=""
-    )
+    if not isinstance(use.statement, ASSIGNMENTS):
+        return ""
+    for name in sorted(use.read_immediately):
+        if name not in names and name not in more and name not in vars(builtins):
+            return name
+    return ""
 
 
 def global_names(code: types.CodeType, *, later: bool = True) -> Iterator[str]:
     """Yield the global names that `code` reads. If `later` is true, include those in nested functions."""
-    yield from (i.argval for i in dis.get_instructions(code) if i.opname in GLOBAL_LOADS)
-    for inner in (constant for constant in code.co_consts if isinstance(constant, types.CodeType)):
-        if later or inner.co_name in COMPREHENSIONS or not inner.co_flags & inspect.CO_OPTIMIZED:
+    for instruction in dis.get_instructions(code):
+        if instruction.opname in GLOBAL_LOADS:
+            yield instruction.argval
+
+    for inner in code.co_consts:
+        if not isinstance(inner, types.CodeType):
+            continue
+        is_class_body = not inner.co_flags & inspect.CO_OPTIMIZED
+        if later or is_class_body or inner.co_name in COMPREHENSIONS:
             yield from global_names(inner, later=later)
 
 
@@ -129,17 +178,22 @@ def rewritten(source: str, replacements: Mapping[Located, str]) -> str:
     """Replace non-overlapping syntax nodes in `source` with one-line strings, preserving line numbers."""
     if not replacements:
         return source
-    lines = [line.encode() for line in parsed(source).text.split("\n")]
-    for one in sorted(replacements, key=lambda one: (one.lineno, one.col_offset), reverse=True):
-        first, last = first_line(one) - 1, (one.end_lineno or one.lineno) - 1
-        kept = lines[first][: one.col_offset] + replacements[one].encode() + lines[last][one.end_col_offset :]
-        lines[first : last + 1] = [kept, *[b""] * (last - first)]
+
+    lines = [line.encode() for line in parsed(source).text.split("\n")]  # column offsets count bytes
+    for node in sorted(replacements, key=lambda node: (node.lineno, node.col_offset), reverse=True):
+        first = first_line(node) - 1
+        last = (node.end_lineno or node.lineno) - 1
+        before = lines[first][: node.col_offset]
+        after = lines[last][node.end_col_offset :]
+        blank_lines = [b""] * (last - first)
+        lines[first : last + 1] = [before + replacements[node].encode() + after, *blank_lines]
     return b"\n".join(lines).decode()
 
 
 def first_line(statement: ast.stmt | ast.expr) -> int:
     """Return the number of a statement's first line, including its decorators."""
-    return min(node.lineno for node in (statement, *getattr(statement, "decorator_list", ())))
+    decorators = statement.decorator_list if isinstance(statement, DEFINITIONS) else []
+    return min([statement.lineno, *(decorator.lineno for decorator in decorators)])
 
 
 def imported_names(statement: ast.Import | ast.ImportFrom) -> list[str]:
@@ -151,12 +205,13 @@ def imported_names(statement: ast.Import | ast.ImportFrom) -> list[str]:
 
 def marked_exercise(definition: ast.AST) -> str:
     """The exercise number in the ``@exercise`` decorator of a function or class; "" if there is none."""
-    for mark in getattr(definition, "decorator_list", ()):
-        function = getattr(mark, "func", None)
-        if getattr(function, "id", getattr(function, "attr", "")) == "exercise":
-            for value in [*mark.args[:1], *(word.value for word in mark.keywords if word.arg == "id")]:
-                if isinstance(value, ast.Constant) and isinstance(value.value, str):
-                    return value.value
+    for decorator in getattr(definition, "decorator_list", ()):
+        if not (isinstance(decorator, ast.Call) and last_name(decorator.func) == "exercise"):
+            continue
+        by_keyword = [keyword.value for keyword in decorator.keywords if keyword.arg == "id"]
+        for value in decorator.args[:1] + by_keyword:
+            if isinstance(value, ast.Constant) and isinstance(value.value, str):
+                return value.value
     return ""
 
 
@@ -182,41 +237,58 @@ def _answers(node: ast.AST) -> Iterator[ast.FunctionDef | ast.ClassDef]:
 
 
 def _uses_of(statement: ast.stmt) -> Uses | None:
+    """Analyse a statement by compiling it and reading its bytecode. Return None to ignore the statement."""
+    module = ast.Module([statement], [])
+    flags = 0 if is_always_loaded(statement) else ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
     try:
-        flags = 0 if is_always_loaded(statement) else ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
-        code = compile(ast.Module([statement], []), "a cell", "exec", flags, dont_inherit=True)
+        code = compile(module, "a cell", "exec", flags, dont_inherit=True)
     except SyntaxError:  # a stray ``return``, for example, must not prevent the cell from loading
         if isinstance(statement, KEPT):
             raise
         return None
-    steps = list(dis.get_instructions(code))
-    made = {step.argval for step in steps if step.opname in ("STORE_NAME", "STORE_GLOBAL")}
-    if isinstance(statement, IMPORTS):
-        made |= {alias.name for alias in statement.names}  # "*" stands for any name
-    elif not isinstance(statement, KEPT):
-        made |= {"*" for node in ast.walk(statement) if isinstance(node, ast.alias) and node.name == "*"}
-    read, own = frozenset(global_names(code)), _temporaries(statement, steps) | FOR_ANNOTATIONS
+
+    instructions = list(dis.get_instructions(code))
+    defined = _stored_names(statement, instructions) - FOR_ANNOTATIONS
+    ignored = _temporaries(statement, instructions) | FOR_ANNOTATIONS
+    read = frozenset(global_names(code))
+
     if isinstance(statement, ast.AnnAssign):  # it runs even if a name in its annotation is undefined
         flags |= __future__.annotations.compiler_flag
-        code = compile(ast.Module([statement], []), "a cell", "exec", flags, dont_inherit=True)
-    needed = frozenset(global_names(code, later=False))
-    return Uses(statement, frozenset(made - FOR_ANNOTATIONS), read - own, needed - own)
+        code = compile(module, "a cell", "exec", flags, dont_inherit=True)
+    read_immediately = frozenset(global_names(code, later=False))
+    return Uses(statement, frozenset(defined), read - ignored, read_immediately - ignored)
 
 
-def _temporaries(statement: ast.stmt, steps: list[dis.Instruction]) -> set[str]:
+def _stored_names(statement: ast.stmt, instructions: list[dis.Instruction]) -> set[str]:
+    """Return the globals that a statement stores or imports. "*" stands for any name."""
+    names = {step.argval for step in instructions if step.opname in ("STORE_NAME", "STORE_GLOBAL")}
+    if isinstance(statement, IMPORTS):
+        names |= {alias.name for alias in statement.names}
+    elif not isinstance(statement, KEPT):
+        names |= {alias.name for alias in find_nodes(ast.alias, statement) if alias.name == "*"}
+    return names
+
+
+def _temporaries(statement: ast.stmt, instructions: list[dis.Instruction]) -> set[str]:
     """Return the names that a loop or ``with`` assigns before it reads them. They are not dependencies."""
-    targets: list[ast.expr] = []
-    for node in () if isinstance(statement, KEPT) else ast.walk(statement):
+    if isinstance(statement, KEPT):
+        return set()
+
+    first_access: dict[str, str] = {}
+    for instruction in instructions:
+        if instruction.opname in ("LOAD_NAME", "STORE_NAME"):
+            first_access.setdefault(instruction.argval, instruction.opname)
+    return {name for name in names_in(*_block_targets(statement)) if first_access.get(name) == "STORE_NAME"}
+
+
+def _block_targets(statement: ast.stmt) -> Iterator[ast.expr]:
+    """Yield the targets that each loop or ``with`` assigns, in its header or directly in its body."""
+    for node in ast.walk(statement):
+        if isinstance(node, ast.For):
+            yield node.target
+        if isinstance(node, ast.withitem) and node.optional_vars:
+            yield node.optional_vars
         if isinstance(node, ast.For | ast.While | ast.With):
-            targets += [one for inner in node.body if isinstance(inner, ast.Assign) for one in inner.targets]
-            targets += [node.target] if isinstance(node, ast.For) else []
-        elif isinstance(node, ast.withitem) and node.optional_vars:
-            targets.append(node.optional_vars)
-    first = {
-        step.argval: step.opname for step in reversed(steps) if step.opname in ("LOAD_NAME", "STORE_NAME")
-    }
-    names = (node.id for target in targets for node in ast.walk(target) if isinstance(node, ast.Name))
-    return {name for name in names if first.get(name) == "STORE_NAME"}
-
-
-FACE = NOTEBOOK_API  # the released name
+            for inner in node.body:
+                if isinstance(inner, ast.Assign):
+                    yield from inner.targets

@@ -30,6 +30,7 @@ from types import CodeType, MethodType, ModuleType
 from typing import Any
 
 from labkit.loading import debugger_modules, system_calls
+from labkit.loading.syntax import package_of
 from labkit.mistakes.blocking import guarded_time
 from labkit.mistakes.nondeterminism import CLOCK, RANDOM, note, watched_call
 from labkit.mistakes.snapshots import CachedFunction
@@ -46,47 +47,59 @@ class Substitutes:
 
     def __init__(self, other_import: Callable[..., Any]) -> None:
         self._other_import = other_import
-        self._own: dict[str, ModuleType] = {}
+        self._private_modules: dict[str, ModuleType] = {}
         _let_enums_contain_values()
 
     def __call__(
         self, name: str, globals: Any = None, locals: Any = None, fromlist: Sequence[str] = (), level: int = 0
     ) -> Any:
-        if name.partition(".")[0] in system_calls.MODULES:
+        if package_of(name) in system_calls.MODULES:
             system_calls.watch()
-        if name in _SHARED and not level:
-            return _SHARED[name]()
-        if not level and (debugger := debugger_modules.substitute_for(name, fromlist)):
-            return debugger
-        if name == "warnings" and not level:
-            return self._own.setdefault(name, _warnings())
-        if name not in LOGGING or level:
-            return self._other_import(name, globals, locals, fromlist, level)
-        for full_name in (name, *(f"{name}.{child}" for child in fromlist or ())):
-            if full_name in LOGGING:
-                self._logging(full_name)
-        return self._logging(name if fromlist else "logging")
+
+        is_absolute = not level
+        if is_absolute:
+            if name in _SHARED:
+                return _SHARED[name]()
+            if debugger := debugger_modules.substitute_for(name, fromlist):
+                return debugger
+            if name == "warnings":
+                return self._private_modules.setdefault(name, _warnings())
+            if name in LOGGING:
+                return self._import_logging(name, fromlist)
+        return self._other_import(name, globals, locals, fromlist, level)
+
+    def _import_logging(self, name: str, fromlist: Sequence[str] | None) -> ModuleType:
+        """Like ``__import__``, return the module for ``from name import ...``, and otherwise its package."""
+        module = self._logging(name)
+        if not fromlist:
+            return self._logging("logging")
+        for child in fromlist:
+            if f"{name}.{child}" in LOGGING:
+                self._logging(f"{name}.{child}")
+        return module
 
     def _logging(self, name: str) -> ModuleType:
         """Return this program's copy of a module of the ``logging`` package."""
-        if name not in self._own:
+        if name not in self._private_modules:
             package = None if name == "logging" else self._logging("logging")
-            module = self._own[name] = ModuleType(name)
+            module = self._private_modules[name] = ModuleType(name)
             vars(module)["__builtins__"] = vars(builtins) | {"__import__": self._import_for_logging}
             exec(_code_of(name), vars(module))
             if package:
                 setattr(package, name.rpartition(".")[2], module)
             else:
                 _log_by_step(module)
-        return self._own[name]
+        return self._private_modules[name]
 
-    def _import_for_logging(self, name: str, *rest: Any, **more: Any) -> Any:
+    def _import_for_logging(self, name: str, *args: Any, **kwargs: Any) -> Any:
         """Import a module for the copy of ``logging``, which must not register hooks with the process."""
         if name == "atexit":
             return _copy(import_module(name), register=lambda function: function)
         if name == "os":
             return _copy(os, register_at_fork=lambda **_hooks: None)
-        return (self if name in (*LOGGING, "warnings") else builtins.__import__)(name, *rest, **more)
+        if name in LOGGING or name == "warnings":
+            return self(name, *args, **kwargs)
+        return builtins.__import__(name, *args, **kwargs)
 
 
 @cache
@@ -118,15 +131,18 @@ def _warnings() -> ModuleType:
 
 
 def _copy(module: ModuleType, **replaced: Any) -> ModuleType:
-    made = ModuleType(module.__name__)
-    vars(made).update(vars(module), **replaced)
-    return made
+    duplicate = ModuleType(module.__name__)
+    vars(duplicate).update(vars(module), **replaced)
+    return duplicate
 
 
 def _watching(module: ModuleType, names: Iterable[str], kind: str, **replaced: Any) -> ModuleType:
     """Return a copy of `module` that records the calls of those functions in `names` that it has."""
     functions = {name: getattr(module, name) for name in names if hasattr(module, name)}
-    watched = {name: watched_call(one, f"{module.__name__}.{name}", kind) for name, one in functions.items()}
+    watched = {
+        name: watched_call(function, f"{module.__name__}.{name}", kind)
+        for name, function in functions.items()
+    }
     return _copy(module, **watched | replaced)
 
 
@@ -186,7 +202,7 @@ def _datetime() -> ModuleType:
             name: staticmethod(watched_call(getattr(real, name), f"datetime.{real.__name__}.{name}", CLOCK))
             for name in names
         }
-        members["__new__"] = lambda _cls, *given, **named: real(*given, **named)
+        members["__new__"] = lambda _cls, *args, **kwargs: real(*args, **kwargs)
         return _LikeItsBase(real.__name__, (real,), members | {"__module__": "datetime"})
 
     return _copy(module, date=substitute(module.date), datetime=substitute(module.datetime))

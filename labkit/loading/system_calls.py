@@ -56,28 +56,30 @@ def watch() -> None:
     if sys.version_info < (3, 12):  # Python 3.11 has no audit event for a new thread
         start = vars(threading)["_start_new_thread"]
 
-        def audited_start(*given: Any) -> Any:
-            _audit("_thread.start_new_thread", given)
-            return start(*given)
+        def audited_start(*args: Any) -> Any:
+            _audit("_thread.start_new_thread", args)
+            return start(*args)
 
         vars(threading)["_start_new_thread"] = audited_start
 
 
 @wraps(open)
-def watched_open(*given: Any, **named: Any) -> Any:
+def watched_open(*args: Any, **kwargs: Any) -> Any:
     watch()
-    return open(*given, **named)
+    return open(*args, **kwargs)
 
 
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     if event not in _EVENTS or (event == "open" and not _is_write(*arguments)):
         return
     if frame := _responsible(sys._getframe(1)):
-        (what, advice), code = _EVENTS[event], frame.f_code
+        operation, advice = _EVENTS[event]
+        code = frame.f_code
+        location = f"{label_of(code.co_filename)}, line {frame.f_lineno}"
         subject = "Your program" if code.co_name == "<module>" else code.co_qualname
         frame.f_globals.setdefault(
             FORBIDDEN,
-            f"{subject} {what} ({label_of(code.co_filename)}, line {frame.f_lineno}). The grader's sandbox "
+            f"{subject} {operation} ({location}). The grader's sandbox "
             f"forbids that, so this code fails there and earns no points. {advice}",
         )
 
@@ -93,14 +95,14 @@ def _responsible(frame: FrameType | None) -> FrameType | None:
     The kit, Python's import system and debuggers have their own reasons, and the grader leaves out most of
     the top-level statements of a notebook.
     """
-    own = None
+    learner_frame = None
     while frame is not None:
         module = str(frame.f_globals.get("__name__"))
         if is_learners(frame.f_globals):
-            own = own or frame
+            learner_frame = learner_frame or frame
             if frame.f_code.co_name == "<module>" and not label_of(frame.f_code.co_filename).endswith(".py"):
                 return None
-        elif not own and module != __name__ and module.startswith(_NOT_FOR_THE_PROGRAM):
+        elif not learner_frame and module != __name__ and module.startswith(_NOT_FOR_THE_PROGRAM):
             return None
         frame = frame.f_back
-    return own
+    return learner_frame

@@ -17,15 +17,17 @@ def undefined_names(namespace: Mapping[str, Any], answers: Iterable[str]) -> Ite
     from every class in `namespace`. It follows their references to other functions, so unused functions are
     ignored.
     """
-    used = {name: set(_global_names(value, namespace.get("__name__"))) for name, value in namespace.items()}
+    references = {
+        name: set(_global_names(value, namespace.get("__name__"))) for name, value in namespace.items()
+    }
     waiting = [*answers, *(name for name, value in namespace.items() if isinstance(value, type))]
     users = dict.fromkeys(waiting)
     while waiting:
-        more = used.get(waiting.pop(), set()) - users.keys()
-        waiting += more
-        users |= dict.fromkeys(more)
+        unvisited = references.get(waiting.pop(), set()) - users.keys()
+        waiting += unvisited
+        users |= dict.fromkeys(unvisited)
     known = namespace.keys() | vars(builtins).keys()
-    return ((name, user) for user in users for name in used.get(user, set()) - known)
+    return ((name, user) for user in users for name in references.get(user, set()) - known)
 
 
 def _global_names(value: Any, module: Any) -> Iterator[str]:
@@ -34,10 +36,13 @@ def _global_names(value: Any, module: Any) -> Iterator[str]:
 
 
 def _functions(value: Any, module: Any) -> Iterator[types.FunctionType]:
+    """Yield `value` if it is a function of `module`, or its methods if it is a class of `module`."""
     if isinstance(value, types.FunctionType) and value.__module__ == module:
         yield value
     elif isinstance(value, type) and value.__module__ == module:
-        members = (member for name, member in vars(value).items() if name != "__annotate_func__")
-        methods = (f for f in members if isinstance(f, types.FunctionType))
-        # skip generated methods, such as those of a dataclass
-        yield from (f for f in methods if f.__globals__.get("__name__") == module)
+        for name, member in vars(value).items():
+            if name == "__annotate_func__" or not isinstance(member, types.FunctionType):
+                continue
+            is_generated = member.__globals__.get("__name__") != module  # as in a dataclass
+            if not is_generated:
+                yield member
