@@ -14,7 +14,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 from labkit.loading.bundle import Bundle
 from labkit.nodes.atomic_file import open_atomic
@@ -23,11 +23,11 @@ from labkit.notebook.course.lab import (
     SOLUTIONS,
     Lab,
     course_root,
-    files_of,
     folder_in_home,
     is_under_nbgrader,
     load_lab,
 )
+from labkit.notebook.course.lab_files import files_of
 from labkit.notebook.program.project import project_of
 
 try:
@@ -38,8 +38,15 @@ except ImportError:  # browsers and Windows lack fcntl, so concurrent notebooks 
 SETUP = "from labkit import exercise\nfrom given import *"
 REFERENCE_PROGRAM = "programs/reference.py"
 """The path of a project's reference solution, relative to the lab's solution folder."""
-OWN, RELEASED, COURSE, NOBODY = "your answer", "instructor's solution", "reference solution", "not solved yet"
-"""Labels for the possible origins of an answer. ``find`` returns one, and it is shown to the learner."""
+
+# Labels for the possible origins of an answer. ``find`` returns one, and it is shown to the learner.
+OWN = "your answer"
+RELEASED = "instructor's solution"
+COURSE = "reference solution"
+NOBODY = "not solved yet"
+
+T = TypeVar("T")
+
 EMPTY: dict[str, Any] = {"attempts": {}, "passed": {}, "hints": {}, "predictions": {}, "answers": {}}
 
 
@@ -64,7 +71,8 @@ def count(lab: Lab, what: str, exercise: str) -> int:
     """Increment an exercise's counter and return the new value. `what` is "attempts" or "hints"."""
 
     def add(record: dict[str, Any]) -> int:
-        counts = record[what] = dict(record[what])
+        counts: dict[str, int] = dict(record[what])
+        record[what] = counts
         counts[exercise] = counts.get(exercise, 0) + 1
         return counts[exercise]
 
@@ -88,13 +96,23 @@ def keep_answers(lab: Lab, bundle: Bundle, exercise: str) -> None:
     The cells that the learner added are saved with each answer, because an answer may call helpers in those
     cells.
     """
-    own = [s.source for s in bundle.sections if s.name != "setup" and not answered_in(s.source)]
-    found = {id: s.source for s in bundle.sections for id in answered_in(s.source)}
-    passed = {id: found[id] for id in ([exercise] if exercise[-1].isdigit() else found) if id in found}
+    helper_cells = []
+    answer_cells: dict[str, str] = {}
+    for section in bundle.sections:
+        if answered := answered_in(section.source):
+            answer_cells |= dict.fromkeys(answered, section.source)
+        elif section.name != "setup":
+            helper_cells.append(section.source)
+
+    covers_all = not exercise[-1].isdigit()
+    passed = {
+        number: {"source": source, "own": helper_cells}
+        for number, source in answer_cells.items()
+        if covers_all or number == exercise
+    }
 
     def put(record: dict[str, Any]) -> None:
-        kept = {id: {"source": source, "own": own} for id, source in passed.items()}
-        record["answers"] = {**record["answers"], **kept}
+        record["answers"] = {**record["answers"], **passed}
 
     _change(lab, put)
 
@@ -104,14 +122,18 @@ def keep_answers(lab: Lab, bundle: Bundle, exercise: str) -> None:
 
 def find(lab: Lab, exercise: str) -> tuple[str, list[Cell]]:
     """Return (origin, cells) for an exercise's answer. The learner's helper cells precede the answer cell."""
-    id = f"ex-{lab.id}-{exercise.split('.')[1]}"
-    own = kept(lab)["answers"].get(exercise)
-    if own:
-        before = [Cell(f"before {exercise}, {n}", source) for n, source in enumerate(own["own"], 1)]
-        return OWN, [*before, Cell(id, own["source"])]
-    if exercise in (texts := lab.released_answers()):
-        return RELEASED, [Cell(id, texts[exercise])]
-    return (COURSE, [Cell(id, text)]) if (text := course_answer(lab, exercise)) else (NOBODY, [])
+    number = exercise.split(".")[1]
+    cell_id = f"ex-{lab.id}-{number}"
+    if saved := kept(lab)["answers"].get(exercise):
+        helpers = [Cell(f"before {exercise}, {n}", source) for n, source in enumerate(saved["own"], 1)]
+        return OWN, [*helpers, Cell(cell_id, saved["source"])]
+
+    released = lab.released_answers()
+    if exercise in released:
+        return RELEASED, [Cell(cell_id, released[exercise])]
+    if reference := course_answer(lab, exercise):
+        return COURSE, [Cell(cell_id, reference)]
+    return NOBODY, []
 
 
 def course_answer(lab: Lab, exercise: str) -> str | None:
@@ -132,8 +154,10 @@ def course_sources(lab: Lab) -> list[str]:
 
     Return an empty list if the solutions are not available.
     """
-    found = (files_of(folder, "source") for folder in _solution_folders(lab))
-    return [path.read_text(encoding="utf-8") for path in next(filter(None, found), [])]
+    for folder in _solution_folders(lab):
+        if paths := files_of(folder, "source"):
+            return [path.read_text(encoding="utf-8") for path in paths]
+    return []
 
 
 def _solution_folders(lab: Lab) -> list[Path]:
@@ -148,14 +172,18 @@ def _solution_folders(lab: Lab) -> list[Path]:
 
 def program(lab: Lab) -> Bundle:
     """Bundle a lab's provided code with the answers that ``find`` selects, for later labs to build on."""
-    cells = [cell for id in lab.questions() if id[-1].isdigit() for cell in find(lab, id)[1]]
+    cells = []
+    for question in lab.questions():
+        if question[-1].isdigit():  # an id such as "9.E" has no answer of its own
+            _, answer_cells = find(lab, question)
+            cells += answer_cells
     sections = program_cells([Cell(f"setup-{lab.id}-0", SETUP), *cells])
     return Bundle(lab.given_source, tuple(sections), bases(lab.given_source, lab.root))
 
 
 def bases(given: str, root: Path) -> tuple[tuple[str, Bundle], ...]:
     """Return (lab id, program) for each ``earlier_lab("09")`` call in `given`, a lab's provided source."""
-    return tuple((id, program(load_lab(id, root))) for id in earlier_labs(given))
+    return tuple((lab_id, program(load_lab(lab_id, root))) for lab_id in earlier_labs(given))
 
 
 def earlier_labs(given: str) -> list[str]:
@@ -175,7 +203,8 @@ def _read(lab: Lab) -> dict[str, Any]:
     # Fall back on answers that were saved before the course folder became read-only, or by a release that
     # used the installed package's lab in place of a standalone one.
     former_folder = folder_in_home() if lab.is_standalone else lab.root / ".labkit"
-    path, former = _path(lab), former_folder / "answers" / f"{lab.id}.json"
+    path = _path(lab)
+    former = former_folder / "answers" / f"{lab.id}.json"
     if not os.path.exists(path) and os.access(former, os.R_OK):
         path = former
     if is_under_nbgrader() or not os.path.exists(path):
@@ -191,7 +220,7 @@ def _read(lab: Lab) -> dict[str, Any]:
         return dict(EMPTY)
 
 
-def _change(lab: Lab, change: Callable[[dict[str, Any]], Any]) -> Any:
+def _change(lab: Lab, change: Callable[[dict[str, Any]], T]) -> T:
     """Lock the lab's progress file, apply `change` to the data, and save. Return the result of `change`."""
     path = _path(lab)
     if is_under_nbgrader():

@@ -2,6 +2,9 @@
 
 Cells also import modules for tests and charts. A module belongs to the program if an answer needs it, or if
 it can change the program when it is imported, as a module does that adds entries to another module's table.
+
+An *answer* is a class that the project asks for. A ``Found`` holds the modules that some imports lead to, and
+a ``Uses`` is a top-level statement with the global names that it defines and reads.
 """
 
 from __future__ import annotations
@@ -14,7 +17,7 @@ from dataclasses import replace
 from labkit.loading.bundle import Bundle, Section, main_file
 from labkit.loading.cell_loading import Omission, left_out, quoted
 from labkit.loading.cell_text import lines_of
-from labkit.loading.module_calls import changes_on_import, left_out_calls
+from labkit.loading.module_calls import changes_on_import, left_out_calls, sources_by_module
 from labkit.loading.selection import select
 from labkit.loading.statements import (
     DEFINITIONS,
@@ -23,14 +26,17 @@ from labkit.loading.statements import (
     answers_within,
     first_line,
     imported_names,
+    names_read_by,
     parsed,
     rewritten,
+    statements_in,
 )
 from labkit.nodes.handle import GIVEN
 from labkit.notebook.program.imports import (
     Found,
     Import,
     ReadModule,
+    added_modules,
     find_modules,
     imports_in,
     is_students,
@@ -43,85 +49,114 @@ RUN_MAGIC = re.compile(r"\s*%run\s+(?:-i\s+)?(\w+)")
 
 def modules_of_cells(cells: Sequence[Section], read: ReadModule) -> tuple[Found, list[Omission]]:
     """Return the program's modules, and a warning for each statement that is left out but may matter."""
-    imports, omissions = list(needed_imports(cells, read)), []
-    found = find_modules(imports, read, cells=cells)
-    if found.over_limit:
-        return found, []
-    for cell, use, one in _other_imports(cells):
-        if f"{one.name}.py" in (module.name for module in found.modules):
+    imports = list(needed_imports(cells, read))
+    program = find_modules(imports, read, cells=cells)
+    if program.over_limit:
+        return program, []
+
+    omissions = []
+    for cell, use, candidate in _other_imports(cells):
+        if any(module.name == f"{candidate.name}.py" for module in program.modules):
             continue
-        alone = find_modules([one._replace(is_call=False)], read, cells=cells)
-        can_change_program = _can_change(alone, found, is_bare=_is_bare(use, cell, cells))
-        if not (can_change_program or _is_used_by_loaded_code(use, cells, alone)):
+        imported = find_modules([candidate._replace(is_call=False)], read, cells=cells)
+        can_change_program = _can_change(imported, program, is_bare=_is_bare(use, cell, cells))
+        if not (can_change_program or _is_used_by_loaded_code(use, cells, imported)):
             continue
-        more = find_modules([*imports, one], read, cells=cells)
-        if not (reason := why_unsafe(more, found)):
-            imports, found = [*imports, one], more
+
+        extended = find_modules([*imports, candidate], read, cells=cells)
+        reason = why_unsafe(extended, program)
+        if not reason:
+            imports.append(candidate)
+            program = extended
         elif can_change_program:
             omissions.append(left_out(cell.name, cell.source, first_line(use.statement), reason))
-    return found, [*omissions, *left_out_calls(cells, found.modules), *_left_out_magics(cells, read, found)]
+
+    omissions += left_out_calls(cells, program.modules)
+    omissions += _left_out_magics(cells, read, program)
+    return program, omissions
 
 
 def without_optional_modules(bundle: Bundle) -> tuple[Bundle, list[str]]:
     """Remove the modules that no answer needs, and their imports. Also return a quotation of each import."""
     if not bundle.modules or main_file(bundle.sections):
         return bundle, []
-    sources = {module.name.removesuffix(".py"): module.source for module in bundle.modules}
+    sources = sources_by_module(bundle.modules)
     needed = find_modules(needed_imports(bundle.sections, sources.get), sources.get, cells=bundle.sections)
-    optional = sources.keys() - {module.name.removesuffix(".py") for module in needed.modules}
-    sections, quotes = [], list[str]()
+    optional = sources.keys() - sources_by_module(needed.modules).keys()
+
+    sections = []
+    quotes = []
     for cell in bundle.sections:
-        statements = (use.statement for use in parsed(cell.source).every)
-        dropped = [
-            one for one in statements if isinstance(one, IMPORTS) and {*imported_names(one)} <= optional
-        ]
-        quotes += [quoted(cell.name, cell.source, one.lineno) for one in dropped]
-        sections.append(Section(cell.name, rewritten(cell.source, dict.fromkeys(dropped, "pass"))))
-    return (replace(bundle, sections=tuple(sections), modules=needed.modules) if quotes else bundle), quotes
+        replacements = {}
+        for use in parsed(cell.source).statements:
+            if isinstance(use.statement, IMPORTS) and optional.issuperset(imported_names(use.statement)):
+                replacements[use.statement] = "pass"
+                quotes.append(quoted(cell.name, cell.source, use.statement.lineno))
+        sections.append(Section(cell.name, rewritten(cell.source, replacements)))
+
+    if not quotes:
+        return bundle, []
+    return replace(bundle, sections=tuple(sections), modules=needed.modules), quotes
 
 
 def needed_imports(sections: Sequence[Section], read: ReadModule) -> Iterator[Import]:
     """Yield the imports that the answers in cells depend on."""
-    needed = select(tuple(one.source for one in sections)).needed
-    for one in sections:
-        used = (use.statement for use in parsed(one.source).every if use.made & needed or answers_within(use))
-        for found in imports_in(one.name, one.source, used):
+    needed = select(tuple(cell.source for cell in sections)).needed
+    for cell in sections:
+        used = (
+            use.statement
+            for use in parsed(cell.source).statements
+            if use.defined_names & needed or answers_within(use)
+        )
+        for import_ in imports_in(cell.name, cell.source, used):
             # A setup cell imports the lab's own modules, but students add their imports to it too.
-            if not one.name.startswith("setup") or is_students(found.name, read):
-                yield found
+            if not cell.name.startswith("setup") or is_students(import_.name, read):
+                yield import_
 
 
 def _other_imports(cells: Sequence[Section]) -> Iterator[tuple[Section, Uses, Import]]:
     """Yield each import that runs with the cells: at the top level, or in a function that is called there."""
-    called = {name for cell in cells for use in parsed(cell.source).every for name in use.needed}
+    called: set[str] = set()
+    for use in statements_in(cell.source for cell in cells):
+        called |= use.read_immediately
+
     for cell in cells:
-        for use in parsed(cell.source).every:
-            if not isinstance(use.statement, DEFINITIONS) or use.made & called:
-                yield from ((cell, use, one) for one in imports_in(cell.name, cell.source, [use.statement]))
+        for use in parsed(cell.source).statements:
+            if isinstance(use.statement, DEFINITIONS) and not use.defined_names & called:
+                continue
+            for import_ in imports_in(cell.name, cell.source, [use.statement]):
+                yield cell, use, import_
 
 
 def _is_bare(use: Uses, cell: Section, cells: Sequence[Section]) -> bool:
     """Whether this is ``import name`` and no cell uses the name, so that only its side effects can matter."""
     if not isinstance(use.statement, ast.Import) or cell.name.startswith("setup"):
         return False
-    return not any(use.made & other.read for one in cells for other in parsed(one.source).every)
+    names_read = names_read_by(statements_in(other.source for other in cells))
+    return use.defined_names.isdisjoint(names_read)
 
 
 def _can_change(imported: Found, program: Found, *, is_bare: bool) -> bool:
     """Whether importing these modules may change the program's. If they cannot be read, it may."""
-    new = [module for module in imported.modules if module not in program.modules]
-    if any(changes_on_import(one, [*program.modules, Section(GIVEN, "")]) for one in new):
+    added = added_modules(imported, program)
+    changeable = [*program.modules, Section(GIVEN, "")]
+    if any(changes_on_import(module, changeable) for module in added):
         return True
-    is_unreadable = (is_bare and imported.errors) or any(file_syntax_error(one.source) for one in new)
+
+    is_unreadable = (is_bare and imported.errors) or any(file_syntax_error(module.source) for module in added)
+    if program.modules and is_unreadable:
+        return True
     shares_a_module = not set(imported.modules).isdisjoint(program.modules)
-    return bool(program.modules and is_unreadable) or (is_bare and shares_a_module)
+    return is_bare and shares_a_module
 
 
 def _is_used_by_loaded_code(statement: Uses, cells: Sequence[Section], imported: Found) -> bool:
     """Whether a definition or assignment uses an import, or a statement calls it for its side effects."""
     if not imported.modules:
         return False
-    is_read = any(statement.made & use.read for cell in cells for use in parsed(cell.source).kept)
+    is_read = any(
+        statement.defined_names & use.read for cell in cells for use in parsed(cell.source).always_loaded
+    )
     return is_read or any(left_out_calls(cells, imported.modules))
 
 
@@ -129,9 +164,10 @@ def _left_out_magics(cells: Sequence[Section], read: ReadModule, program: Found)
     """Yield a warning for each ``%run`` of a file that changes one of the program's modules."""
     for cell in cells:
         for number, line in enumerate(lines_of(cell.source), 1):
-            name = found[1] if (found := RUN_MAGIC.match(line)) else ""
-            if is_students(name, read) and changes_on_import(
-                Section(name, read(name) or ""), program.modules
-            ):
+            magic = RUN_MAGIC.match(line)
+            name = magic[1] if magic else ""
+            if not is_students(name, read):
+                continue
+            if changes_on_import(Section(name, read(name) or ""), program.modules):
                 reason = f"IPython magics do not run in a node. Write: import {name}"
                 yield left_out(cell.name, cell.source, number, reason)

@@ -10,14 +10,15 @@ from typing import NamedTuple
 
 from labkit.loading.bundle import Bundle
 from labkit.loading.mutations import effects_of
-from labkit.loading.statements import ASSIGNMENTS, DEFINITIONS, Uses, parsed
+from labkit.loading.statements import ASSIGNMENTS, DEFINITIONS, Uses, names_defined_by, parsed, statements_in
 from labkit.notebook.course.cells import answered_in
 from labkit.notebook.course.lab import Lab
 from labkit.notebook.program import answers
 from labkit.notebook.program.project import project_of
 
-LATEST_FAILED, PASSED_CODE = "latest_failed", "passed_code"
-"""Sections of the progress file, by exercise. The files of older releases have neither."""
+# Sections of the progress file, by exercise. The files of older releases have neither.
+LATEST_FAILED = "latest_failed"
+PASSED_CODE = "passed_code"
 
 
 class Standing(Enum):
@@ -53,12 +54,12 @@ def standing(lab: Lab, bundle: Bundle, exercise: str) -> Standing:
     if record.get(LATEST_FAILED, {}).get(exercise):
         return Standing.FAILED
     # Older releases recorded a pass only as the bundle's digest and, in a guided lab, as the saved answer.
-    passed = {record.get(PASSED_CODE, {}).get(exercise), record["passed"].get(exercise)} - {None}
+    passed_digests = {record.get(PASSED_CODE, {}).get(exercise), record["passed"].get(exercise)} - {None}
     if saved := record["answers"].get(exercise):
-        passed.add(_digest(_answer_code([*saved["own"], saved["source"]], exercise)))
-    if not passed:
+        passed_digests.add(_digest(_answer_code([*saved["own"], saved["source"]], exercise)))
+    if not passed_digests:
         return Standing.NEVER_PASSED
-    is_unchanged = passed & {bundle.digest, fingerprint(lab, bundle, exercise)}
+    is_unchanged = passed_digests & {bundle.digest, fingerprint(lab, bundle, exercise)}
     return Standing.PASSED if is_unchanged else Standing.CHANGED
 
 
@@ -73,13 +74,13 @@ def fingerprint(lab: Lab, bundle: Bundle, exercise: str) -> str:
     project = project_of(lab)
     if project is None:
         return _digest(_answer_code(sources, exercise))
-    in_modules = [use for module in bundle.modules for use in parsed(module.source).every]
+    in_modules = [use for module in bundle.modules for use in parsed(module.source).statements]
     return _digest([*_definitions(project.classes, sources), *in_modules])
 
 
 def _answer_code(sources: Sequence[str], exercise: str) -> list[Uses]:
     """Return the statements of an answer's cell, and the helpers that they use from the learner's cells."""
-    statements = parsed(answer_cell(sources, exercise)).kept
+    statements = parsed(answer_cell(sources, exercise)).always_loaded
     names = {name for use in statements for name in _mentioned(use)}
     return [*statements, *_definitions(names, sources)]
 
@@ -87,19 +88,19 @@ def _answer_code(sources: Sequence[str], exercise: str) -> list[Uses]:
 def _definitions(names: Iterable[str], sources: Sequence[str]) -> list[Uses]:
     """Return the statements that define these names and all that they depend on, without the imports."""
     by_name = _statements_by_name(sources)
-    found = []
+    definitions = []
     waiting = list(names)
     while waiting:
         for use in by_name.pop(waiting.pop(), ()):
-            found.append(use)
+            definitions.append(use)
             waiting += _mentioned(use)
-    return found
+    return definitions
 
 
 def _statements_by_name(sources: Sequence[str]) -> dict[str, list[Uses]]:
     """Map each name to its latest definition, and to the later statements that change its value."""
-    statements = [use for source in sources for use in parsed(source).every]
-    variables = {name for use in statements if isinstance(use.statement, ASSIGNMENTS) for name in use.made}
+    statements = statements_in(sources)
+    variables = names_defined_by(use for use in statements if isinstance(use.statement, ASSIGNMENTS))
     by_name: dict[str, list[Uses]] = {}
     class_attributes: dict[Attribute, Uses] = {}
     for use in statements:
@@ -114,10 +115,10 @@ def _statements_by_name(sources: Sequence[str]) -> dict[str, list[Uses]]:
 
 
 def _add_statement(by_name: dict[str, list[Uses]], use: Uses) -> None:
-    changed = effects_of(use.statement).changed | (use.made & use.needed)
+    changed = effects_of(use.statement).changed | (use.defined_names & use.read_immediately)
     for name in changed & by_name.keys():
         by_name[name].append(use)
-    for name in use.made - changed:
+    for name in use.defined_names - changed:
         by_name[name] = [use]
 
 

@@ -49,12 +49,7 @@ class Dataflow:
             self._read(node.target.id)
         if isinstance(node, ast.Assign):
             is_computed = _is_computed(node.value)
-        targets = [*getattr(node, "targets", ()), *([node.target] if hasattr(node, "target") else ())]
-        values = [
-            getattr(node, field) for field in ("value", "iter") if targets and getattr(node, field, None)
-        ]
-        first = [*values, *targets]  # Python evaluates a value before it assigns it
-        for child in [*first, *(one for one in ast.iter_child_nodes(node) if one not in first)]:
+        for child in _children_in_evaluation_order(node):
             self._visit(child, is_computed=is_computed)
 
     def _read(self, name: str) -> None:
@@ -62,10 +57,25 @@ class Dataflow:
             self.inputs.append(name)
 
 
+def _children_in_evaluation_order(node: ast.AST) -> list[ast.AST]:
+    """Return a node's children. Python evaluates a value before it assigns it, so values precede targets."""
+    children = list(ast.iter_child_nodes(node))
+    targets = list(getattr(node, "targets", ()))
+    if hasattr(node, "target"):
+        targets.append(node.target)
+    if not targets:
+        return children
+
+    values = [getattr(node, field) for field in ("value", "iter") if getattr(node, field, None)]
+    others = [child for child in children if child not in values and child not in targets]
+    return [*values, *targets, *others]
+
+
 def _is_computed(value: ast.expr) -> bool:
     """Whether an expression contains a variable, or an empty list or dict that may be filled later."""
     parts = list(ast.walk(value))
-    is_empty = any(ast.unparse(one) in ("[]", "{}") for one in parts if isinstance(one, ast.List | ast.Dict))
+    containers = (part for part in parts if isinstance(part, ast.List | ast.Dict))
+    is_empty = any(ast.unparse(container) in ("[]", "{}") for container in containers)
     return is_empty or any(isinstance(part, ast.Name) for part in parts)
 
 

@@ -16,6 +16,7 @@ from labkit.loading.bundle import base, base_module
 from labkit.loading.cell_loading import run_statements
 from labkit.loading.selection import select
 from labkit.loading.statements import parsed
+from labkit.loading.syntax import find_nodes
 from labkit.notebook.course.cells import Cell, is_in_program, written_in
 from labkit.notebook.course.lab import lab_of, load_lab
 from labkit.notebook.display.shell import notebook_shell
@@ -29,15 +30,15 @@ def use_answers(*exercises: str) -> None:
     Your own answer is used if it has passed its check. Otherwise this falls back on the solution that
     your instructor released, and then on the reference solution if that is installed.
     """
-    whose: dict[str, list[str]] = {}
+    by_origin: dict[str, list[str]] = {}
     for exercise in exercises:
         origin, cells = find(lab_of(exercise), exercise)
-        whose.setdefault(origin, []).append(exercise)
+        by_origin.setdefault(origin, []).append(exercise)
         for cell in cells:
             recorder.note(cell.source, cell.id, is_in_notebook=False)
         _execute([cell.source for cell in cells], f"exercise {exercise}")
-    print("; ".join(f"{_listed(ids)}: {origin}" for origin, ids in whose.items()))
-    if NOBODY in whose:
+    print("; ".join(f"{_listed(ids)}: {origin}" for origin, ids in by_origin.items()))
+    if NOBODY in by_origin:
         print("Solve the missing exercises in this lab's earlier notebooks first: the checks here need them.")
 
 
@@ -51,25 +52,31 @@ def earlier_lab(id: str, *, quiet: bool = False) -> types.ModuleType:
     if bundled := base(id):
         return bundled
     lab = load_lab(id)
-    lacking = [one for one in lab.questions() if one[-1].isdigit() and find(lab, one)[0] == NOBODY]
-    if lacking and not quiet:
-        names, them = ("exercises", "them") if len(lacking) > 1 else ("exercise", "it")
+    exercises = [question for question in lab.questions() if question[-1].isdigit()]
+    unsolved = []
+    for exercise in exercises:
+        origin, _ = find(lab, exercise)
+        if origin == NOBODY:
+            unsolved.append(exercise)
+    if unsolved and not quiet:
+        noun, pronoun = ("exercises", "them") if len(unsolved) > 1 else ("exercise", "it")
         print(
-            f"This lab builds on {names} {_listed(lacking)}. "
-            f"Solve {them} first, or install the reference solutions (see labs/README.md)."
+            f"This lab builds on {noun} {_listed(unsolved)}. "
+            f"Solve {pronoun} first, or install the reference solutions (see labs/README.md)."
         )
     return base_module(program(lab), id)
 
 
 def with_earlier(cells: Iterable[Cell], root: Path | None = None) -> list[Cell]:
     """Return a saved notebook's cells, with the answers inserted after each ``use_answers`` call."""
-    found = []
+    expanded = []
     for cell in cells:
-        found.append(cell)
+        expanded.append(cell)
         if cell.cell_type == "code" and "use_answers(" in cell.source:
             for exercise in used_answers(cell.source):
-                found += find(lab_of(exercise, root), exercise)[1]
-    return found
+                _, answer_cells = find(lab_of(exercise, root), exercise)
+                expanded += answer_cells
+    return expanded
 
 
 def with_unsaved_answers(earlier: Sequence[Cell], cells: Sequence[Cell]) -> list[Cell]:
@@ -77,17 +84,23 @@ def with_unsaved_answers(earlier: Sequence[Cell], cells: Sequence[Cell]) -> list
 
     An answer is saved when its check passes in a notebook, which may have happened on a partner's machine.
     """
-    used = {id for cell in cells if is_in_program(cell) for id in used_answers(cell.source)}
-    lacking = used.difference(*map(written_in, cells))
-    return [*earlier, *cells] if any(lacking & written_in(cell) for cell in earlier) else list(cells)
+    used: set[str] = set()
+    for cell in filter(is_in_program, cells):
+        used.update(used_answers(cell.source))
+    missing = used.difference(*map(written_in, cells))
+    if any(missing & written_in(cell) for cell in earlier):
+        return [*earlier, *cells]
+    return list(cells)
 
 
 def used_answers(source: str) -> list[str]:
     """The exercises that a cell passes to ``use_answers``."""
-    nodes = (node for use in parsed(source).every for node in ast.walk(use.statement))
-    calls = [node for node in nodes if isinstance(node, ast.Call)]
-    used = [call.args for call in calls if isinstance(call.func, ast.Name) and call.func.id == "use_answers"]
-    return [str(one.value) for args in used for one in args if isinstance(one, ast.Constant)]
+    arguments = []
+    for use in parsed(source).statements:
+        for call in find_nodes(ast.Call, use.statement):
+            if isinstance(call.func, ast.Name) and call.func.id == "use_answers":
+                arguments += call.args
+    return [str(argument.value) for argument in arguments if isinstance(argument, ast.Constant)]
 
 
 def _execute(sources: list[str], name: str) -> None:
@@ -108,6 +121,6 @@ def _listed(ids: list[str]) -> str:
     >>> _listed(["9.1", "9.2", "9.3"]), _listed(["9.1", "9.3"])
     ('9.1 to 9.3', '9.1, 9.3')
     """
-    numbers = [int(id.split(".")[1]) for id in ids]
+    numbers = [int(exercise.split(".")[1]) for exercise in ids]
     in_a_row = len(ids) > 2 and numbers == list(range(numbers[0], numbers[0] + len(ids)))
     return f"{ids[0]} to {ids[-1]}" if in_a_row else ", ".join(ids)

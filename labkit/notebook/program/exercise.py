@@ -56,37 +56,51 @@ def exercise(id: str, into: type | None = None) -> Callable[[F], F]:
 
     def decorate(function: F) -> F:
         is_class = into is None and isinstance(function, type) and issubclass(function, Node)
-        if not (is_class or inspect.isfunction(function)):
-            wanted = "a function" if into else "a function or a subclass of Node"
-            raise TypeError(f"Exercise {id}: @exercise must decorate {wanted}, not {function!r}")
-        if not is_class and _uses_bare_super(function):
-            raise TypeError(
-                f"Exercise {id}: super() does not work in a method that is defined outside its class; "
-                f"write {_base(into)}.{function.__name__}(self, ...) instead."
-            )
-        loaded = loading()
+        if not is_class:
+            _require_usable_function(id, function, into)
         _refuse_async_handler(function)
+
         if into is not None:
             setattr(into, function.__name__, function)
             if issubclass(into, Node):
                 into.__init_subclass__()
-        if not loaded and (is_class or (into is not None and issubclass(into, Node))):
-            for method in filter(inspect.isfunction, vars(function).values() if is_class else [function]):
-                for finding in advice_on(method):
-                    print(f"Exercise {id}: {finding} Otherwise runs are not reproducible.")
-        if loaded is not None:
+
+        loaded = loading()
+        if loaded is not None:  # a bundle is being loaded; otherwise, the cell is running in the notebook
             others = loaded.exercises.get(id, "").split()
             loaded.exercises[id] = " ".join(dict.fromkeys([*others, function.__name__]))
+        elif is_class:
+            _warn_of_nondeterminism(id, vars(function).values())
+        elif into is not None and issubclass(into, Node):
+            _warn_of_nondeterminism(id, [function])
         return function
 
     return decorate
 
 
-def _refuse_async_handler(function: Any) -> None:
-    if function.__name__.startswith("on_") and (reason := why_it_never_runs(function)):
+def _require_usable_function(exercise_id: str, function: object, into: type | None) -> None:
+    if not inspect.isfunction(function):
+        wanted = "a function" if into else "a function or a subclass of Node"
+        raise TypeError(f"Exercise {exercise_id}: @exercise must decorate {wanted}, not {function!r}")
+    if _uses_bare_super(function):
         raise TypeError(
-            f"{function.__name__} {reason[0]}, but a handler must be an ordinary method. {reason[1]}"
+            f"Exercise {exercise_id}: super() does not work in a method that is defined outside its class; "
+            f"write {_base(into)}.{function.__name__}(self, ...) instead."
         )
+
+
+def _warn_of_nondeterminism(exercise_id: str, members: Iterable[object]) -> None:
+    for method in filter(inspect.isfunction, members):
+        for finding in advice_on(method):
+            print(f"Exercise {exercise_id}: {finding} Otherwise runs are not reproducible.")
+
+
+def _refuse_async_handler(function: Callable[..., Any]) -> None:
+    if not function.__name__.startswith("on_"):
+        return
+    if problem := why_it_never_runs(function):
+        reason, advice = problem
+        raise TypeError(f"{function.__name__} {reason}, but a handler must be an ordinary method. {advice}")
 
 
 def unwritten(id: str) -> Any:
@@ -119,9 +133,11 @@ def _owner(thing: Any) -> str:
 def _listing(owner: str, things: Iterable[Any]) -> str:
     """Join the source of `things`. Methods get a ``class`` header, to show which class they belong to."""
     sources = [inspect.getsource(getattr(thing, "fget", thing)) for thing in things]
-    if not owner:  # a class's declaration for reports is not part of its protocol
-        sources = [re.sub(r"\n    def __display__\(.*\n(?: {8}.*\n)+", "", source) for source in sources]
-    return f"class {owner}:  # excerpt\n" + "\n".join(sources) if owner else "\n\n".join(sources)
+    if owner:
+        return f"class {owner}:  # excerpt\n" + "\n".join(sources)
+    # ``__display__`` only tells reports how to show a node. It is not part of the protocol.
+    display_method = r"\n    def __display__\(.*\n(?: {8}.*\n)+"
+    return "\n\n".join(re.sub(display_method, "", source) for source in sources)
 
 
 def _uses_bare_super(function: Any) -> bool:
@@ -129,7 +145,9 @@ def _uses_bare_super(function: Any) -> bool:
     if "super" not in function.__code__.co_names:
         return False  # avoid disassembly, since this runs for every answer on every check
     steps = [step for step in dis.get_instructions(function) if step.opname not in ("PRECALL", "PUSH_NULL")]
-    bare = any(one.argval == "super" and (two.opname, two.arg) == ("CALL", 0) for one, two in pairwise(steps))
+    bare = any(
+        load.argval == "super" and (call.opname, call.arg) == ("CALL", 0) for load, call in pairwise(steps)
+    )
     return bare and "__class__" not in function.__code__.co_freevars
 
 
@@ -151,13 +169,13 @@ class Recorder:
         is then identified by its source. If the source is not recognized either, return `id` unchanged (""
         for None). A cell that ``use_answers`` loaded is not in the notebook, so it is never compared with it.
         """
-        what = id or ""
-        if kind_of(what) == OWN:
-            what = self._released_id(source) or _answer_id(source) or what
-        cell = id or what or f"executed {source}"
-        self._cells.pop(cell, None)
-        self._cells[cell] = Ran(Cell(what, source), time.time() if id and is_in_notebook else None)
-        return what
+        original_id = id or ""
+        if kind_of(original_id) == OWN:
+            original_id = self._released_id(source) or _answer_id(source) or original_id
+        key = id or original_id or f"executed {source}"
+        self._cells.pop(key, None)
+        self._cells[key] = Ran(Cell(original_id, source), time.time() if id and is_in_notebook else None)
+        return original_id
 
     def sections(self) -> tuple[Section, ...]:
         """Return the executed cells that belong to the learner's program, as bundle sections."""
@@ -187,13 +205,16 @@ class Recorder:
 
 def _answer_id(source: str) -> str:
     """If `source` answers an exercise, return that exercise's cell id, such as ``ex-01-3``, or else ""."""
-    lab, _, number = (answered_in(source) or [""])[0].partition(".")
+    answered = answered_in(source)
+    if not answered:
+        return ""
+    lab, _, number = answered[0].partition(".")
     return f"ex-{int(lab):02d}-{number}" if lab else ""
 
 
 def _released_cells(path: Path) -> dict[str, str]:
     try:
-        return {c.source.strip(): c.id for c in read_notebook(path) if kind_of(c.id) != "own"}
+        return {cell.source.strip(): cell.id for cell in read_notebook(path) if kind_of(cell.id) != "own"}
     except (OSError, ValueError):
         return {}
 
@@ -216,7 +237,8 @@ class CurrentProgram:
     def bundle(self) -> Bundle:
         """Bundle the program with the lab's given code, and with the earlier labs that it builds on."""
         refuse_while_loading()
-        sections, given = recorder.sections(), self.lab.given_source
+        sections = recorder.sections()
+        given = self.lab.given_source
         if not sections and notebook_shell() is None:
             raise CourseError(
                 "check() only works inside a lab notebook; from a terminal, run: labkit check NOTEBOOK"
@@ -248,14 +270,17 @@ def current_code(lab: Lab) -> Code | None:
 
 
 def _project_code(lab: Lab, project: Project) -> Code:
-    shell, saved = notebook_shell(), []
+    shell = notebook_shell()
+    saved = []
     file = notebook_file(shell) if shell else None
     with suppress(ValueError):  # the notebook is being saved, or is too large
         saved = read_notebook(file) if file else []
     cells = [*in_dependency_order(recorder.cells()), *filter(is_embedded, saved)]
     folder = file.resolve().parent if file and not is_strict() else Path.cwd()
     code = saved_code(project, cells, folder, lab.folder, folder.parent, lab.root)
-    return replace(code, unwritten=NOT_RUN_ADVICE) if code.unwritten and project.defining(saved) else code
+    if code.unwritten and project.defining(saved):
+        return replace(code, unwritten=NOT_RUN_ADVICE)
+    return code
 
 
 class _SafeAnnotations(ast.NodeTransformer):
@@ -286,18 +311,20 @@ def record_cells() -> None:
     shell.events.register("post_run_cell", lambda result: _after_cell(result, shell, pending))
 
 
-def _is_not_run(id: str) -> bool:
+def _is_not_run(exercise_id: str) -> bool:
     try:
-        code = current_code(lab := lab_of(id))
-        return code.unwritten == NOT_RUN_ADVICE if code else id in not_run(lab, recorder.sections())
+        lab = lab_of(exercise_id)
+        if code := current_code(lab):
+            return code.unwritten == NOT_RUN_ADVICE
+        return exercise_id in not_run(lab, recorder.sections())
     except CourseError:  # the exercise does not belong to any lab of this course
         return False
 
 
 def _after_cell(result: Any, shell: Any, pending: Pending) -> None:
     source = result.info.raw_cell
-    id = recorder.note(source, getattr(result.info, "cell_id", None) or cell_id(shell))
-    notice = pending.after_cell(shell.transform_cell(source), id, shell.user_ns)
+    original_id = recorder.note(source, getattr(result.info, "cell_id", None) or cell_id(shell))
+    notice = pending.after_cell(shell.transform_cell(source), original_id, shell.user_ns)
     if notice and result.success:
         replace_output(notice)
     elif notice:  # keep the traceback: the error may have another cause

@@ -16,7 +16,11 @@ from typing import Any, NamedTuple
 
 from labkit.notebook.course.cells import NOTEBOOK_BYTES_MAX
 
-MANIFEST, FORMAT, VERSION = "hand-in.json", "labkit-hand-in", 1
+MANIFEST = "hand-in.json"
+FORMAT = "labkit-hand-in"
+VERSION = 1
+ZIP_SYSTEM_UNIX = 3
+ZIP_REGULAR_FILE = 0o100644 << 16
 ARCHIVE_BYTES_MAX = NOTEBOOK_BYTES_MAX
 MEMBERS_MAX = 20
 MANIFEST_BYTES_MAX = 100_000
@@ -50,18 +54,27 @@ def packed(lab: str, members: Iterable[Member], results: Mapping[str, Results] |
     """
     ordered = sorted(members)
     files = [
-        {"name": m.name, "kind": m.kind, "source": m.source, "sha256": hashlib.sha256(m.data).hexdigest()}
-        | {"results": (results or {}).get(m.name, {})}
-        for m in ordered
+        {
+            "name": member.name,
+            "kind": member.kind,
+            "source": member.source,
+            "sha256": hashlib.sha256(member.data).hexdigest(),
+            "results": (results or {}).get(member.name, {}),
+        }
+        for member in ordered
     ]
     versions = {"python": platform.python_version(), "labkit": kit_version()}
     content = {"format": FORMAT, "version": VERSION, "lab": lab, **versions, "files": files}
     manifest = json.dumps(content, indent=1)
     buffer = io.BytesIO()
     with zipfile.ZipFile(buffer, "w") as archive:
-        for name, data in [(MANIFEST, manifest.encode()), *((one.name, one.data) for one in ordered)]:
+        for name, data in [
+            (MANIFEST, manifest.encode()),
+            *((member.name, member.data) for member in ordered),
+        ]:
             info = zipfile.ZipInfo(name)  # the timestamp defaults to 1980-01-01
-            info.create_system, info.external_attr = 3, 0o100644 << 16  # a regular Unix file
+            info.create_system = ZIP_SYSTEM_UNIX
+            info.external_attr = ZIP_REGULAR_FILE
             archive.writestr(info, data, zipfile.ZIP_DEFLATED)
     return buffer.getvalue()
 
@@ -98,11 +111,16 @@ def local_results(manifest: bytes, notebook: bytes | None = None) -> LocalResult
     labkit = _matching(r"[0-9][0-9A-Za-z.+]{0,39}", content.get("labkit"))
     if notebook is None:
         return LocalResults(python, labkit, {})
-    files, digest = content.get("files"), hashlib.sha256(notebook).hexdigest()
-    for file in files if isinstance(files, list) else ():
-        if _object(file, object).get("sha256") == digest:
-            questions = _object(file.get("results"), dict)
-            return LocalResults(python, labkit, {id: _object(one, str) for id, one in questions.items()})
+
+    files = content.get("files")
+    if not isinstance(files, list):
+        return None
+    digest = hashlib.sha256(notebook).hexdigest()
+    for file in files:
+        if _members_of_type(file, object).get("sha256") == digest:
+            questions = _members_of_type(file.get("results"), dict)
+            results = {question: _members_of_type(statuses, str) for question, statuses in questions.items()}
+            return LocalResults(python, labkit, results)
     return None
 
 
@@ -115,7 +133,7 @@ def _matching(pattern: str, value: object) -> str:
     return value if isinstance(value, str) and re.fullmatch(pattern, value) else ""
 
 
-def _object(value: object, kind: type) -> dict[str, Any]:
+def _members_of_type(value: object, kind: type) -> dict[str, Any]:
     """Return the members of a JSON object that have the type `kind`. Any other value has no members."""
     items = value.items() if isinstance(value, dict) else ()
     return {key: item for key, item in items if isinstance(item, kind)}

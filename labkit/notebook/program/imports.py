@@ -1,4 +1,9 @@
-"""Find the student's own modules that a project's program imports. The code is parsed, never run."""
+"""Find the student's own modules that a project's program imports. The code is parsed, never run.
+
+In a *project* lab, the student writes a whole program, in notebook cells or in a main file. The modules
+that it imports are handed in with it, so they must be plain files next to the notebook (see ``_source``).
+An *experiment* is code that tests or plots the program, and that must not run inside a node.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +17,8 @@ from typing import NamedTuple
 from labkit.loading.bundle import Section
 from labkit.loading.module_calls import changes_on_import
 from labkit.loading.selection import EXPERIMENTS
-from labkit.loading.statements import IMPORTS, imported_names, parsed
+from labkit.loading.statements import IMPORTS, imported_names, names_defined_by, names_read_by, parsed
+from labkit.loading.syntax import find_nodes
 from labkit.nodes.handle import is_given
 from labkit.notebook.program.project_source import file_syntax_error
 from labkit.notebook.program.unused_functions import MAIN_GUARDS as MAIN_GUARDS
@@ -45,6 +51,7 @@ class Import(NamedTuple):
 
     name: str
     place: str
+    """The start of a message about the import, such as "raft.py, line 3,"."""
     must_exist: bool
     """True for a top-level statement, and in code that uses ``sys.path`` to reach other folders."""
     is_call: bool = False
@@ -71,50 +78,93 @@ def find_modules(
     is safe, because code can call a function without naming it.
     """
     imports = list(imports)
-    found, unused = _follow(imports, read, main, cells)
-    for one in {one.name: one for one in unused if is_students(one.name, read)}.values():
-        with_it = [*imports, one._replace(scope=None)]
-        more = _follow(with_it, read, main, cells)[0]
-        new = (module for module in more.modules if module not in found.modules)
-        if not (why_unsafe(more, found) or any(changes_on_import(module, found.modules) for module in new)):
-            imports, found = with_it, more
-    return found
+    program, unused = _follow(imports, read, main, cells)
+    candidates = {import_.name: import_ for import_ in unused if is_students(import_.name, read)}
+    for candidate in candidates.values():
+        extended_imports = [*imports, candidate._replace(scope=None)]
+        extended, _ = _follow(extended_imports, read, main, cells)
+        if why_unsafe(extended, program):
+            continue
+        if any(changes_on_import(module, program.modules) for module in added_modules(extended, program)):
+            continue
+        imports = extended_imports
+        program = extended
+    return program
+
+
+def added_modules(extended: Found, program: Found) -> list[Section]:
+    """Return the modules of `extended` that `program` lacks."""
+    return [module for module in extended.modules if module not in program.modules]
 
 
 def _follow(
     imports: Sequence[Import], read: ReadModule, main: Section | None, cells: Sequence[Section]
 ) -> tuple[Found, list[Import]]:
     """Follow the imports in the code that the program uses. Also return the imports in its other code."""
-    waiting, errors = list(imports), dict[str, str]()
-    files = {main.name: main.source} if main else {}
-    over_limit = ""
-    while not over_limit:
-        used = {None, *used_functions(files | {cell.name: cell.source for cell in cells})}
-        ready = [one for one in waiting if one.scope in used]
-        waiting = [one for one in waiting if one.scope not in used]
-        if not ready:
+    search = _ModuleSearch(imports, read, main)
+    while not search.over_limit:
+        reachable = search.take_reachable(cells)
+        if not reachable:
             break
-        for one in ready:
-            file = f"{one.name}.py"
-            try:
-                source = None if over_limit or (file in files and not one.is_call) else _source(one, read)
-            except ValueError as error:
-                errors.setdefault(one.name, f"{one.place} imports {one.name}, {error}.")
-                continue
-            if source is not None:
-                files[file] = source
-                over_limit = _exceeded_limit(files, len(files) - bool(main))
-                waiting += () if over_limit else imports_in(file, source)
-    modules = (Section(*one) for one in sorted(files.items()) if not (main and one[0] == main.name))
-    return Found(tuple(modules), tuple(errors.values()), over_limit), waiting
+        for import_ in reachable:
+            search.follow(import_)
+    return search.result(), search.waiting
+
+
+class _ModuleSearch:
+    """The files that have been found so far, and the imports that are `waiting` to be followed."""
+
+    def __init__(self, imports: Sequence[Import], read: ReadModule, main: Section | None) -> None:
+        self.waiting = list(imports)
+        self.over_limit = ""
+        self._read = read
+        self._main_name = main.name if main else None
+        self._files = {main.name: main.source} if main else {}
+        self._errors: dict[str, str] = {}  # the first error for each module name
+
+    def take_reachable(self, cells: Sequence[Section]) -> list[Import]:
+        """Remove and return the waiting imports that are in a cell, or in code that the program uses."""
+        sources = self._files | {cell.name: cell.source for cell in cells}
+        used_scopes = {None, *used_functions(sources)}
+        reachable = [import_ for import_ in self.waiting if import_.scope in used_scopes]
+        self.waiting = [import_ for import_ in self.waiting if import_.scope not in used_scopes]
+        return reachable
+
+    def follow(self, import_: Import) -> None:
+        """Add an imported module if it is the student's, and queue its imports."""
+        file = f"{import_.name}.py"
+        if self.over_limit or (file in self._files and not import_.is_call):
+            return
+        try:
+            source = _source(import_, self._read)
+        except ValueError as error:
+            self._errors.setdefault(import_.name, f"{import_.place} imports {import_.name}, {error}.")
+            return
+        if source is None:
+            return
+
+        self._files[file] = source
+        self.over_limit = _exceeded_limit(self._files, len(self._module_files()))
+        if not self.over_limit:
+            self.waiting += imports_in(file, source)
+
+    def result(self) -> Found:
+        modules = tuple(Section(file, self._files[file]) for file in self._module_files())
+        return Found(modules, tuple(self._errors.values()), self.over_limit)
+
+    def _module_files(self) -> list[str]:
+        return sorted(file for file in self._files if file != self._main_name)
 
 
 def why_unsafe(more: Found, found: Found) -> str:
     """Return the reason not to add optional modules to a program, or "". `more` is `found` with them."""
-    for problem in (more.over_limit, *(error for error in more.errors if error not in found.errors)):
-        if problem:
-            return problem.removesuffix(".")
-    for module in (one for one in more.modules if one not in found.modules):
+    if more.over_limit:
+        return more.over_limit.removesuffix(".")
+    for error in more.errors:
+        if error not in found.errors:
+            return error.removesuffix(".")
+
+    for module in added_modules(more, found):
         if error := file_syntax_error(module.source):
             return f"{module.name}, {error}"
         if module.name.startswith("test_") or module.name.endswith("_test.py"):
@@ -126,15 +176,31 @@ def why_unsafe(more: Found, found: Found) -> str:
 
 def _experiment_in(module: Section, modules: Sequence[Section]) -> str:
     """Return a name such as ``simulate`` or ``open``, or a third-party library, that a module uses, or ""."""
-    code = [use for use in parsed(module.source).every if not is_main_block(use.statement)]
-    own = {name for use in code if not _is_from_labkit(use.statement) for name in use.made}
-    names = {name for use in code for name in use.read} - own
-    nodes = (node for use in code for node in ast.walk(use.statement) if isinstance(node, ast.Attribute))
-    names |= {node.attr for node in nodes if getattr(node.value, "id", "") == "labkit"}
-    imported = {one.name for one in imports_in(module.name, module.source) if one.must_exist}
-    imported -= {one.name.removesuffix(".py") for one in modules}
-    libraries = {name for name in imported if not (is_standard(name) or is_given(name)) and location_of(name)}
-    return min(names & (EXPERIMENTS | FILE_ACCESS) or libraries, default="")
+    if names := _external_names(module) & (EXPERIMENTS | FILE_ACCESS):
+        return min(names)
+    imported = {import_.name for import_ in imports_in(module.name, module.source) if import_.must_exist}
+    imported -= {other.name.removesuffix(".py") for other in modules}
+    return min(filter(_is_third_party, imported), default="")
+
+
+def _external_names(module: Section) -> set[str]:
+    """Return the names that a module takes from labkit or does not define, outside its main block."""
+    code = [use for use in parsed(module.source).statements if not is_main_block(use.statement)]
+    defined = names_defined_by(use for use in code if not _is_from_labkit(use.statement))
+    names = names_read_by(code) - defined
+    for use in code:
+        names |= _attributes_used("labkit", use.statement)
+    return names
+
+
+def _attributes_used(owner: str, statement: ast.stmt) -> set[str]:
+    """Return each ``name`` for which a statement contains ``owner.name``."""
+    attributes = find_nodes(ast.Attribute, statement)
+    return {node.attr for node in attributes if isinstance(node.value, ast.Name) and node.value.id == owner}
+
+
+def _is_third_party(name: str) -> bool:
+    return not is_standard(name) and not is_given(name) and location_of(name) is not None
 
 
 def _is_from_labkit(statement: ast.stmt) -> bool:
@@ -143,25 +209,44 @@ def _is_from_labkit(statement: ast.stmt) -> bool:
 
 def imports_in(name: str, source: str, statements: Iterable[ast.stmt] | None = None) -> Iterator[Import]:
     """Yield the imports at any depth of a file, or of some of the top-level `statements` of a cell."""
-    every = [use.statement for use in parsed(source).every]
-    named = {name for use in parsed(source).every for name in use.read}
+    code = parsed(source).statements
+    names_read = names_read_by(code)
     uses_path = "sys.path" in source and any(
-        _uses_search_path(one) for one in every if not is_main_block(one)
+        _uses_search_path(use.statement) for use in code if not is_main_block(use.statement)
     )
-    for statement in every if statements is None else statements:
-        function = _function_of(statement)
-        is_unnamed = not (is_test(function) or function in named)
-        if is_unnamed and _imports_dynamically(statement):
-            function = TOP_LEVEL  # such code probably calls its functions dynamically too
-        scope = (name, function) if statements is None else None
-        parts = getattr(statement, "orelse", ()) if is_main_block(statement) else [statement]
-        for node in (node for part in parts for node in ast.walk(part)):
-            if isinstance(node, IMPORTS):
-                for module in imported_names(node):
-                    must_exist = uses_path or node is statement
-                    yield Import(module, f"{name}, line {node.lineno},", must_exist, scope=scope)
-            elif isinstance(node, ast.Call) and (module := _imported_by(node)):
-                yield Import(module, f"{name}, line {node.lineno},", uses_path, is_call=True, scope=scope)
+    if statements is not None:
+        for statement in statements:
+            yield from _imports_of(statement, name, uses_path=uses_path)
+        return
+
+    for use in code:
+        function = _enclosing_function(use.statement, names_read)
+        for import_ in _imports_of(use.statement, name, uses_path=uses_path):
+            yield import_._replace(scope=(name, function))
+
+
+def _imports_of(statement: ast.stmt, file: str, *, uses_path: bool) -> Iterator[Import]:
+    """Yield the imports in a top-level statement. Of a main block, only the ``else`` branch counts."""
+    parts = [statement]
+    if isinstance(statement, ast.If) and is_main_block(statement):
+        parts = statement.orelse
+
+    for node in find_nodes(ast.AST, *parts):
+        if isinstance(node, IMPORTS):
+            must_exist = uses_path or node is statement
+            for module in imported_names(node):
+                yield Import(module, f"{file}, line {node.lineno},", must_exist)
+        elif isinstance(node, ast.Call) and (module := _imported_by(node)):
+            yield Import(module, f"{file}, line {node.lineno},", must_exist=uses_path, is_call=True)
+
+
+def _enclosing_function(statement: ast.stmt, names_read: set[str]) -> str:
+    """Return the function that the program must use for a statement's imports to count, or TOP_LEVEL."""
+    function = _function_of(statement)
+    has_known_caller = is_test(function) or function in names_read
+    if not has_known_caller and _imports_dynamically(statement):
+        return TOP_LEVEL  # such code probably calls its functions dynamically too
+    return function
 
 
 def _function_of(statement: ast.stmt) -> str:
@@ -185,14 +270,15 @@ def is_students(name: str, read: ReadModule) -> bool:
 
 
 def _uses_search_path(statement: ast.stmt) -> bool:
-    attributes = (node for node in ast.walk(statement) if isinstance(node, ast.Attribute))
-    return any(node.attr == "path" and getattr(node.value, "id", "") == "sys" for node in attributes)
+    return "path" in _attributes_used("sys", statement)
 
 
 def _imported_by(call: ast.Call) -> str:
     """Return the module that a call such as ``import_module("log")`` names, or "" for any other call."""
-    name = call.args[0].value if call.args and isinstance(call.args[0], ast.Constant) else None
-    return name if isinstance(name, str) and ast.unparse(call.func) in IMPORT_FUNCTIONS else ""
+    match call.args:
+        case [ast.Constant(str(name)), *_] if ast.unparse(call.func) in IMPORT_FUNCTIONS:
+            return name
+    return ""
 
 
 def is_standard(name: str) -> bool:
@@ -201,9 +287,9 @@ def is_standard(name: str) -> bool:
     return package in sys.stdlib_module_names or package == "labkit"
 
 
-def _source(one: Import, read: ReadModule) -> str | None:
+def _source(import_: Import, read: ReadModule) -> str | None:
     """Return the source of an imported module, or None if it is not the student's. May raise ValueError."""
-    name, dot, _ = one.name.partition(".")
+    name, dot, _ = import_.name.partition(".")
     if not name:
         raise ValueError(
             "but relative imports are not supported. Import the module by its name, without a dot"
@@ -211,7 +297,7 @@ def _source(one: Import, read: ReadModule) -> str | None:
     if (source := read(name)) is not None:
         if dot:
             raise ValueError(f"but {name}.py is a module, not a package")
-        if one.is_call:
+        if import_.is_call:
             raise ValueError(f"but with a function call, which fails in the grader. Write: import {name}")
         return source
     if is_standard(name) or is_given(name):
@@ -219,7 +305,7 @@ def _source(one: Import, read: ReadModule) -> str | None:
     location = location_of(name)
     is_library = bool(location and {"site-packages", "dist-packages"} & {*location.parts})
     # A conditional import of an absent module may be harmless. If it fails, the traceback names it.
-    if not is_library and (one.must_exist or location):
+    if not is_library and (import_.must_exist or location):
         raise ValueError(
             f"which is not an installed library, and there is no {name}.py next to the notebook. "
             "Files in other folders are not handed in"

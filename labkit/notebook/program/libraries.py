@@ -62,13 +62,15 @@ def versions_with(name: str) -> frozenset[int]:
     """
     parts = name.split(".")
     for length in range(1, len(parts) + 1):
-        prefix, module, member = ".".join(parts[:length]), ".".join(parts[: length - 1]), parts[length - 1]
+        prefix = ".".join(parts[:length])
+        module, _, member = prefix.rpartition(".")
         for version in SUPPORTED:
             if prefix in ADDED.get(version, "").split():
                 return versions_since(version)
             if prefix in REMOVED.get(version, "").split():
                 return SUPPORTED - versions_since(version)
-        if module and (versions := _members(module).get(member)) and versions != SUPPORTED:
+        versions = _members(module).get(member) if module else None
+        if versions and versions != SUPPORTED:
             return versions
     return SUPPORTED
 
@@ -91,6 +93,7 @@ def _members(module: str) -> dict[str, frozenset[int]]:
 
 
 def _declared(body: Sequence[ast.stmt], versions: frozenset[int]) -> Iterator[tuple[str, frozenset[int]]]:
+    """Yield (name, versions that have it) for each declaration in a block that applies to `versions`."""
     for statement in body:
         match statement:
             case ast.If(test, then, otherwise):
@@ -98,7 +101,7 @@ def _declared(body: Sequence[ast.stmt], versions: frozenset[int]) -> Iterator[tu
                 yield from _declared(then, frozenset(v for v in versions if outcomes[v] is not False))
                 yield from _declared(otherwise, frozenset(v for v in versions if outcomes[v] is not True))
             case ast.ImportFrom(str(module), [ast.alias("*")], 0):
-                yield from ((name, versions & own) for name, own in _members(module).items())
+                yield from ((name, versions & available) for name, available in _members(module).items())
             case ast.ImportFrom(names=aliases):  # a stub exports only what it imports with "as"
                 yield from ((alias.asname, versions) for alias in aliases if alias.asname)
             case (
@@ -113,5 +116,8 @@ def _declared(body: Sequence[ast.stmt], versions: frozenset[int]) -> Iterator[tu
 
 def _is_true(test: ast.expr, version: int) -> bool | None:
     """Evaluate a stub's condition for a Python version. Return None if it depends on anything else."""
-    found = re.fullmatch(r"sys\.version_info (>=|<) \(3, (\d+)\)", ast.unparse(test))
-    return (version >= int(found[2])) == (found[1] == ">=") if found else None
+    comparison = re.fullmatch(r"sys\.version_info (>=|<) \(3, (\d+)\)", ast.unparse(test))
+    if not comparison:
+        return None
+    operator, bound = comparison.groups()
+    return version >= int(bound) if operator == ">=" else version < int(bound)

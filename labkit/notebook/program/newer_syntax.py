@@ -55,11 +55,12 @@ def newer_syntax(source: str) -> Iterator[Feature]:
         with warnings.catch_warnings(action="ignore"):
             text, _ = as_python(source)
     except SyntaxError as error:
-        lines, number = lines_of(source), error.lineno or 1
-        found = _features_in("".join(lines[number - 1 : number]), number, with_f_strings=True)
+        number = error.lineno or 1
+        line = "".join(lines_of(source)[number - 1 : number])  # "" if the error is past the last line
+        features = _features_in(line, number, with_f_strings=True)
         if error.msg.startswith("f-string expression part cannot include"):  # only Python 3.11 says this
-            found.append(Feature(number, F_STRING, 12))
-        yield from [feature for feature in found if feature.since > RUNNING][:1]
+            features.append(Feature(number, F_STRING, 12))
+        yield from [feature for feature in features if feature.since > RUNNING][:1]
     except (ValueError, RecursionError, MemoryError):  # loading the program reports these
         return
     else:

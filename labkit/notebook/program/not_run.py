@@ -35,22 +35,24 @@ def not_run(lab: Lab, executed: Iterable[Section]) -> list[str]:
     if file := notebook_file(shell):
         with suppress(OSError, ValueError):  # the file is being saved, or is too large
             saved = _written(cell.source for cell in read_notebook(file) if cell.cell_type == "code")
-            return [id for id in saved if id not in ran]
-    seen = {id for source in sources for id in answered_in(source)}
-    return [id for id in answers.kept(lab)["answers"] if id not in seen]
+            return [exercise for exercise in saved if exercise not in ran]
+    seen = {exercise for source in sources for exercise in answered_in(source)}
+    return [exercise for exercise in answers.kept(lab)["answers"] if exercise not in seen]
 
 
 def mark_not_run(report: Report, lab: Lab, bundle: Bundle) -> Report:
     """If an answer is written but has not been run, make the affected verdicts say "not run yet"."""
     pending = [] if report.passed else not_run(lab, bundle.sections)
     if report.exercise in pending:
-        verdicts = tuple(Verdict(v.check, "unwritten", NOT_RUN_ADVICE) for v in report.verdicts)
+        verdicts = tuple(Verdict(verdict.check, "unwritten", NOT_RUN_ADVICE) for verdict in report.verdicts)
         return replace(report, verdicts=verdicts)
     verdicts = tuple(
-        replace(v, what=f"{v.what} ({NOT_RUN}). Run that exercise's cell, then run this cell again.")
-        if v.awaits in pending
-        else v
-        for v in report.verdicts
+        replace(
+            verdict, what=f"{verdict.what} ({NOT_RUN}). Run that exercise's cell, then run this cell again."
+        )
+        if verdict.awaits in pending
+        else verdict
+        for verdict in report.verdicts
     )
     warnings = report.warnings
     # An undefined name may come from one of the cells that have not been run.
@@ -65,4 +67,8 @@ def _lacks_definition(verdict: Verdict) -> bool:
 
 def _written(sources: Iterable[str]) -> list[str]:
     """Return the ids of the exercises that `sources` answer with more than a stub."""
-    return [id for source in sources for id in answered_in(source) if id not in STUB.findall(source)]
+    written = []
+    for source in sources:
+        stubs = STUB.findall(source)
+        written += [exercise for exercise in answered_in(source) if exercise not in stubs]
+    return written

@@ -29,19 +29,32 @@ class Pending:
 
     def after_cell(self, source: str, cell_id: str, variables: dict[str, Any]) -> str:
         """Record a cell that has just run. Returns the notice that replaces its output, or ""."""
-        flow, stopped = Dataflow(source), stops.take()
-        inputs = {name: self._needs[name] for name in flow.inputs if name in self._needs}
-        needed = list(dict.fromkeys([*stopped, *(id for ids in inputs.values() for id in ids)]))
-        for name, is_computed in flow.assigned.items():
-            self._needs.pop(name, None)
-            if needed and is_computed:
-                self._needs[name] = needed
-        for name in flow.inputs:  # this cell may have advanced an earlier simulation until it hit a stub
-            if stopped and name not in flow.assigned and _has_stopped(variables.get(name)):
-                self._needs[name] = stopped
+        flow = Dataflow(source)
+        stopped = stops.take()  # the unwritten exercises at which this cell's runs stopped
+        tainted_inputs = [name for name in flow.inputs if name in self._needs]
+        inherited = [exercise for name in tainted_inputs for exercise in self._needs[name]]
+        needed = list(dict.fromkeys([*stopped, *inherited]))
+
+        self._taint_assigned(flow, needed)
+        if stopped:
+            self._taint_stopped_runs(flow, stopped, variables)
+
         if not needed or kind_of(cell_id) not in RESULT_KINDS:
             return ""
-        return _notice(needed, cell_id, "" if stopped else next(iter(inputs)), self._is_not_run)
+        variable = "" if stopped else tainted_inputs[0]
+        return _notice(needed, cell_id, variable, self._is_not_run)
+
+    def _taint_assigned(self, flow: Dataflow, exercises: list[str]) -> None:
+        for name, is_computed in flow.assigned.items():
+            self._needs.pop(name, None)
+            if exercises and is_computed:
+                self._needs[name] = exercises
+
+    def _taint_stopped_runs(self, flow: Dataflow, exercises: list[str], variables: dict[str, Any]) -> None:
+        """Taint each simulation of an earlier cell that this cell has advanced until it hit a stub."""
+        for name in flow.inputs:
+            if name not in flow.assigned and _has_stopped(variables.get(name)):
+                self._needs[name] = exercises
 
 
 def replace_output(notice: str) -> None:
@@ -58,10 +71,10 @@ def _has_stopped(value: Any) -> bool:
 
 
 def _notice(exercises: list[str], cell_id: str, variable: str, is_not_run: Callable[[str], bool]) -> str:
-    *others, last = sorted(exercises, key=lambda id: [int(number) for number in id.split(".")])
+    *others, last = sorted(exercises, key=lambda exercise: [int(number) for number in exercise.split(".")])
     names = f"exercises {', '.join(others)} and {last}" if others else f"exercise {last}"
     verb, them = ("are", "them") if others else ("is", "it")
-    notebooks = sorted({_other_notebook(id, cell_id) for id in exercises} - {""})
+    notebooks = sorted({_other_notebook(exercise, cell_id) for exercise in exercises} - {""})
     if notebooks:
         advice = (
             f"Pass the checks in {' and '.join(notebooks)}, or install the reference solutions "

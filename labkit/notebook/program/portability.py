@@ -1,25 +1,30 @@
 """Find code that works on this machine, but not on every supported Python with only the grader's packages.
 
 The grader may run another version of Python than the student. The code is parsed, never run.
+
+An *answer* is a definition marked ``@exercise``, and a *section* is one cell or file of the program.
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from pathlib import Path
 from typing import NamedTuple
 
 from labkit.loading.bundle import REFERENCE, Bundle, Section
-from labkit.loading.selection import select
-from labkit.loading.statements import IMPORTS, answers_within, imported_names, parsed
+from labkit.loading.selection import Choice, select
+from labkit.loading.statements import IMPORTS, Uses, answers_within, imported_names, parsed
+from labkit.loading.syntax import assigned_names, names_in, package_of, parameter_names
 from labkit.nodes.handle import is_given
 from labkit.notebook.program.imports import MAIN_GUARDS, is_standard, location_of
 from labkit.notebook.program.libraries import PACKAGES, SUPPORTED, versions_since, versions_with
 from labkit.notebook.program.newer_syntax import OLDEST, REMEDIES, newer_syntax
 
 GUARDS = ("TYPE_CHECKING", "version_info", "hasattr(")
+"""A condition that contains one of these strings tests whether a feature is available."""
 CAUGHT = ("ImportError", "ModuleNotFoundError", "AttributeError", "NameError", "Exception")
+"""A ``try`` that catches one of these exceptions handles a missing feature."""
 WARNINGS_MAX = 5
 
 
@@ -33,54 +38,70 @@ class Obstacle(NamedTuple):
     remedy: str = ""
 
     def __str__(self) -> str:
-        first, last = min(self.versions), max(self.versions)
+        first = min(self.versions)
+        last = max(self.versions)
         needs = f"3.{first} or newer" if first > OLDEST else f"3.{last} or older"
         return f"{self.section}, line {self.line}: {self.what} needs Python {needs}"
 
 
 def portability_warnings(bundle: Bundle, course: Path) -> list[str]:
     """Return warnings about the parts of a program that a grader may be unable to load."""
-    warnings = [
-        f"{one}, and the grader may have Python 3.{min(SUPPORTED - one.versions)}, which cannot run it. "
-        f"{one.remedy or 'Write it another way.'}"
-        for one in obstacles_in(bundle)
-    ]
+    warnings = [_version_warning(obstacle) for obstacle in obstacles_in(bundle)]
     warnings += _foreign_imports(bundle, course)
-    more = len(warnings) - WARNINGS_MAX
-    return warnings[:WARNINGS_MAX] + [f"The grader may be unable to run {more} more lines."] * (more > 0)
+    excess = len(warnings) - WARNINGS_MAX
+    if excess > 0:
+        return [*warnings[:WARNINGS_MAX], f"The grader may be unable to run {excess} more lines."]
+    return warnings
+
+
+def _version_warning(obstacle: Obstacle) -> str:
+    failing_version = min(SUPPORTED - obstacle.versions)
+    remedy = obstacle.remedy or "Write it another way."
+    return f"{obstacle}, and the grader may have Python 3.{failing_version}, which cannot run it. {remedy}"
 
 
 def obstacles_in(bundle: Bundle) -> list[Obstacle]:
     """Return the code that answers depend on, and that some supported Python cannot run."""
-    found: list[Obstacle] = []
+    obstacles: list[Obstacle] = []
     imported: dict[str, str] = {}
     for section, statements in _relevant(bundle):
-        if statements or not parsed(section.source).every:
-            found += [
+        if statements or not parsed(section.source).statements:
+            obstacles += [
                 Obstacle(section.name, line, name, versions_since(since), REMEDIES.get(name, ""))
                 for line, name, since in newer_syntax(section.source)
             ]
         visible = {} if section in bundle.modules else imported  # a module has its own namespace
-        found += (one for statement in statements for one in _library_names(section, statement, visible))
-    return list({(one.section, one.line, one.versions): one for one in found}.values())
+        for statement in statements:
+            obstacles += _library_names(section, statement, visible)
+
+    distinct = {(obstacle.section, obstacle.line, obstacle.versions): obstacle for obstacle in obstacles}
+    return list(distinct.values())
 
 
 def _relevant(bundle: Bundle) -> Iterator[tuple[Section, list[ast.stmt]]]:
     """Yield the student's sections, each with the statements whose failure could break an answer."""
-    sections = [one for one in bundle.sections if not one.name.startswith(REFERENCE)]
-    selection = select(tuple(one.source for one in sections))
+    sections = [section for section in bundle.sections if not section.name.startswith(REFERENCE)]
+    selection = select(tuple(section.source for section in sections))
     for section, choices in zip(sections, selection.choices, strict=True):
-        cell = parsed(section.source)
-        chosen = [cell.every[index] for index, choice in choices.items() if choice.run]
-        needed = [use for use in cell.every if use.made & selection.needed or answers_within(use)]
-        if section.name.endswith(".py"):
-            relevant = list(cell.every)
-        elif section.name.startswith("setup"):  # the grader also loads the released setup cell
-            relevant = needed
-        else:  # an error skips the rest of its cell
-            relevant = [use for use in cell.every if use in (*cell.kept, *chosen)] if needed or chosen else []
-        yield section, [use.statement for use in relevant]
-    yield from ((one, [use.statement for use in parsed(one.source).every]) for one in bundle.modules)
+        yield section, [use.statement for use in _relevant_in(section, choices, selection.needed)]
+    for module in bundle.modules:
+        yield module, [use.statement for use in parsed(module.source).statements]
+
+
+def _relevant_in(section: Section, choices: Mapping[int, Choice], needed_names: Set[str]) -> Sequence[Uses]:
+    cell = parsed(section.source)
+    if section.name.endswith(".py"):
+        return cell.statements
+
+    needed = [use for use in cell.statements if use.defined_names & needed_names or answers_within(use)]
+    if section.name.startswith("setup"):  # the grader also loads the released setup cell
+        return needed
+
+    chosen = [cell.statements[index] for index, choice in choices.items() if choice.run]
+    if not needed and not chosen:
+        return []
+    # An error skips the rest of its cell, so every statement that runs matters.
+    return [use for use in cell.statements if use in cell.always_loaded or use in chosen]
 
 
 def _unguarded(statements: Iterable[ast.stmt]) -> Iterator[ast.AST]:
@@ -97,34 +118,52 @@ def _is_guard(node: ast.AST) -> bool:
     if isinstance(node, ast.If | ast.IfExp):
         test = ast.unparse(node.test)
         return test in MAIN_GUARDS or any(guard in test for guard in GUARDS)
-    handlers = node.handlers if isinstance(node, ast.Try) else []
-    names = (name for one in handlers for name in ast.walk(one.type or ast.Name("Exception")))
-    return any(isinstance(name, ast.Name) and name.id in CAUGHT for name in names)
+    if isinstance(node, ast.Try):
+        caught = [handler.type or ast.Name("Exception") for handler in node.handlers]
+        return not names_in(*caught).isdisjoint(CAUGHT)
+    return False
 
 
 def _library_names(section: Section, statement: ast.stmt, imported: dict[str, str]) -> Iterator[Obstacle]:
     """Yield uses of the standard library that some versions lack. `imported` maps names to their modules."""
     nodes = list(_unguarded([statement]))
-    variables = {node.arg for node in nodes if isinstance(node, ast.arg)}  # these may hide a module
-    variables |= {node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
+    variables = parameter_names(nodes) | assigned_names(nodes)  # these may hide a module
     for node in nodes:
-        names = []
-        if isinstance(node, ast.Import):
-            names = imported_names(node)
-            for alias in node.names:
-                package = alias.name.partition(".")[0]
-                imported[alias.asname or package] = alias.name if alias.asname else package
-        elif isinstance(node, ast.ImportFrom) and not node.level:
-            names = [f"{node.module}.{alias.name}" for alias in node.names]
-            imported |= {one.asname or one.name: name for one, name in zip(node.names, names, strict=True)}
+        if isinstance(node, IMPORTS):
+            names = _record_import(node, imported)
         elif isinstance(node, ast.Attribute):
-            first, _, rest = _dotted(node).partition(".")
-            # If the imported name itself is missing from some version, its import has been reported.
-            if first in imported and first not in variables and versions_with(imported[first]) == SUPPORTED:
-                names = [f"{imported[first]}.{rest}"]
+            names = _resolve_attribute(node, imported, variables)
+        else:
+            continue
         for name in names:
-            if (versions := versions_with(name)) != SUPPORTED:
-                yield Obstacle(section.name, getattr(node, "lineno", 1), name, versions)
+            versions = versions_with(name)
+            if versions != SUPPORTED:
+                yield Obstacle(section.name, node.lineno, name, versions)
+
+
+def _record_import(statement: ast.Import | ast.ImportFrom, imported: dict[str, str]) -> list[str]:
+    """Add the names that a statement binds to `imported`. Return the full names of all that it imports."""
+    full_names = []
+    for alias in statement.names:
+        if isinstance(statement, ast.Import):
+            package = package_of(alias.name)
+            imported[alias.asname or package] = alias.name if alias.asname else package
+            full_names.append(alias.name)
+        elif not statement.level:
+            full_name = f"{statement.module}.{alias.name}"
+            imported[alias.asname or alias.name] = full_name
+            full_names.append(full_name)
+    return full_names
+
+
+def _resolve_attribute(node: ast.Attribute, imported: dict[str, str], variables: set[str]) -> list[str]:
+    """Return ["itertools.batched"] for ``it.batched`` after ``import itertools as it``, or else []."""
+    owner, _, attributes = _dotted(node).partition(".")
+    if owner not in imported or owner in variables:
+        return []
+    if versions_with(imported[owner]) != SUPPORTED:  # its import has been reported
+        return []
+    return [f"{imported[owner]}.{attributes}"]
 
 
 def _dotted(node: ast.expr) -> str:
@@ -138,17 +177,23 @@ def _dotted(node: ast.expr) -> str:
 
 def _foreign_imports(bundle: Bundle, course: Path) -> Iterator[str]:
     """Yield a warning for each import of a library that is installed here, but may not be in the grader."""
-    seen = {one.name.removesuffix(".py") for one in (*bundle.sections, *bundle.modules)}
+    seen = {section.name.removesuffix(".py") for section in (*bundle.sections, *bundle.modules)}
     for section, statements in _relevant(bundle):
-        for node in (node for node in _unguarded(statements) if isinstance(node, IMPORTS)):
-            for name in (name.partition(".")[0] for name in imported_names(node)):
-                if not name or name in seen or is_standard(name) or is_given(name):
-                    continue
-                seen.add(name)
-                path = location_of(name)
-                is_library = path and ("site-packages" in path.parts or not path.is_relative_to(course))
-                if is_library and name not in PACKAGES:
+        for node in _unguarded(statements):
+            if not isinstance(node, IMPORTS):
+                continue
+            for name in map(package_of, imported_names(node)):
+                if name not in seen and _is_library(name, course) and name not in PACKAGES:
                     yield (
                         f"{section.name}, line {node.lineno}: {name} is not among the grader's packages, "
                         "so the grader may be unable to import it. Use the standard library instead."
                     )
+                seen.add(name)
+
+
+def _is_library(package: str, course: Path) -> bool:
+    """Whether `package` is a third-party library that is installed on this machine."""
+    if not package or is_standard(package) or is_given(package):
+        return False
+    path = location_of(package)
+    return path is not None and ("site-packages" in path.parts or not path.is_relative_to(course))

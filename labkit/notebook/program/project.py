@@ -4,6 +4,9 @@ In a *project*, the student writes one whole program, either in notebook cells o
 program may import the student's own modules. It is graded in stages, the *milestones*. The notebook, the
 command line and the grader all select the program with ``Project.code``, and then treat the result like the
 cells of any other lab.
+
+The *required classes* are the node classes that the checks run. The starter code has a *stub* of each: a
+class whose methods are not written yet.
 """
 
 from __future__ import annotations
@@ -21,7 +24,16 @@ from labkit.judging.explanation import headline
 from labkit.judging.verdict import Check, Verdict
 from labkit.loading.bundle import Bundle, Section
 from labkit.loading.mutations import effects_of
-from labkit.loading.statements import IMPORTS, Uses, answers_within, parsed, rewritten, uses
+from labkit.loading.statements import (
+    IMPORTS,
+    Uses,
+    answers_within,
+    names_defined_by,
+    parsed,
+    rewritten,
+    statements_in,
+    uses,
+)
 from labkit.nodes.handle import is_given
 from labkit.nodes.phrases import NOT_WRITTEN
 from labkit.notebook.course.cells import Cell, is_in_program, is_stub, kind_of, program_cells
@@ -118,22 +130,26 @@ class Project:
             return self._with_modules([Cell(self.file, without_main(file_text))], file_text, read)
         if any(self._contributes(cell, read) for cell in filter(is_in_program, cells)):
             return self._with_modules(self._without_stubs(cells, read), "", read)
-        return replace(self._program([Cell(self.file, self.starter)]), unwritten=NOT_WRITTEN)
+        return replace(self._with_marked_answers([Cell(self.file, self.starter)]), unwritten=NOT_WRITTEN)
 
     def is_started(self, source: str) -> bool:
         """Whether `source` contains anything other than imports, comments and the starter code.
 
         An import that may provide a required class counts as a start.
         """
-        if any(
-            _own_import(use.statement, self.file) and use.made & {*self.classes, "*"} for use in uses(source)
-        ):
+        for use in uses(source):
+            if _student_module(use.statement, self.file) and use.defined_names & {*self.classes, "*"}:
+                return True
+        if syntax_error(source):
             return True
-        starter = {ast.dump(use.statement) for use in parsed(self.starter).every}
-        own = (use.statement for use in parsed(source).every if not isinstance(use.statement, IMPORTS))
-        return bool(syntax_error(source)) or any(
-            not (ast.dump(one) in starter or self._is_stub(one) or isinstance(one, ast.Expr)) for one in own
-        )
+
+        starter = {ast.dump(use.statement) for use in parsed(self.starter).statements}
+        for use in parsed(source).statements:
+            if isinstance(use.statement, (*IMPORTS, ast.Expr)):
+                continue
+            if ast.dump(use.statement) not in starter and not self._is_stub(use.statement):
+                return True
+        return False
 
     def is_in_both(self, cells: Iterable[Cell], file_text: str) -> bool:
         """Whether the cells define a required class while the student's file contains a different program."""
@@ -146,13 +162,15 @@ class Project:
         return [
             cell
             for cell in filter(is_in_program, cells)
-            if self._written(cell) or (self.is_named_in(cell.source) and syntax_error(cell.source))
+            if self._implementations(cell) or (self.is_named_in(cell.source) and syntax_error(cell.source))
         ]
 
     def redefined(self, cells: Iterable[Cell]) -> list[str]:
         """Return the names of required classes that the cells define more than once, with different code."""
-        found = {(one.name, ast.dump(one)) for one in self._replacing(cells)}
-        return [name for name in self.classes if sum(name == one for one, _ in found) > 1]
+        versions: dict[str, set[str]] = {name: set() for name in self.classes}
+        for definition in self._fresh_implementations(cells):
+            versions[definition.name].add(ast.dump(definition))
+        return [name for name in self.classes if len(versions[name]) > 1]
 
     def is_named_in(self, source: str) -> bool:
         """Whether a line of `source` begins the definition of a required class."""
@@ -164,63 +182,90 @@ class Project:
         # A class without methods may inherit a full implementation, so it is not a stub.
         return isinstance(statement.body[-1], ast.FunctionDef) and is_stub(statement)
 
-    def _imported(self, use: Uses, read: ReadModule) -> set[str]:
+    def _imported_classes(self, use: Uses, read: ReadModule) -> set[str]:
         """Return the required classes that a statement imports from one of the student's modules."""
-        module = _own_import(use.statement, self.file)
-        names = set(use.made if module else ())
+        module = _student_module(use.statement, self.file)
+        if not module:
+            return set()
+        names = set(use.defined_names)
         if "*" in names:
             with suppress(ValueError):  # the error is reported with the program's other imports
-                names.update(*(one.made for one in uses(read(module) or "")))
+                names |= names_defined_by(uses(read(module) or ""))
         return names.intersection(self.classes)
 
-    def _written(self, cell: Cell) -> set[str]:
+    def _implementations(self, cell: Cell) -> list[ast.ClassDef]:
+        """Return a cell's definitions of required classes, except stubs."""
         classes = (use.statement for use in uses(cell.source) if isinstance(use.statement, ast.ClassDef))
-        return {one.name for one in classes if one.name in self.classes and not self._is_stub(one)}
+        return [cls for cls in classes if cls.name in self.classes and not self._is_stub(cls)]
 
-    def _replacing(self, cells: Iterable[Cell]) -> Iterator[ast.ClassDef]:
+    def _fresh_implementations(self, cells: Iterable[Cell]) -> Iterator[ast.ClassDef]:
         """Yield non-stub definitions of required classes, except extensions like ``class Raft(Raft)``."""
         for cell in filter(is_in_program, cells):
-            for one in (use.statement for use in uses(cell.source)):
-                if isinstance(one, ast.ClassDef) and one.name in self.classes and not self._is_stub(one):
-                    yield from [one] * (one.name not in map(ast.unparse, one.bases))
+            for definition in self._implementations(cell):
+                if definition.name not in map(ast.unparse, definition.bases):
+                    yield definition
 
     def _contributes(self, cell: Cell, read: ReadModule) -> bool:
         """Whether a cell contains project work, such as a required class or a method added to one."""
-        if self.defining([cell]) or (kind_of(cell.id) == "ex" and self.is_started(cell.source)):
+        if self.defining([cell]):
             return True
-        return any(
-            not all(map(is_stub, answers_within(use)))
-            or self._imported(use, read)
-            or effects_of(use.statement).changed.intersection(self.classes)
-            or (isinstance(getattr(use.statement, "value", None), ast.Name) and use.made & {*self.classes})
-            for use in parsed(cell.source).every
-        )
+        if kind_of(cell.id) == "ex" and self.is_started(cell.source):
+            return True
+        return any(self._is_project_work(use, read) for use in parsed(cell.source).statements)
+
+    def _is_project_work(self, use: Uses, read: ReadModule) -> bool:
+        """Whether a statement answers an exercise, or imports, changes or assigns a required class."""
+        if not all(map(is_stub, answers_within(use))):
+            return True
+        if self._imported_classes(use, read):
+            return True
+        if effects_of(use.statement).changed.intersection(self.classes):
+            return True
+        is_alias = isinstance(getattr(use.statement, "value", None), ast.Name)  # ``Raft = MyRaft``
+        return is_alias and not use.defined_names.isdisjoint(self.classes)
 
     def _without_stubs(self, cells: Sequence[Cell], read: ReadModule) -> list[Cell]:
         """Remove the stubs of implemented classes, so that no stub shadows the student's implementation."""
-        written = {one.name for one in self._replacing(cells)}
+        written = {definition.name for definition in self._fresh_implementations(cells)}
         for cell in filter(is_in_program, cells):
-            written.update(*(self._imported(use, read) for use in uses(cell.source)))
+            written.update(*(self._imported_classes(use, read) for use in uses(cell.source)))
         result = []
         for cell in cells:
-            every = uses(cell.source) if is_in_program(cell) else ()
-            stubs = [use.statement for use in every if use.made & written and self._is_stub(use.statement)]
+            code = uses(cell.source) if is_in_program(cell) else ()
+            stubs = [
+                use.statement for use in code if use.defined_names & written and self._is_stub(use.statement)
+            ]
             result.append(replace(cell, source=rewritten(cell.source, dict.fromkeys(stubs, "pass"))))
         return result
 
     def _with_modules(self, cells: Sequence[Cell], file_text: str, read: ReadModule) -> Code:
         """Return the program that consists of `cells` and the modules that they import."""
+        main = Section(self.file, file_text)
         if file_text:
             omissions: Sequence[str] = ()
-            found = find_modules(imports_in(self.file, file_text), read, Section(self.file, file_text))
+            imported = find_modules(imports_in(self.file, file_text), read, main)
         else:
-            found, omissions = modules_of_cells(program_cells(self._program(cells).cells), read)
-        code = Code(problem=found.over_limit) if found.over_limit else self._program(cells, found.modules)
-        files = [*found.modules, *[Section(self.file, file_text)] * bool(file_text and found.modules)]
-        errors = (f"{one.name}, {error}" for one in files if (error := file_syntax_error(one.source)))
-        problem = found.over_limit or next(errors, code.problem)
-        code = replace(code, file_text=file_text, problem=problem, modules=found.modules)
-        return replace(code, import_errors=found.errors, omissions=tuple(omissions))
+            imported, omissions = modules_of_cells(
+                program_cells(self._with_marked_answers(cells).cells), read
+            )
+
+        if imported.over_limit:
+            code = Code(problem=imported.over_limit)
+        else:
+            code = self._with_marked_answers(cells, imported.modules)
+            whole_files = list(imported.modules)
+            if file_text and imported.modules:  # without modules, the main file is loaded like a cell
+                whole_files.append(main)
+            if error := _first_syntax_error(whole_files):
+                code = replace(code, problem=error)
+
+        return replace(
+            code,
+            file_text=file_text,
+            modules=imported.modules,
+            import_errors=imported.errors,
+            omissions=tuple(omissions),
+        )
 
     def import_advice(self, module: str) -> str:
         """Say how the main file takes the required classes from the student's file `module`."""
@@ -230,26 +275,39 @@ class Project:
             f"`__all__ = {json.dumps(list(self.classes))}` so that a linter does not delete the import."
         )
 
-    def _program(self, cells: Sequence[Cell], modules: Sequence[Section] = ()) -> Code:
+    def _with_marked_answers(self, cells: Sequence[Cell], modules: Sequence[Section] = ()) -> Code:
         """Add a cell that marks the required classes as answers, as ``@exercise`` does in other labs."""
         sections = program_cells(cells)
-        made = {name for one in sections for use in parsed(one.source).every for name in use.made}
-        if "*" in made:
-            made.update(*(use.made for one in modules for use in parsed(one.source).every))
-        marks = [MARK.format(self.milestones[0], name) for name in self.classes if name in made]
-        code = Code([*cells, Cell("", "\n".join(["import labkit as _labkit", *marks]))])
-        if marks and any(map(self._written, filter(is_in_program, cells))):
+        defined = names_defined_by(statements_in(section.source for section in sections))
+        if "*" in defined:
+            defined |= names_defined_by(statements_in(module.source for module in modules))
+        marks = [MARK.format(self.milestones[0], name) for name in self.classes if name in defined]
+        marking_cell = Cell("", "\n".join(["import labkit as _labkit", *marks]))
+        code = Code([*cells, marking_cell])
+
+        if marks and any(self._implementations(cell) for cell in cells if is_in_program(cell)):
             return code
-        for one in sections:
-            is_answer = one.name.startswith(("exercise", self.file)) or self.is_named_in(one.source)
-            if is_answer and (error := syntax_error(one.source)):
-                return replace(code, problem=f"{one.name}, {error}")
+        if error := self._syntax_error_in_answer(sections):
+            return replace(code, problem=error)
+        if not marks:
+            return replace(code, problem=self._missing_class_message(cells, modules))
+        return code
+
+    def _syntax_error_in_answer(self, sections: Iterable[Section]) -> str:
+        """Return the first syntax error in a section that should define a required class, or ""."""
+        for section in sections:
+            is_answer = section.name.startswith(("exercise", self.file)) or self.is_named_in(section.source)
+            if is_answer and (error := syntax_error(section.source)):
+                return f"{section.name}, {error}"
+        return ""
+
+    def _missing_class_message(self, cells: Sequence[Cell], modules: Sequence[Section]) -> str:
         place = self.file if cells[0].id == self.file else "the notebook"
         advice = "Give your node class that name."
-        for module in (one for one in modules if self.is_named_in(one.source)):
-            advice = self.import_advice(module.name)
-        missing = f"{place} does not define class {self.classes[0]}. {advice}"
-        return code if marks else replace(code, problem=missing)
+        for module in modules:
+            if self.is_named_in(module.source):
+                advice = self.import_advice(module.name)
+        return f"{place} does not define class {self.classes[0]}. {advice}"
 
 
 def project_of(lab: Lab) -> Project | None:
@@ -271,7 +329,18 @@ def program_bundle(lab: Lab, text: str, bases: tuple[tuple[str, Bundle], ...] = 
     return project.code([], text).bundle(lab.given_source, bases)
 
 
-def _own_import(statement: ast.stmt, main: str) -> str:
+def _student_module(statement: ast.stmt, main: str) -> str:
     """Return the module of ``from module import ...`` if it may be a student's, other than `main`, or ""."""
-    module = (statement.module or "") if isinstance(statement, ast.ImportFrom) else ""
-    return "" if is_given(module) or is_standard(module) or f"{module}.py" == main else module
+    if not isinstance(statement, ast.ImportFrom):
+        return ""
+    module = statement.module or ""
+    if is_given(module) or is_standard(module) or f"{module}.py" == main:
+        return ""
+    return module
+
+
+def _first_syntax_error(files: Iterable[Section]) -> str:
+    for file in files:
+        if error := file_syntax_error(file.source):
+            return f"{file.name}, {error}"
+    return ""

@@ -44,15 +44,15 @@ class ModuleFiles:
 
     def read(self, name: str) -> str | None:
         """Return the source of the student's module `name`, or None. See ``imports.ReadModule``."""
-        file, path = f"{name}.py", self.folder / f"{name}.py"
+        file = f"{name}.py"
         if is_given(name) and self._is_provided(file):
             return None
-        is_support = name == "support" or (self.lab_folder / "support" / file).exists()
-        if is_given(name) or is_checks(name) or is_support:
+        if self._is_reserved(name):
             raise ValueError(
                 "but that name is reserved for the lab's own files. A program can import the given code, but "
                 "not the checks or support code. If the module is yours, rename it"
             )
+
         is_in_folder = file in os.listdir(self.folder)  # names are case-sensitive on every file system
         if not is_in_folder and file not in self.embedded:
             if not is_standard(name) and any((self.folder / name).glob("*.py")):
@@ -64,6 +64,14 @@ class ModuleFiles:
             raise ValueError(f"but your {file} has the name of a standard module. Rename your file")
         if file in self.embedded and (self.prefers_embedded or not is_in_folder):
             return self.embedded[file]
+        return self._read_from_folder(file)
+
+    def _is_reserved(self, name: str) -> bool:
+        is_support = name == "support" or (self.lab_folder / "support" / f"{name}.py").exists()
+        return is_given(name) or is_checks(name) or is_support
+
+    def _read_from_folder(self, file: str) -> str:
+        path = self.folder / file
         if path.is_symlink():
             raise ValueError(f"but {file} is a symbolic link. Put the file itself next to the notebook")
         try:
@@ -100,7 +108,9 @@ def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere
     if not (project.is_started(text) or project.defining(cells)):
         text = embedded_in(cells)
         uses_embedded = bool(text)
-    files = ModuleFiles(folder, next(iter(elsewhere), folder), embedded_modules(cells), uses_embedded)
+
+    lab_folder = elsewhere[0] if elsewhere else folder
+    files = ModuleFiles(folder, lab_folder, embedded_modules(cells), uses_embedded)
     code = project.code(cells, text, files.read)
     if code.unwritten:
         return _not_started(project, code, path, (folder, *elsewhere))
@@ -115,18 +125,20 @@ def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere
 
 def _not_started(project: Project, starter: Code, main: Path, folders: Sequence[Path]) -> Code:
     """Explain a missing program: its main file may be empty, or it may have another name or place."""
-    other = next((one for folder in folders for one in programs_in(project, folder)), None)
+    candidate = next((path for folder in folders for path in programs_in(project, folder)), None)
     is_empty = main.exists() and not project.is_named_in(read_file(main))
-    empty = f"{main.name} neither defines nor imports class {project.classes[0]}."
-    if is_empty and other and other.parent == main.parent and other.stem.isidentifier():
-        return Code(problem=f"{empty} {other.name} defines it. {project.import_advice(other.name)}")
-    if other:
-        advice = f"If {other} is your program, save it as {main}."
+    empty_message = f"{main.name} neither defines nor imports class {project.classes[0]}."
+    if is_empty and candidate and candidate.parent == main.parent and candidate.stem.isidentifier():
+        return Code(
+            problem=f"{empty_message} {candidate.name} defines it. {project.import_advice(candidate.name)}"
+        )
+    if candidate:
+        advice = f"If {candidate} is your program, save it as {main}."
         return replace(starter, unwritten=f"{starter.unwritten}. {advice}")
-    has_modules = any(may_be_program(one.name) and one != main for one in main.parent.glob("[!.]*.py"))
-    return (
-        replace(starter, unwritten=f"{starter.unwritten}. {empty}") if is_empty and has_modules else starter
-    )
+    has_modules = any(may_be_program(path.name) and path != main for path in main.parent.glob("[!.]*.py"))
+    if is_empty and has_modules:
+        return replace(starter, unwritten=f"{starter.unwritten}. {empty_message}")
+    return starter
 
 
 def saved_files(project: Project, folder: Path) -> list[Path]:
@@ -217,15 +229,16 @@ def embedded_cell(project: Project, text: str) -> Cell:
 def embedded_cells(project: Project, text: str, modules: Iterable[Section]) -> list[Cell]:
     """Create a raw cell for each module, followed by one for the main file's `text` unless it is empty."""
     cells = [
-        Cell(f"embedded-module-{number}", f"{EMBEDDED_MODULE}{one.name}\n{one.source}", "raw")
-        for number, one in enumerate(modules, 1)
+        Cell(f"embedded-module-{number}", f"{EMBEDDED_MODULE}{module.name}\n{module.source}", "raw")
+        for number, module in enumerate(modules, 1)
     ]
     return [*cells, embedded_cell(project, text)] if text else cells
 
 
 def with_embedded(project: Project, notebook: bytes, text: str, modules: Iterable[Section] = ()) -> bytes:
     """Return the notebook with the main file's `text` and `modules` in place of any embedded files."""
-    content, added = json.loads(notebook), embedded_cells(project, text, modules)
+    content = json.loads(notebook)
+    added = embedded_cells(project, text, modules)
     cells = [
         cell
         for cell in content["cells"]
@@ -233,9 +246,9 @@ def with_embedded(project: Project, notebook: bytes, text: str, modules: Iterabl
     ]
     if not added and cells == content["cells"]:
         return notebook
-    for new in added:
-        id = {"id": new.id} if any("id" in cell for cell in cells) else {}  # format 4.4 has no cell ids
-        cells.append(
-            id | {"cell_type": "raw", "metadata": {}, "source": new.source.splitlines(keepends=True)}
-        )
+
+    has_ids = any("id" in cell for cell in cells)  # format 4.4 has no cell ids
+    for cell in added:
+        fields = {"cell_type": "raw", "metadata": {}, "source": cell.source.splitlines(keepends=True)}
+        cells.append({"id": cell.id, **fields} if has_ids else fields)
     return json.dumps(content | {"cells": cells}, indent=1).encode()

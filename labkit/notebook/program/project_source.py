@@ -5,11 +5,20 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable
 from functools import lru_cache
+from typing import NamedTuple
 
-from labkit.loading.statements import parsed, rewritten, statements, uses
+from labkit.loading.statements import names_defined_by, parsed, rewritten, statements, uses
 from labkit.notebook.course.cells import Cell, is_in_program
 from labkit.notebook.course.merge_conflicts import first_marker
 from labkit.notebook.program.unused_functions import MAIN_GUARDS
+
+
+class _CellDependencies(NamedTuple):
+    """A cell, the global names that it defines, and those that must exist before it runs."""
+
+    cell: Cell
+    defines: set[str]
+    requires: set[str]
 
 
 def in_dependency_order(cells: Iterable[Cell], known: Iterable[str] = ()) -> list[Cell]:
@@ -18,17 +27,23 @@ def in_dependency_order(cells: Iterable[Cell], known: Iterable[str] = ()) -> lis
     `known` lists the names that are already defined. Execution order is not enough, because the cell that
     defines a base class may have been rerun after the cell that defines its subclass.
     """
-    waiting, ordered, defined = [], [], set(known)
-    for cell in cells:
-        every = uses(cell.source) if is_in_program(cell) else ()
-        made = {name for use in every for name in use.made}
-        waiting.append((cell, made, {name for use in every for name in use.needed} - made))
+    defined = set(known)
+    waiting = [_dependencies_of(cell) for cell in cells]
+    ordered = []
     while waiting:
-        undefined = set[str]().union(*(made for _, made, _ in waiting)) - defined
-        cell, made, _ = waiting.pop(next((n for n, one in enumerate(waiting) if not one[2] & undefined), 0))
-        ordered.append(cell)
-        defined |= made
+        defined_later = {name for entry in waiting for name in entry.defines} - defined
+        ready = (index for index, entry in enumerate(waiting) if not entry.requires & defined_later)
+        chosen = waiting.pop(next(ready, 0))  # in a cycle, no cell is ready: take the first
+        ordered.append(chosen.cell)
+        defined |= chosen.defines
     return ordered
+
+
+def _dependencies_of(cell: Cell) -> _CellDependencies:
+    code = uses(cell.source) if is_in_program(cell) else ()
+    defines = names_defined_by(code)
+    reads = {name for use in code for name in use.read_immediately}
+    return _CellDependencies(cell, defines, reads - defines)
 
 
 @lru_cache(maxsize=64)
@@ -42,7 +57,7 @@ def syntax_error(source: str, *, is_whole: bool = False) -> str:
     try:
         if is_whole:
             compile(source, "program", "exec", dont_inherit=True)
-        elif not parsed(source).every:
+        elif not parsed(source).statements:
             compile(statements(source), "program", "exec", dont_inherit=True)
     except SyntaxError as error:
         if line := first_marker(source):
@@ -57,13 +72,17 @@ def syntax_error(source: str, *, is_whole: bool = False) -> str:
 
 def normalized(source: str) -> list[str]:
     """Return a form of `source` for comparisons, which ignores comments and layout."""
-    return [ast.dump(use.statement) for use in parsed(source).every] or [source.strip()]
+    return [ast.dump(use.statement) for use in parsed(source).statements] or [source.strip()]
 
 
 def without_main(source: str) -> str:
     """Disable a file's ``if __name__ == "__main__"`` blocks, because the file is loaded as a module."""
     replacements: dict[ast.stmt | ast.expr, str] = {}
-    for one in (use.statement for use in parsed(source).every):
-        if isinstance(one, ast.If) and ast.unparse(one.test) in MAIN_GUARDS:
-            replacements |= {one.test: "False"} if one.orelse else {one: "pass"}
+    for use in parsed(source).statements:
+        statement = use.statement
+        if isinstance(statement, ast.If) and ast.unparse(statement.test) in MAIN_GUARDS:
+            if statement.orelse:
+                replacements[statement.test] = "False"
+            else:
+                replacements[statement] = "pass"
     return rewritten(source, replacements)

@@ -3,7 +3,10 @@
 In that order, a cell below a check cannot affect the check. A saved notebook is therefore graded first
 without the changes that later cells make. If the check fails, it is repeated with those changes.
 
-A *question* is the id that a check cell passes to ``check``, such as "9.1" or "9.E".
+A *question* is the id that a check cell passes to ``check``, such as "9.1" (one exercise) or "9.E" (all
+answers above it). An *answer* is a definition marked ``@exercise``, and a name is *needed* if an answer
+depends on it. A cell's *place* is its index in the notebook. A ``Uses`` is a top-level statement, with the
+global names that it defines and reads.
 """
 
 from __future__ import annotations
@@ -11,7 +14,7 @@ from __future__ import annotations
 import ast
 import builtins
 import re
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence, Set
 from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
@@ -28,14 +31,20 @@ from labkit.loading.statements import (
     Uses,
     answers_within,
     first_line,
+    names_defined_by,
     parsed,
     rewritten,
+    statements_in,
 )
 from labkit.notebook.course.cells import Cell, answered_in, exercise_of, is_in_program, kind_of, written_in
 from labkit.notebook.program.cell_imports import without_optional_modules
 
 DEFINING_MAGIC = r"\s*(%run\b|%store\s+-r|%load\s|[\w, ]*\b{name}\b[\w, ]*=\s*[%!])"
+"""A pattern for a line of IPython syntax that may define the variable `name`."""
 KINDS = {"check": "check", "hint": "hint", "predict": "prediction", "text": "text"}
+"""The word that a warning uses for each kind of ungraded cell."""
+QUOTES_MAX = 3
+"""The maximum number of statements that a warning quotes."""
 
 
 class Change(NamedTuple):
@@ -44,6 +53,15 @@ class Change(NamedTuple):
     place: int
     use: Uses
     name: str
+
+
+class _PlacedStatement(NamedTuple):
+    """A statement of the program, with the place of its cell."""
+
+    place: int
+    use: Uses
+    affected: frozenset[str]
+    """The names that it defines or mutates. They include the marker ANSWER if it defines an answer."""
 
 
 def without_scratch_code(bundle: Bundle) -> tuple[Bundle, str] | None:
@@ -56,24 +74,39 @@ def without_scratch_code(bundle: Bundle) -> tuple[Bundle, str] | None:
     bundle, quotes = without_optional_modules(bundle)
     sources = own_sources(bundle.sections)
     selection = select(sources)
-    mutations = Mutations(use for source in sources for use in parsed(source).every)
+    mutations = Mutations(statements_in(sources))
+
     sections = []
     for section, source, choices in zip(bundle.sections, sources, selection.choices, strict=True):
         cell = parsed(source)
-        dropped = [cell.every[n] for n, one in choices.items() if one.run and ANSWER not in one.changed]
-        for use in cell.kept:  # also drop unused assignments with side effects: ``last = table.pop()``
-            is_unused = isinstance(use.statement, ast.Assign) and use.made and not use.made & selection.needed
-            changed = mutations.changed(use) if is_unused else frozenset()
-            if changed & selection.needed and ANSWER not in changed:  # keep a statement that marks an answer
-                dropped.append(use)
-        quotes += [quoted(section.name, source, use.statement.lineno) for use in dropped]
-        replacements = {use.statement: "pass" for use in dropped}
-        sections.append(Section(section.name, rewritten(section.source, replacements)))
-    message = (
+        scratch = []
+        for index, choice in choices.items():  # loops, calls and others that do not run by default
+            if choice.run and ANSWER not in choice.changed:
+                scratch.append(cell.statements[index].statement)
+        for use in cell.always_loaded:
+            if _is_scratch_assignment(use, selection.needed, mutations):
+                scratch.append(use.statement)
+        quotes += [quoted(section.name, source, statement.lineno) for statement in scratch]
+        sections.append(Section(section.name, rewritten(section.source, dict.fromkeys(scratch, "pass"))))
+
+    if not quotes:
+        return None
+    listed = ", ".join(quotes[:QUOTES_MAX])
+    warning = (
         "the answer passes only without top-level code that changes a name it uses "
-        f"({', '.join(quotes[:3])}). Delete that code, or use other names in it."
+        f"({listed}). Delete that code, or use other names in it."
     )
-    return (replace(bundle, sections=tuple(sections)), message) if quotes else None
+    return replace(bundle, sections=tuple(sections)), warning
+
+
+def _is_scratch_assignment(use: Uses, needed: Set[str], mutations: Mutations) -> bool:
+    """Whether an assignment to an unused variable mutates a needed one, as in ``last = table.pop()``."""
+    assigns_variable = isinstance(use.statement, ast.Assign) and use.defined_names
+    if not assigns_variable or use.defined_names & needed:
+        return False
+    changed = mutations.changed(use)
+    marks_an_answer = ANSWER in changed
+    return bool(changed & needed) and not marks_an_answer
 
 
 class RunOrder:
@@ -85,8 +118,10 @@ class RunOrder:
     """
 
     def __init__(self, cells: Sequence[Cell], given: Collection[str], milestones: Sequence[str] = ()) -> None:
-        self.cells, self._given, self._milestones = cells, given, milestones
-        self._program = {place: cell for place, cell in enumerate(cells) if is_in_program(cell)}
+        self.cells = cells
+        self._given_names = given
+        self._milestones = milestones
+        self._program_cells = {place: cell for place, cell in enumerate(cells) if is_in_program(cell)}
         self._changes: dict[str, list[Change]] = {}
 
     def last_question(self) -> str:
@@ -96,7 +131,8 @@ class RunOrder:
 
     def as_checked(self, question: str) -> Sequence[Cell]:
         """Return the cells without ``later_changes``. If nothing is removed, return `self.cells` itself."""
-        if not (changes := self.later_changes(question)):
+        changes = self.later_changes(question)
+        if not changes:
             return self.cells
         cells = list(self.cells)
         for place in dict.fromkeys(change.place for change in changes):
@@ -113,7 +149,7 @@ class RunOrder:
     def relies_on_later_change(self, question: str) -> str:
         """Return the warning for an answer that depends on code below its check cell."""
         changes = self.later_changes(question)
-        listed = ", ".join(self._located(change) for change in changes[:3])
+        listed = ", ".join(self._quote(change) for change in changes[:QUOTES_MAX])
         return (
             f"the answer relies on a change to {changes[0].name} below its check ({listed}), so it fails "
             "when the notebook is run from top to bottom. Move that code above the answer."
@@ -121,61 +157,84 @@ class RunOrder:
 
     def replaced_helpers(self, question: str) -> Iterator[str]:
         """Yield a warning for each helper that is redefined between an answer that uses it and the check."""
-        last = self._check_place(question)
-        defined: dict[str, Uses] = {}
-        used: set[str] = set()
+        check_place = self._check_place(question)
+        helpers: dict[str, ast.stmt] = {}
+        used_by_answers: set[str] = set()
         for place, use, _ in self._statements:
-            if place > last:
+            if place > check_place:
                 break
             if answers_within(use):
-                used |= {name for one in self._mutations.reached(use.read) for name in one.made} & set(
-                    defined
-                )
+                reachable = names_defined_by(self._mutations.reached(use.read))
+                used_by_answers |= reachable & helpers.keys()
             elif isinstance(use.statement, DEFINITIONS):
                 name = use.statement.name
-                if name in used and ast.dump(use.statement) != ast.dump(defined[name].statement):
-                    where = self._located(Change(place, use, name))
-                    yield f"{name} is defined twice, and only the last one counts ({where}). Rename one."
-                defined[name] = use
+                if name in used_by_answers and ast.dump(use.statement) != ast.dump(helpers[name]):
+                    location = self._quote(Change(place, use, name))
+                    yield f"{name} is defined twice, and only the last one counts ({location}). Rename one."
+                helpers[name] = use.statement
 
     def misplaced(self) -> Iterator[str]:
         """Yield a warning if an answer needs a name defined only by an IPython magic or an ungraded cell."""
-        defined = {name for _, use, _ in self._statements for name in use.made}
-        for name in sorted(self._needed - defined - {ANSWER, "*", *self._given, *vars(builtins)}):
-            if found := next(self._definitions_outside(name), ""):
-                yield found
+        defined = names_defined_by(statement.use for statement in self._statements)
+        predefined = {ANSWER, "*", *self._given_names, *vars(builtins)}
+        for name in sorted(self._needed - defined - predefined):
+            warning = (
+                self._ungraded_cell_warning(name) or self._magic_warning(name) or self._exec_warning(name)
+            )
+            if warning:
+                yield warning
 
-    def _definitions_outside(self, name: str) -> Iterator[str]:
-        code = [(place, cell) for place, cell in enumerate(self.cells) if cell.cell_type == "code"]
-        for place, cell in code:
-            label = f"{KINDS.get(kind_of(cell.id), 'demonstration')} cell"
-            for use in () if place in self._program else parsed(cell.source).every:
-                if name in use.made:
-                    reason = f"a {label} is not graded. Define {name} in a new cell above your answer"
-                    yield left_out(f"a {label}", cell.source, first_line(use.statement), reason)
-        for place, cell in code:
+    def _ungraded_cell_warning(self, name: str) -> str | None:
+        """Return a warning if a cell that is not part of the program defines `name`."""
+        for place, cell in self._code_cells().items():
+            if place in self._program_cells:
+                continue
+            for use in parsed(cell.source).statements:
+                if name in use.defined_names:
+                    kind = KINDS.get(kind_of(cell.id), "demonstration")
+                    reason = f"a {kind} cell is not graded. Define {name} in a new cell above your answer"
+                    return left_out(f"a {kind} cell", cell.source, first_line(use.statement), reason)
+        return None
+
+    def _magic_warning(self, name: str) -> str | None:
+        """Return a warning if an IPython magic may define `name`."""
+        for place, cell in self._code_cells().items():
             for number, line in enumerate(lines_of(cell.source), 1):
                 if re.match(DEFINING_MAGIC.format(name=name), line):
                     reason = f"IPython magics do not run in a node. Define {name} in plain Python"
-                    yield left_out(self._cell_name(place), cell.source, number, reason)
+                    return left_out(self._cell_name(place), cell.source, number, reason)
+        return None
+
+    def _exec_warning(self, name: str) -> str | None:
+        """Return a warning if a skipped statement may define `name` through ``exec`` or ``globals``."""
         for place, use, _ in self._statements:
-            if use.needed & {"exec", "globals"} and not isinstance(use.statement, KEPT):
+            runs_by_default = isinstance(use.statement, KEPT)
+            if use.read_immediately & {"exec", "globals"} and not runs_by_default:
                 reason = f"names that it creates cannot be traced. Define {name} with a plain assignment"
-                yield left_out(self._cell_name(place), self.cells[place].source, use.statement.lineno, reason)
+                return left_out(
+                    self._cell_name(place), self.cells[place].source, use.statement.lineno, reason
+                )
+        return None
+
+    def _code_cells(self) -> dict[int, Cell]:
+        return {place: cell for place, cell in enumerate(self.cells) if cell.cell_type == "code"}
 
     @cached_property
     def _mutations(self) -> Mutations:
-        return Mutations(use for cell in self._program.values() for use in parsed(cell.source).every)
+        return Mutations(statements_in(cell.source for cell in self._program_cells.values()))
 
     @cached_property
-    def _statements(self) -> list[tuple[int, Uses, frozenset[str]]]:
-        """Each statement of the program, with its cell's index and the names that it defines or changes."""
-        every = ((place, use) for place, cell in self._program.items() for use in parsed(cell.source).every)
-        return [(place, use, use.made | self._mutations.changed(use)) for place, use in every]
+    def _statements(self) -> list[_PlacedStatement]:
+        statements = []
+        for place, cell in self._program_cells.items():
+            for use in parsed(cell.source).statements:
+                affected = use.defined_names | self._mutations.changed(use)
+                statements.append(_PlacedStatement(place, use, affected))
+        return statements
 
     @cached_property
     def _needed(self) -> frozenset[str]:
-        return select(tuple(cell.source for cell in self._program.values())).needed
+        return select(tuple(cell.source for cell in self._program_cells.values())).needed
 
     def _check_place(self, question: str) -> int:
         """Return the index of the last cell that counts toward a question's check.
@@ -183,41 +242,73 @@ class RunOrder:
         This is the check cell, unless a later cell redefines one of the answers under test. Without a check
         cell, all cells count.
         """
-        question = self._milestones[-1] if question in self._milestones else question
-        call = re.compile(rf"""(?m)^[^#\n]*\bcheck\(\s*["']{re.escape(question)}["']""")
-        checks = [n for n, c in enumerate(self.cells) if c.cell_type == "code" and call.search(c.source)]
-        if not checks:
+        if question in self._milestones:
+            question = self._milestones[-1]
+        check_place = self._find_check_cell(question)
+        if check_place is None:
             return len(self.cells)
-        place = next((n for n in checks if kind_of(self.cells[n].id) == "check"), checks[0])
-        above = {id for cell in self.cells[:place] for id in answered_in(cell.source)}
-        answers = {question} if question[-1].isdigit() else above
-        return max([place, *(n for n, c in self._program.items() if n > place and answers & written_in(c))])
 
-    def _changes_below(self, check: int) -> Iterator[Change]:
-        own: set[str] = set()  # names defined above the check, excluding imports
-        imported: set[str] = set()
-        for place, use, affected in self._statements if check < len(self.cells) else ():
-            is_import = isinstance(use.statement, IMPORTS)
-            if place <= check:
-                (imported if is_import else own).update(() if is_method(use.statement) else use.made)
-                continue
-            if ANSWER in affected:
-                is_plain = isinstance(use.statement, DEFINITIONS) and not is_method(use.statement)
-                names = use.made & own if is_plain else frozenset()
-            elif is_import:
-                names = use.made & own
-            else:
-                names = frozenset(
-                    n
-                    for n in affected
-                    if n in own or n in imported or n in self._given or n in vars(builtins)
-                )
-            if names and (needed := names & self._needed):
-                yield Change(place, use, min(needed))
+        under_test: set[str] = set()
+        is_single_exercise = question[-1].isdigit()
+        if is_single_exercise:
+            under_test.add(question)
+        else:
+            for cell in self.cells[:check_place]:
+                under_test.update(answered_in(cell.source))
 
-    def _located(self, change: Change) -> str:
+        last_place = check_place
+        for place, cell in self._program_cells.items():
+            if place > check_place and under_test & written_in(cell):
+                last_place = place
+        return last_place
+
+    def _find_check_cell(self, question: str) -> int | None:
+        """Return the place of the first cell that calls ``check(question)``, preferring the lab's cells."""
+        call = re.compile(rf"""(?m)^[^#\n]*\bcheck\(\s*["']{re.escape(question)}["']""")
+        places = [place for place, cell in self._code_cells().items() if call.search(cell.source)]
+        for place in places:
+            if kind_of(self.cells[place].id) == "check":
+                return place
+        return places[0] if places else None
+
+    def _changes_below(self, check_place: int) -> Iterator[Change]:
+        if check_place >= len(self.cells):
+            return
+
+        defined_above: set[str] = set()  # by the student's code, not by imports
+        visible_above = {*self._given_names, *vars(builtins)}
+        for statement in self._statements:
+            use = statement.use
+            if statement.place > check_place:
+                names = _overridden_names(statement, defined_above, visible_above)
+                if names and names & self._needed:
+                    yield Change(statement.place, use, min(names & self._needed))
+            elif not is_method(use.statement):
+                visible_above |= use.defined_names
+                if not isinstance(use.statement, IMPORTS):
+                    defined_above |= use.defined_names
+
+    def _quote(self, change: Change) -> str:
         line = first_line(change.use.statement)
         return quoted(self._cell_name(change.place), self.cells[change.place].source, line)
 
     def _cell_name(self, place: int) -> str:
-        return f"cell {sum(cell.cell_type == 'code' for cell in self.cells[: place + 1])}"
+        number = sum(cell.cell_type == "code" for cell in self.cells[: place + 1])
+        return f"cell {number}"
+
+
+def _overridden_names(
+    later: _PlacedStatement, defined_above: set[str], visible_above: set[str]
+) -> frozenset[str]:
+    """Return the names from above a check that a statement below the check changes.
+
+    An answer or an import counts only if it replaces a name that the student has defined above.
+    """
+    statement = later.use.statement
+    redefined = later.use.defined_names & defined_above
+    if ANSWER in later.affected:
+        is_global_definition = isinstance(statement, DEFINITIONS) and not is_method(statement)
+        return redefined if is_global_definition else frozenset()
+    if isinstance(statement, IMPORTS):
+        return redefined
+    return later.affected & visible_above

@@ -53,7 +53,12 @@ def used_functions(files: Mapping[str, str]) -> set[tuple[str, str]]:
         file, function = waiting.pop()
         names, members = _mentions(files[file])[function]
         for other, source in files.items():
-            visible = names if other == file else names | members if other in imported else set()
+            if other == file:
+                visible = names
+            elif other in imported:
+                visible = names | members
+            else:
+                continue
             new = {(other, name) for name in visible & _mentions(source).keys()} - used
             used |= new
             waiting += new
@@ -62,17 +67,22 @@ def used_functions(files: Mapping[str, str]) -> set[tuple[str, str]]:
 
 @lru_cache(maxsize=128)
 def _imported_modules(source: str) -> frozenset[str]:
-    nodes = (node for use in parsed(source).every for node in ast.walk(use.statement))
-    return frozenset(name for node in nodes if isinstance(node, IMPORTS) for name in imported_names(node))
+    modules = []
+    for use in parsed(source).statements:
+        for node in ast.walk(use.statement):
+            if isinstance(node, IMPORTS):
+                modules += imported_names(node)
+    return frozenset(modules)
 
 
 @lru_cache(maxsize=128)
 def _mentions(source: str) -> dict[str, Mentions]:
-    found = {TOP_LEVEL: Mentions(set(), set())}
-    for use in parsed(source).every:
+    """Map each function of a file, and TOP_LEVEL, to the names that its code mentions."""
+    by_function = {TOP_LEVEL: Mentions(set(), set())}
+    for use in parsed(source).statements:
         if is_main_block(use.statement) and not getattr(use.statement, "orelse", ()):
             continue
-        names, members = found.setdefault(function_name(use.statement), Mentions(set(), set()))
+        names, members = by_function.setdefault(function_name(use.statement), Mentions(set(), set()))
         names |= use.read
         for node in ast.walk(use.statement):
             if isinstance(node, ast.Attribute) and getattr(node.value, "id", "") != "self":
@@ -81,4 +91,4 @@ def _mentions(source: str) -> dict[str, Mentions]:
                 members.add(node.name)
             elif isinstance(node, ast.Constant) and isinstance(node.value, str):  # for getattr
                 members.add(node.value)
-    return found
+    return by_function

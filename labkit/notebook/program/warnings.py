@@ -3,6 +3,8 @@
 A check uses the code that the kernel has executed, whereas the grader reads only the saved notebook. A cell
 may have been deleted or edited since it ran, two cells may define the same name, or a cell may import a file
 that is not submitted.
+
+An *answer* is a definition marked ``@exercise``, and a name is *needed* if an answer depends on it.
 """
 
 from __future__ import annotations
@@ -19,7 +21,18 @@ from labkit.loading.cell_text import lines_of
 from labkit.loading.moved import moved_modules
 from labkit.loading.mutations import Mutations
 from labkit.loading.selection import is_method, select
-from labkit.loading.statements import ASSIGNMENTS, IMPORTS, answers_within, parsed, uses
+from labkit.loading.statements import (
+    ASSIGNMENTS,
+    IMPORTS,
+    Uses,
+    answers_within,
+    names_defined_by,
+    names_read_by,
+    parsed,
+    statements_in,
+    uses,
+)
+from labkit.loading.syntax import find_nodes, last_name, package_of
 from labkit.nodes.handle import is_given
 from labkit.notebook.course.cells import (
     Cell,
@@ -54,61 +67,98 @@ def program_warnings(
     `file` is the saved notebook. `classes` names a project's required classes, which count as answers
     although they have no ``@exercise`` decorator.
     """
-    executed, classes = list(executed), list(classes)
+    executed = list(executed)
+    classes = list(classes)
     program = [ran for ran in executed if program_cells([ran.cell])]
-    parts = [part for ran in program for part in uses(ran.cell.source)]
-    used = {name for part in parts if not isinstance(part.statement, ASSIGNMENTS) for name in part.read}
-    nested = (part for ran in program for part in parsed(ran.cell.source).every if answers_within(part))
-    used |= {*classes, *(name for part in nested for name in part.read)}
-    given = {name for key, module in list(sys.modules.items()) if is_given(key) for name in vars(module)}
-    yield from RunOrder([ran.cell for ran in executed], given).misplaced()
+    cells = [ran.cell for ran in program]
+    used = _used_names(cells).union(classes)
+
+    yield from RunOrder([ran.cell for ran in executed], _given_names()).misplaced()
+
     # Ignore cells that ran without an id, because two versions of such a cell look like separate cells.
-    known = [ran for ran in program if ran.when is not None]
-    for name in sorted(_defined_twice(known) & used):
+    identified = [ran for ran in program if ran.when is not None]
+    for name in sorted(_defined_twice(identified) & used):
         yield f"{name} is defined in two cells, and only the last one counts. Remove or rename one."
-    # Only a project's modules are handed in.
-    for name in () if classes else local_imports([ran.cell for ran in program], Path()):
-        yield LOCAL_MODULE.format(name)
-    for cell in _changed_since_run(known, file):
-        made = {name for part in parsed(cell.source).every for name in part.made}
+
+    if not classes:  # only a project's modules are handed in
+        for name in local_imports(cells, Path()):
+            yield LOCAL_MODULE.format(name)
+
+    yield from _changed_cell_warnings(_changed_since_run(identified, file), used)
+
+
+def _used_names(cells: Iterable[Cell]) -> set[str]:
+    """Return the global names that the functions, classes and answers of the cells read."""
+    names: set[str] = set()
+    for cell in cells:
+        names |= names_read_by(use for use in uses(cell.source) if not isinstance(use.statement, ASSIGNMENTS))
+        names |= names_read_by(use for use in parsed(cell.source).statements if answers_within(use))
+    return names
+
+
+def _given_names() -> set[str]:
+    """Return the names in the lab's provided modules that this kernel has imported."""
+    names: set[str] = set()
+    for module_name, module in list(sys.modules.items()):
+        if is_given(module_name):
+            names.update(vars(module))
+    return names
+
+
+def _changed_cell_warnings(changed_cells: Iterable[Cell], used: set[str]) -> Iterator[str]:
+    for cell in changed_cells:
+        defined = names_defined_by(parsed(cell.source).statements)
         if answered := answered_in(cell.source):
             yield f"exercise {answered[0]} has changed since it ran. Run its cell again."
-        elif lost := sorted(made & used):
+        elif lost := sorted(defined & used):
             yield f"the cell that defines {lost[0]} was deleted or edited after it ran. Restore or run it."
 
 
 def unused_return_value(sections: Iterable[Section], exercise: str, messages: Container[str]) -> str:
     """Return advice if the exercise's handler returns a message instead of sending it, or else ""."""
-    parts = (p for one in sections if exercise in answered_in(one.source) for p in parsed(one.source).every)
-    nested = (node for part in parts for node in ast.walk(part.statement))
-    for function in (node for node in nested if isinstance(node, ast.FunctionDef)):
-        made = (node.value for node in ast.walk(function) if isinstance(node, ast.Return))
-        named = [ast.unparse(value.func) for value in made if isinstance(value, ast.Call)]
-        if function.name.startswith("on_") and (lost := [name for name in named if name in messages]):
-            return f"return {lost[0]}(...): a handler's return value is ignored; use self.send"
+    sources = (section.source for section in sections if exercise in answered_in(section.source))
+    code = [use.statement for use in statements_in(sources)]
+    handlers = [
+        function for function in find_nodes(ast.FunctionDef, *code) if function.name.startswith("on_")
+    ]
+    for statement in find_nodes(ast.Return, *handlers):
+        if isinstance(statement.value, ast.Call):
+            name = ast.unparse(statement.value.func)
+            if name in messages:
+                return f"return {name}(...): a handler's return value is ignored; use self.send"
     return ""
 
 
 def data_file_warnings(bundle: Bundle, folder: Path) -> Iterator[str]:
     """Yield a warning for each file that the program reads from the lab's `folder` or the current one."""
-    sources = own_sources(bundle.sections)
-    needed = select(sources).needed
-    parts = [use for one in bundle.modules for use in parsed(one.source).every]
-    for use in (use for source in sources for use in parsed(source).every):
-        is_needed = use.made & needed or answers_within(use)
-        parts += [use] if is_needed or (bundle.modules and main_file(bundle.sections)) else []
-    nodes = [node for use in parts for node in ast.walk(use.statement)]
-    calls = (node.func for node in nodes if isinstance(node, ast.Call))
-    if FILE_READERS.isdisjoint(getattr(call, "id", getattr(call, "attr", "")) for call in calls):
+    code = [use.statement for use in _graded_statements(bundle)]
+    calls = list(find_nodes(ast.Call, *code))
+    if not any(last_name(call.func) in FILE_READERS for call in calls):
         return
-    texts = (node.value for node in nodes if isinstance(node, ast.Constant) and isinstance(node.value, str))
-    written = set(map(_written_file, nodes))
-    for name in dict.fromkeys(texts):
-        if name not in written and any(os.path.isfile(place / name) for place in (folder, Path())):
+
+    strings = (node.value for node in find_nodes(ast.Constant, *code) if isinstance(node.value, str))
+    written = set(map(_written_file, calls))
+    for name in dict.fromkeys(strings):
+        if name in written:
+            continue
+        if os.path.isfile(folder / name) or os.path.isfile(Path(name)):
             yield (
                 f"Your program reads {name}, but data files are not handed in, so it fails in the grader. "
                 "Write the data as constants in your code."
             )
+
+
+def _graded_statements(bundle: Bundle) -> list[Uses]:
+    """Return the statements of the program's modules, and those of its sections that may affect an answer."""
+    sources = own_sources(bundle.sections)
+    needed = select(sources).needed
+    main_runs_whole = bundle.modules and main_file(bundle.sections)
+
+    statements = statements_in(module.source for module in bundle.modules)
+    for use in statements_in(sources):
+        if use.defined_names & needed or answers_within(use) or main_runs_whole:
+            statements.append(use)
+    return statements
 
 
 def _written_file(node: ast.AST) -> str:
@@ -127,18 +177,30 @@ def unsaved(executed: Sequence[Ran], files: Sequence[Path]) -> str:
     Return the name of the first affected exercise or variable, or "" if there is none. A variable counts only
     if an answer needs it.
     """
-    saved = max(file.stat().st_mtime for file in files)
+    saved_at = max(file.stat().st_mtime for file in files)
     saved_sources = [_text(cell) for file in files for cell in read_notebook(file)]
     program = [ran for ran in executed if is_in_program(ran.cell) and kind_of(ran.cell.id) != "setup"]
-    needed = select(tuple(ran.cell.source for ran in program)).needed - {"*"}
-    mutations = Mutations(use for ran in program for use in parsed(ran.cell.source).every)
-    for ran in program:
-        if ran.when and ran.when > saved and _text(ran.cell) not in saved_sources:
-            names = (use.made | mutations.changed(use) for use in parsed(ran.cell.source).every)
-            answered = [f"exercise {id}" for id in answered_in(ran.cell.source)]
-            if found := answered or sorted(needed & set().union(*names)):
-                return found[0]
+    sources = tuple(ran.cell.source for ran in program)
+    needed = select(sources).needed - {"*"}
+    mutations = Mutations(statements_in(sources))
+
+    for cell, ran_at in program:
+        ran_after_save = ran_at and ran_at > saved_at
+        if not ran_after_save or _text(cell) in saved_sources:
+            continue
+        if answered := answered_in(cell.source):
+            return f"exercise {answered[0]}"
+        if names := needed & _affected_names(cell, mutations):
+            return min(names)
     return ""
+
+
+def _affected_names(cell: Cell, mutations: Mutations) -> set[str]:
+    """Return the names that a cell defines or mutates."""
+    names: set[str] = set()
+    for use in parsed(cell.source).statements:
+        names |= use.defined_names | mutations.changed(use)
+    return names
 
 
 def _text(cell: Cell) -> list[str]:
@@ -147,32 +209,51 @@ def _text(cell: Cell) -> list[str]:
 
 def local_imports(cells: Sequence[Cell], folder: Path) -> dict[str, list[ast.stmt]]:
     """Find the answers' dependencies in `folder`. Return the import statements, grouped by module name."""
+    moved = moved_modules(folder)
+    imports: dict[str, list[ast.stmt]] = {}
+    for statement in _needed_imports(cells):
+        for name in _imported_packages(statement):
+            if name in ("", "labkit") or is_given(name):
+                continue
+            is_local = (folder / f"{name}.py").is_file() or (folder / name / "__init__.py").is_file()
+            if is_local or name in moved:
+                imports.setdefault(name, []).append(statement)
+    return imports
+
+
+def _needed_imports(cells: Sequence[Cell]) -> Iterator[ast.Import | ast.ImportFrom]:
+    """Yield the imports, at any depth, that the answers depend on. The lab's setup cells are ignored."""
     program = list(filter(is_in_program, cells))
     needed = select(tuple(cell.source for cell in program)).needed
-    moved = moved_modules(folder)
-    own = (use for cell in program if kind_of(cell.id) != "setup" for use in parsed(cell.source).every)
-    found: dict[str, list[ast.stmt]] = {}
-    for use in (use for use in own if use.made & needed or answers_within(use)):
-        for node in (node for node in ast.walk(use.statement) if isinstance(node, IMPORTS)):
-            modules = (
-                [one.name for one in node.names] if isinstance(node, ast.Import) else [node.module or ""]
-            )
-            for name in (module.partition(".")[0] for module in modules):
-                is_local = (folder / f"{name}.py").is_file() or (folder / name / "__init__.py").is_file()
-                if name not in ("", "labkit") and (is_local or name in moved) and not is_given(name):
-                    found.setdefault(name, []).append(node)
-    return found
+    for use in statements_in(cell.source for cell in program if kind_of(cell.id) != "setup"):
+        if use.defined_names & needed or answers_within(use):
+            yield from (node for node in ast.walk(use.statement) if isinstance(node, IMPORTS))
+
+
+def _imported_packages(statement: ast.Import | ast.ImportFrom) -> list[str]:
+    if isinstance(statement, ast.ImportFrom):
+        return [package_of(statement.module or "")]
+    return [package_of(alias.name) for alias in statement.names]
 
 
 def _defined_twice(program: Iterable[Ran]) -> set[str]:
-    texts: dict[str, set[str]] = {}
+    """Return the names that two cells define with different code."""
+    versions: dict[str, set[str]] = {}
     for ran in program:
-        parts = [part for part in uses(ran.cell.source) if not isinstance(part.statement, IMPORTS)]
-        last = {name: p for p in parts if not is_method(p.statement) for name in p.made - p.needed}
-        # `last` omits statements such as ``n += 1`` or ``f = cache(f)``, which only update a definition.
-        for name, part in last.items():
-            texts.setdefault(name, set()).add(ast.unparse(part.statement))
-    return {name for name, different in texts.items() if len(different) > 1}
+        for name, statement in _last_definitions(ran.cell).items():
+            versions.setdefault(name, set()).add(ast.unparse(statement))
+    return {name for name, texts in versions.items() if len(texts) > 1}
+
+
+def _last_definitions(cell: Cell) -> dict[str, ast.stmt]:
+    """Map each name to its last definition. Updates such as ``n += 1`` or ``f = cache(f)`` do not count."""
+    definitions = {}
+    for use in uses(cell.source):
+        if isinstance(use.statement, IMPORTS) or is_method(use.statement):
+            continue
+        for name in use.defined_names - use.read_immediately:
+            definitions[name] = use.statement
+    return definitions
 
 
 def _changed_since_run(program: Iterable[Ran], file: Path | None) -> Iterator[Cell]:
@@ -180,14 +261,13 @@ def _changed_since_run(program: Iterable[Ran], file: Path | None) -> Iterator[Ce
     if file is None:
         return
     try:
-        saved, saved_sources = file.stat().st_mtime, {cell.source.strip() for cell in read_notebook(file)}
+        saved_at = file.stat().st_mtime
+        saved_sources = {cell.source.strip() for cell in read_notebook(file)}
     except (OSError, ValueError):  # the file is being saved, or is too large
         return
-    for cell, when in program:
-        if (when or 0) + CLOCKS_DIFFER_S < saved and cell.source.strip() not in saved_sources:
+    for cell, ran_at in program:
+        if (ran_at or 0) + CLOCKS_DIFFER_S < saved_at and cell.source.strip() not in saved_sources:
             yield cell
 
 
-# Released names.
-returned_in_vain = unused_return_value
-doubts = program_warnings
+doubts = program_warnings  # the released name
