@@ -1,6 +1,9 @@
 """The grader's command line. The exit status is 0 for success, 1 for a failure, and 2 for bad input.
 
-The commands for a lab's author are defined here. Each other package adds its own with ``add_to``.
+This file defines six commands for a lab's author: ``build``, ``new``, ``try``, ``matrix``, ``mutants`` and
+``soak``. All others, including ``project`` and ``variant``, come from the modules that ``_parser`` lists.
+
+A *project* is a lab in which students write a whole program. A *budget* names how much testing a check does.
 """
 
 from __future__ import annotations
@@ -91,7 +94,7 @@ def _build(args: argparse.Namespace) -> int:
     labs = [_lab_of(target, args) for target in targets]
     require_no_conflicts(labs)
     require_valid_sources(labs)
-    declared = _declared(args, labs)
+    declared = _declared_edits(args, labs)
 
     problems: list[str] = []
     for target, lab in zip(targets, labs, strict=True):
@@ -118,7 +121,9 @@ def _build_lab(
     notebook = _notebook(lab, target) if _is_notebook(target) else ""
     problems = list(record(lab)) if args.record else []
     if args.check:
-        return [*problems, *stale(lab), *both_ways(lab, notebook)]
+        problems += stale(lab)  # generated files that are out of date
+        problems += both_ways(lab, notebook)  # runs with and without the solutions
+        return problems
     for path in build(lab, declared):
         print(path.relative_to(args.root))
     return problems
@@ -132,8 +137,11 @@ def _write_pages(root: Path) -> None:
         (ROOT / "docs" / "kit.md").write_text(reference(), encoding="utf-8")
 
 
-def _declared(args: argparse.Namespace, labs: Sequence[CourseLab]) -> dict[str, Change]:
-    """Return the kind of edit declared for each exercise with --reworded, --relaxed or --changed."""
+def _declared_edits(args: argparse.Namespace, labs: Sequence[CourseLab]) -> dict[str, Change]:
+    """Return the kind of edit declared for each exercise with --reworded, --relaxed or --changed.
+
+    An author who edits an exercise uses these options to say whether students' old answers still hold.
+    """
     edits = []
     for kind in (REWORDED, RELAXED):
         for exercise in getattr(args, kind, ()):

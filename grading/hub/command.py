@@ -84,29 +84,29 @@ def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> Non
     add_users.set_defaults(run=_add_users)
 
 
-def listening_options(given: argparse.Namespace) -> dict[str, str]:
+def listening_options(args: argparse.Namespace) -> dict[str, str]:
     """Return JupyterHub's URL and TLS files. Raises CourseError if passwords would travel unencrypted."""
-    address = _ip_address(given.ip)
-    if not 0 < given.port < 65536 or given.port in INTERNAL_PORTS:
+    address = _ip_address(args.ip)
+    if not 0 < args.port < 65536 or args.port in INTERNAL_PORTS:
         raise CourseError("--port must be from 1 to 65535, and not 8001 or 8081, which the hub uses itself.")
-    if bool(given.ssl_cert) != bool(given.ssl_key):
+    if bool(args.ssl_cert) != bool(args.ssl_key):
         raise CourseError("TLS needs both --ssl-cert and --ssl-key.")
     host = f"[{address}]" if address.version == 6 else address
 
-    if given.ssl_cert:
-        _require_certificate(given.ssl_cert, given.ssl_key)
+    if args.ssl_cert:
+        _require_certificate(args.ssl_cert, args.ssl_key)
         return {
-            "url": f"https://{host}:{given.port}/",
-            "ssl_cert": str(given.ssl_cert.absolute()),
-            "ssl_key": str(given.ssl_key.absolute()),
+            "url": f"https://{host}:{args.port}/",
+            "ssl_cert": str(args.ssl_cert.absolute()),
+            "ssl_key": str(args.ssl_key.absolute()),
         }
 
-    if not (address.is_loopback or given.allow_http):
+    if not (address.is_loopback or args.allow_http):
         raise CourseError(
             f"On {address}, passwords would cross the network unencrypted. Add --ssl-cert and --ssl-key, "
             "or --allow-http if a proxy in front of the hub provides TLS."
         )
-    return {"url": f"http://{host}:{given.port}/", "ssl_cert": "", "ssl_key": ""}
+    return {"url": f"http://{host}:{args.port}/", "ssl_cert": "", "ssl_key": ""}
 
 
 def _ip_address(text: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
@@ -172,7 +172,10 @@ def set_up_cgroups(prefix: Path, root: Path = Path("/")) -> dict[str, str]:
 def release_labs(
     course: Path, labs: list[str], hints: HintPolicy | None, adaptation: Adaptation | None = None
 ) -> None:
-    """Update the hub's handout. A conflict is only a warning, so that the hub still starts after a reboot."""
+    """Copy `labs` to the hub's `course` folder, with the instructor's hint policy and adaptation.
+
+    A conflict with that folder's contents is only a warning, so that the hub still starts after a reboot.
+    """
     try:
         for line in hand_out(
             ROOT, course, [FIRST_LAB, *labs], solutions=(), hints=hints, adaptation=adaptation
@@ -183,6 +186,7 @@ def release_labs(
 
 
 def _start(args: argparse.Namespace) -> int:
+    """Validate the options, test the machine, install whatever is missing, and run the hub."""
     options: dict[str, object] = {
         **listening_options(args),
         "memory_limit": memory_limit(args.memory_limit),
@@ -233,6 +237,7 @@ def _start(args: argparse.Namespace) -> int:
 
 
 def _become_hub(python: Path, state: Path) -> int:
+    """Replace this process with JupyterHub. This never returns."""
     os.umask(0o077)
     os.chdir(state)
     os.execv(python, [str(python), "-I", "-m", "jupyterhub", "--config", str(state / "jupyterhub_config.py")])

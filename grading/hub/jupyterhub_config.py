@@ -20,7 +20,7 @@ from tornado.web import HTTPError
 HERE = Path(__file__).parent
 BIN = Path(sys.executable).parent
 OPTIONS = json.loads((HERE / "options.json").read_text(encoding="utf-8"))
-WITH_THE_HUB = ["setpriv", "--pdeathsig", "TERM"]
+EXIT_WITH_HUB = ["setpriv", "--pdeathsig", "TERM"]
 """A prefix for a command that must exit when the hub does, even if the hub is killed."""
 
 sys.path.append(str(HERE))
@@ -83,7 +83,7 @@ c.JupyterHub.bind_url = OPTIONS["url"]
 c.JupyterHub.ssl_cert = OPTIONS["ssl_cert"]
 c.JupyterHub.ssl_key = OPTIONS["ssl_key"]
 c.JupyterHub.upgrade_db = True  # back up and migrate the database when JupyterHub's schema changes
-c.ConfigurableHTTPProxy.command = [*WITH_THE_HUB, OPTIONS["proxy"]]
+c.ConfigurableHTTPProxy.command = [*EXIT_WITH_HUB, OPTIONS["proxy"]]
 
 c.JupyterHub.authenticator_class = "pam"
 c.PAMAuthenticator.allowed_groups = {OPTIONS["group"]}
@@ -131,7 +131,7 @@ c.JupyterHub.services = [
     {
         "name": "idle-culler",
         "command": [
-            *WITH_THE_HUB,
+            *EXIT_WITH_HUB,
             sys.executable,
             "-I",
             "-m",

@@ -43,7 +43,7 @@ PRIVATE_FOLDERS = ("/tmp", "/var/tmp", "/dev/shm", "/run/lock")
 TMPFS_OPTIONS = b"mode=1777,size=1g"
 TASKS_MAX = 4096
 """The maximum number of processes and threads per student."""
-FORWARDED = (signal.SIGINT, signal.SIGTERM)
+FORWARDED_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 
 
 def main(name: str, command: Sequence[str]) -> int:
@@ -71,10 +71,10 @@ def _init(user: pwd.struct_passwd, command: Sequence[str], limits: Limits) -> in
         flags = ctypes.c_ulong(MS_NOSUID | MS_NODEV)
         _libc("mount", b"tmpfs", folder.encode(), b"tmpfs", flags, TMPFS_OPTIONS)
     limits.prepare()
-    return _supervise(lambda: _become(user, command, limits), limits.poll)
+    return _supervise(lambda: _exec_as_user(user, command, limits), limits.poll)
 
 
-def _become(user: pwd.struct_passwd, command: Sequence[str], limits: Limits) -> NoReturn:
+def _exec_as_user(user: pwd.struct_passwd, command: Sequence[str], limits: Limits) -> NoReturn:
     """Apply the limits, drop root, and replace this process with `command`."""
     limits.apply()
     _, hard_limit = resource.getrlimit(resource.RLIMIT_NPROC)
@@ -109,7 +109,7 @@ def _supervise(run: Callable[[], int], poll: Callable[[int], None] | None = None
         with suppress(ProcessLookupError):
             os.kill(child, number)
 
-    for number in FORWARDED:
+    for number in FORWARDED_SIGNALS:
         signal.signal(number, forward)
     while True:
         pid, status = os.waitpid(-1, os.WNOHANG if poll else 0)

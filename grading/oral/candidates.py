@@ -10,13 +10,13 @@ from __future__ import annotations
 import difflib
 import io
 import tokenize
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from grading.authoring.mutants import Kind, Mutant, mutants
 from grading.oral.probes import instrumented
-from grading.oral.switch import Limits, announcing, switched
+from grading.oral.switch import SwitchOff, announcing, switched
 from labkit.loading.bundle import Bundle, Section
 
 KINDS = tuple(kind for kind in Kind if kind != Kind.OTHER)
@@ -55,9 +55,9 @@ class Candidate:
         source = announcing(self.section.source, self.mutant, compares=compares)
         return _with_source(program, self.section, source)
 
-    def switched_in(self, program: Bundle, limits: Limits) -> Bundle:
-        """Return the program with this change, which is switched off beyond `limits`."""
-        return _with_source(program, self.section, switched(self.section.source, self.mutant, limits))
+    def switched_in(self, program: Bundle, switch_offs: Mapping[str, SwitchOff]) -> Bundle:
+        """Return the program with this change, which each node drops at its point in `switch_offs`."""
+        return _with_source(program, self.section, switched(self.section.source, self.mutant, switch_offs))
 
     def touches(self, lines: Collection[FunctionLine]) -> bool:
         """Whether this changes one of `lines`."""
@@ -96,6 +96,7 @@ def candidates_in(program: Bundle) -> list[Candidate]:
         for mutant in _mutants_of(section):
             if len(candidates) == CANDIDATES_MAX:
                 return candidates
+            # A trigger is the condition under which a mutant matters, such as "these operands are equal".
             # Mutants with the same trigger share a probe, which is named for the index of the first one.
             probe = probes.setdefault(mutant.trigger, str(len(candidates)))
             candidates.append(Candidate(section, mutant, probe))

@@ -1,12 +1,15 @@
-"""Find the step in which a change causes a failure, and what the submitted code does in the same step.
+"""Find the step (handler call) in which a small change to a student's program causes a failure.
 
-A change often takes effect many times before it does any harm. Bisection finds the *decisive* step: if the
-change is switched off just before it, the run no longer fails. Up to that step the two runs are the same, so
-both versions of the code get the same input in the same state.
+``search`` calls ``find_cause`` to explain a failure to an examiner. Suppose that a removed save is skipped in
+40 steps. If the run passes when only the first 16 skip it, but fails when the first 17 do, then the 17th is
+the *decisive* step. To find it, the failed run is repeated with several versions of the program:
 
-The failed run is repeated with three versions of the program: the plain *changed* one, an *announced* one
-that prints whenever the change takes effect, and a *switched* one that reverts to the student's *submitted*
-code partway through. A step is one handler call, and its *place* is its index in the run.
+1. An *announced* version prints whenever the change takes effect. This gives the 40 steps.
+2. *Switched* versions return to the student's submitted code partway through. Bisection gives the 17th.
+3. The changed version is compared with one that switches just before that step. The runs are the same until
+   then, so both versions of the code get the same input in the same state.
+
+A step's *place* is its index in the run's calls.
 """
 
 from __future__ import annotations
@@ -16,7 +19,8 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from grading.oral.candidates import Candidate
-from grading.oral.contrast import Comparison, Contrast
+from grading.oral.contrast import Comparison
+from grading.oral.effect_contrast import Contrast
 from grading.oral.harm import NO_PROGRESS, WRONG_RESULT
 from grading.oral.runs import Call, Observation
 from grading.oral.switch import (
@@ -26,7 +30,7 @@ from grading.oral.switch import (
     RECEIVED_MAX,
     RECEIVES,
     TAKES_EFFECT,
-    Limits,
+    SwitchOff,
     arguments_text,
 )
 from grading.oral.wording import SheetWording
@@ -39,6 +43,7 @@ from labkit.state.text import readable
 Observe = Callable[[Bundle, Container[int]], Observation]
 """Repeats a failure with a version of the program, and records the state after the calls at some places."""
 
+NO_STATES = ()
 STATES_BEFORE = 150
 """States are recorded for this many calls before the decisive step, and before the end of the run."""
 STATES_AFTER = 700
@@ -64,7 +69,7 @@ class Cause:
     is_decisive: bool
     """Whether the run passes if the change is switched off from this step on."""
     entries: Sequence[int] = ()
-    """The places, among the log entries that the step applies, of those in which the change takes effect."""
+    """If the step applies entries of a replicated log, the indexes of those that the change affects."""
 
 
 class _CallIdentity(NamedTuple):
@@ -77,7 +82,7 @@ class _CallIdentity(NamedTuple):
 
 def find_cause(program: Bundle, candidate: Candidate, observe: Observe) -> Cause | None:
     """Return the cause of a failure. Return None if it does not recur, or if no step visibly differs."""
-    run = observe(candidate.applied_to(program), ())
+    run = observe(candidate.applied_to(program), NO_STATES)
     if not run.fails:
         return None
     announced = _announced_run(program, candidate, observe, like=run)
@@ -89,16 +94,16 @@ def find_cause(program: Bundle, candidate: Candidate, observe: Observe) -> Cause
     calls = list(switch_points)
     places = list(switch_points.values())
 
-    def switched_off_after(count: int, states: Container[int] = ()) -> Observation:
-        limits = _limits(on=calls[:count], off=calls[count:])
-        return observe(candidate.switched_in(program, limits), states)
+    def switched_off_after(count: int, states: Container[int] = NO_STATES) -> Observation:
+        switch_offs = _switch_offs(on=calls[:count], off=calls[count:])
+        return observe(candidate.switched_in(program, switch_offs), states)
 
     def has_same_failure(count: int) -> bool:
         switched = switched_off_after(count)
         return switched.fails and _harm_identity(switched) == _harm_identity(run)
 
     harmless_count = _harmless_count(len(places), has_same_failure)
-    decisive_place = _start_of_repetition(run, places[: harmless_count + 1])
+    decisive_place = _blamed_place(run, places[: harmless_count + 1])
 
     # Run both versions once more, and this time record states.
     window = range(decisive_place, decisive_place + LOOKAHEAD)
@@ -115,7 +120,7 @@ def _announced_run(
     """Return a run of the announced program that behaves `like` the plain changed program, if one does."""
     # Comparing evaluates a condition twice, which alters the run if the condition has side effects.
     for compares in (True, False):
-        announced = observe(candidate.announced_in(program, compares=compares), ())
+        announced = observe(candidate.announced_in(program, compares=compares), NO_STATES)
         if _behaviour(announced) == _behaviour(like):
             return announced
     return None
@@ -152,12 +157,12 @@ def _first_difference(
         contrast["later"] = comparison.later_difference(run.calls[place:], switched.calls[place:])
         call = announced.calls[place]
         entries = _entries_with_change(call, background) if background else {}
-        already_shown = _named_in_row(call, list(entries.values()))
+        already_shown = _input_texts(call, list(entries.values()))
         return Cause(
             run=run,
             place=place,
             contrast=contrast,
-            values=_values(call.reports, already_shown),
+            values=_values_read(call.reports, already_shown),
             submitted_state=submitted.state,
             first_place=places[0],
             is_decisive=switched.passes,
@@ -185,25 +190,28 @@ def _entries_with_change(call: Call, background: Background) -> dict[int, object
     return affected
 
 
-def _named_in_row(call: Call, entries: Sequence[object]) -> set[str]:
-    """Return the arguments that would only repeat the step's input. Several entries must be told apart."""
+def _input_texts(call: Call, entries: Sequence[object]) -> set[str]:
+    """Return the texts of the step's input, which the sheet need not repeat as a function's arguments.
+
+    With several log entries, return nothing: only the arguments show which entry is meant.
+    """
     if len(entries) > 1:
         return set()
     return {readable(value, RECEIVED_MAX) for value in entries or (call.event.peer, call.event.data)}
 
 
-def _limits(on: Sequence[_CallIdentity], off: Sequence[_CallIdentity]) -> Limits:
-    """Return the limits that leave the change on in the calls `on`, but not in the later calls `off`."""
+def _switch_offs(on: Sequence[_CallIdentity], off: Sequence[_CallIdentity]) -> dict[str, SwitchOff]:
+    """Return where each node must switch, for the change to apply in the calls `on` but not in `off`."""
     last_times = {call.node: call.clock_us for call in on}
-    limits = {}
+    switch_offs = {}
     for node, last_us in last_times.items():
         simultaneous = [call.arguments for call in off if call.node == node and call.clock_us == last_us]
-        limits[node] = (last_us, simultaneous)
-    return limits
+        switch_offs[node] = SwitchOff(last_us, excluded_calls=simultaneous)
+    return switch_offs
 
 
 def _recorded_places(run: Observation, decisive_place: int, first_place: int) -> set[int]:
-    """Choose the calls after which to record the state, which is costly. Idle periods are long."""
+    """Choose the calls after which to record the state. Recording all of a long run is too costly."""
     chosen = {first_place}
     chosen.update(range(decisive_place - STATES_BEFORE, decisive_place + STATES_AFTER))
     chosen.update(range(len(run.calls) - STATES_BEFORE, len(run.calls)))
@@ -236,10 +244,12 @@ def _harmless_count(total: int, fails: Callable[[int], bool]) -> int:
     return harmless
 
 
-def _start_of_repetition(run: Observation, places: Sequence[int]) -> int:
-    """Return the last of `places` or, in a stall that repeats that step, its first time since the last fault.
+def _blamed_place(run: Observation, places: Sequence[int]) -> int:
+    """Return the place to blame for the failure, which is normally the last of `places`.
 
-    A stall that the submitted code would end at any time is otherwise blamed on the very last step.
+    The exception is a stall in which, say, the changed code ignores every retry. Answering even the last
+    retry would end that stall, so bisection blames the last one. Blame the first similar step instead, from
+    the last fault and the start of the stuck operation on.
     """
     if not (run.harm and run.harm.kind == NO_PROGRESS and run.simulation):
         return places[-1]
@@ -251,14 +261,14 @@ def _start_of_repetition(run: Observation, places: Sequence[int]) -> int:
 
     def is_alike(place: int) -> bool:
         event = run.calls[place].event
-        is_late = (run.calls[place].clock_us or 0) >= since_us
-        return is_late and (event.node, type(event.data)) == (last.node, type(last.data))
+        is_during_stall = (run.calls[place].clock_us or 0) >= since_us
+        return is_during_stall and (event.node, type(event.data)) == (last.node, type(last.data))
 
     return next(filter(is_alike, places), places[-1])
 
 
 def _harm_identity(run: Observation) -> tuple[object, ...] | None:
-    """Identify a run's harm, so that the decisive step causes the very result that the sheet quotes."""
+    """Identify the harm (what a client saw go wrong), so that bisection cannot drift to another failure."""
     harm = run.harm
     if harm and harm.kind == WRONG_RESULT and harm.witness:
         return harm.witness.client, harm.witness.key, harm.witness.result
@@ -272,8 +282,12 @@ def _behaviour(run: Observation) -> tuple[object, ...]:
     return run.fails, harm_text, calls
 
 
-def _values(reports: Sequence[str], known: Container[str]) -> list[str]:
-    """Return what the code reads each time that the change takes effect, except the `known` arguments."""
+def _values_read(reports: Sequence[str], known: Container[str]) -> list[str]:
+    """Turn an announced call's printed lines into texts such as "request.id = 1, self.last = 1".
+
+    The program prints ENTERS and a RECEIVES line for each argument, then EVALUATES and a READS line for each
+    operand. Each TAKES_EFFECT gives one text with the latest of both, except the `known` arguments.
+    """
     evaluations = []
     arguments: list[str] = []
     operands: list[str] = []

@@ -89,7 +89,7 @@ class OralRun:
     attempt: int = 1
     written: int = 0
     """The number of teams whose sheets have been written."""
-    short: int = 0
+    shortfalls: int = 0
     """The number of teams with too few changes."""
 
     def tasks(self, grades: Path) -> list[Task]:
@@ -98,7 +98,10 @@ class OralRun:
         return [self._task(student, grades, fingerprint) for student in self.teams]
 
     def _fingerprint(self) -> str:
-        """Return a digest of the inputs that all searches share: the checks, this code, and the options."""
+        """Return a digest of the inputs that all searches share: the checks, this code, and the options.
+
+        A saved result is reused only while these inputs stay the same.
+        """
         code = [*sorted(Path(__file__).parent.glob("*.py")), Path(mutants.__file__)]
         bank = self.bank
         options = (bank.budget, bank.skipped_checks, bank.synonyms, bank.clients, self.settings.limits)
@@ -136,9 +139,10 @@ class OralRun:
                 return prepared
         return None
 
-    def searched(self) -> set[str]:
+    def teams_with_results(self) -> set[str]:
         """Return the teams for which an earlier run saved a result."""
-        return {path.stem for path in self._result_path("any").parent.glob("*.json")}
+        folder = self.folder.joinpath(SEARCHES, *attempt_names(self.attempt))
+        return {path.stem for path in folder.glob("*.json")}
 
     def discard(self, teams: Iterable[str]) -> None:
         """Delete the outdated results and sheets of these teams."""
@@ -169,7 +173,7 @@ class OralRun:
         members = ", ".join(record["student"] for record in team)
         contents = f"{counted(change_count, 'change')}, {counted(len(questions), 'question')} from the bank"
         if prepared["shortfall"]:
-            self.short += 1
+            self.shortfalls += 1
             contents += f"   ! {prepared['shortfall']}"
         return printable(f"{members}: {contents}")
 
@@ -191,6 +195,7 @@ class OralRun:
         return tuple(lines)
 
     def _earlier_questions(self, student: str) -> list[Question]:
+        """Return the bank's questions that appear on the sheets of earlier attempts."""
         paths = (self._examiner_sheet(student, attempt) for attempt in range(1, self.attempt))
         text = "".join(html.unescape(path.read_text(encoding="utf-8", errors="replace")) for path in paths)
         return [question for question in self.bank.questions if question.text in text]
@@ -224,9 +229,9 @@ def _oral(args: argparse.Namespace) -> int:
 
     # A class can take hours, so lock only the sheets' folder. The grader can run in the meantime.
     with exclusive_run(run.folder):
-        run.discard(run.searched() - all_teams.keys())
+        run.discard(run.teams_with_results() - all_teams.keys())
         _report_ungraded(records, students)
-        kept_count = _set_aside(run)
+        kept_count = _remove_skipped_teams(run)
         pending = _write_unchanged(run, args)
         _search_and_write(run, pending, args)
 
@@ -238,6 +243,7 @@ def _oral(args: argparse.Namespace) -> int:
 
 
 def _has_program(record: Record) -> bool:
+    """Whether a program was graded. Only then does the record have a digest of the code."""
     return "digest" in record
 
 
@@ -258,14 +264,14 @@ def _report_ungraded(records: Sequence[Record], students: set[str]) -> None:
 
 def _print_summary(run: OralRun, team_count: int) -> None:
     summary = f"Wrote sheets for {run.written} of {counted(team_count, 'submission')}."
-    if run.short:
-        summary += f" {run.short} of them had too few changes, and got more bank questions."
+    if run.shortfalls:
+        summary += f" {run.shortfalls} of them had too few changes, and got more bank questions."
     print(summary)
     if run.written:
         print(f"Show those in {run.folder / 'student'}. The answers are in {run.folder / 'examiner'}.")
 
 
-def _set_aside(run: OralRun) -> int:
+def _remove_skipped_teams(run: OralRun) -> int:
     """Remove the teams that get no new sheets from `run`, and return how many of them keep their old ones."""
     kept_count = 0
     for student in list(run.teams):

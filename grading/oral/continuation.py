@@ -1,7 +1,9 @@
-"""Continue a failed run past the violated invariant, to find harm that a client sees.
+"""Continue a failed run past the violated invariant, to find *harm*: a failure that a client sees.
 
-A check stops at the first violation. Its script, the faults and operations up to that point, is repeated here
-without the invariants. A continuation then ends the faults, may crash a server, and reads the keys back.
+A check stops at the first violation, such as an entry that is acknowledged but not saved. For an oral
+question, ``harm_search`` wants the consequence too, such as a lost write. So the run's *script* (its faults
+and operations) is repeated here without the invariants. A *continuation* then ends the faults, may crash
+servers, and reads the keys back.
 """
 
 from __future__ import annotations
@@ -15,7 +17,8 @@ from typing import Any
 
 from grading.oral.bank import Clients
 from grading.oral.harm import WRONG_RESULT, Harm, keys_of, no_progress, wrong_read
-from grading.oral.runs import MeteredProgram, Observation
+from grading.oral.metering import MeteredProgram
+from grading.oral.runs import Observation
 from labkit.judging.verdict import Undecided
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
@@ -92,7 +95,10 @@ class Schedule:
         return Observation(program.calls)  # the run reached a limit
 
     def _wrong_result(self, run: _ContinuedRun) -> Harm | None:
-        """Ask the check's judge about the history. An empty trace keeps it from seeing anything else."""
+        """Apply the check's own test of a finished run, such as linearizability, to the clients' history.
+
+        The test gets an empty trace, so that it cannot object to anything that clients do not see.
+        """
         if not self.experiment.judge:
             return None
         history_only = copy.copy(run)
@@ -120,7 +126,7 @@ class _ContinuedRun(ScriptedSimulation):
         self._writes = 0
 
     def _state(self, key: Any, value: Any, node: NodeId) -> None:
-        """Override the simulator's test of a stated fact, so that no invariant can end the run."""
+        """Ignore a value that a node publishes. The base class would test the invariants on it here."""
 
     def continue_with(self, continuation: Continuation) -> Operation | None:
         """Run a continuation. Return the operation at which the clients are stuck, if any."""
@@ -133,21 +139,24 @@ class _ContinuedRun(ScriptedSimulation):
         if fault is Fault.PROLONGED:
             self._log("note", "", "no rule drops or holds back messages from here on")
         if fault in (Fault.PROLONGED, Fault.OUTAGE):
-            self._write()
+            self._append_unique_value()
             self.run(self.now_ms + OUTAGE_MS)
         self._repair()
         if fault is Fault.FAILOVER:
             self.run(self.now_ms + SETTLE_MS)
             self.crash(*continuation.servers)
-        return self._drain() or self._audit()
+
+        stuck = self._run_until_idle()
+        return stuck or self._read_back()
 
     def _repair(self, down: Sequence[NodeId] = ()) -> None:
         """End all faults, and restart the servers except those that are to stay `down`."""
         self._log("note", "", REPAIRED)
         self.heal()
+        # `tail` is the fraction of messages with an unusually long delay.
         self.set_link(delay_ms=self._link.delay_ms, loss=0, duplication=0, tail=0, corruption=0)
         for node, member in self._members.items():
-            self.crash_within(node, None)
+            self.crash_within(node, None)  # cancel any crash that is planned within a handler
             self.resume(node)
             if member.drift_ppm:  # correct the rate without a jump
                 self.set_clock(node, skew_ms=(member.clock_us(self.now_us) - self.now_us + 1) / 1000)
@@ -158,23 +167,23 @@ class _ContinuedRun(ScriptedSimulation):
         roles = self._clients.roles
         return [client for client, role in self.system.clients if role in roles and self.is_up(client)]
 
-    def _write(self) -> None:
+    def _append_unique_value(self) -> None:
         """Let a client append a unique value."""
         if clients := self._usable_clients():
             self._writes += 1
             self.invoke(clients[-1], "append", self._clients.key, f"new{self._writes}. ")
 
-    def _audit(self) -> Operation | None:
+    def _read_back(self) -> Operation | None:
         """Write once, and read the keys twice, so that a lost write can be told from a stale read."""
-        self._write()
+        self._append_unique_value()
         recent_keys = keys_of(self.history)[:KEYS_MAX]
         keys = dict.fromkeys([*recent_keys, self._clients.key])
         if clients := self._usable_clients():
             for key in (*keys, *keys):
                 self.invoke(clients[-1], "get", key)
-        return self._drain()
+        return self._run_until_idle()
 
-    def _drain(self) -> Operation | None:
+    def _run_until_idle(self) -> Operation | None:
         """Run until the clients are idle. If none gets a result in time, return the oldest open operation."""
         clients = {node: self._members[node] for node in self._usable_clients()}
 

@@ -17,6 +17,8 @@ from labkit.nodes.trace import Event
 FAULT_MAX = 150
 """The number of characters for one row's faults."""
 FAULT_KINDS = ("crash", "pause", "resume", "net", "note")
+DUPLICATION_ACTIONS = ("copy", "end copy")
+CLOCK_ACTIONS = ("clock", "normal clock")
 NODE_FAULTS = {"crash": "crash", "start": "restart", "pause": "pause", "resume": "resumption"}
 """The noun for each kind of fault that affects one node."""
 
@@ -52,7 +54,7 @@ def fault_groups(events: Mapping[int, Event], split_at: int) -> list[FaultGroup]
 def is_fault(event: Event) -> bool:
     """Whether a sheet lists an event as a fault. A duplicated message is shown where it arrives instead."""
     if event.kind == "net":
-        return event.data.action not in ("copy", "end copy", "clock", "normal clock")
+        return event.data.action not in (*DUPLICATION_ACTIONS, *CLOCK_ACTIONS)
     is_restart = event.kind == "start" and event.id > 1  # the id counts the node's boots
     return event.kind in FAULT_KINDS or is_restart
 

@@ -1,7 +1,10 @@
-"""Find harm that a client saw in a history of gets, puts, appends and transactions.
+"""Find *harm*, a failure that a client saw, in a history of gets, puts, appends and transactions.
 
-Each rule holds for any correct store, whatever the order of concurrent operations. The rules do not find
-every violation of linearizability, but they name the write that is lost or repeated.
+An examiner's sheet quotes it as evidence. For example, ``append("x", "a")`` completes, and then ``get("x")``
+returns "". That is a stale read if a later get returns "a", and a lost write if later gets lack it too.
+
+No correct store fails these tests, whatever the order of concurrent operations. They do not find every
+violation of linearizability, but they name the write that is lost or repeated.
 """
 
 from __future__ import annotations
@@ -67,7 +70,7 @@ def wrong_read(history: Iterable[Operation]) -> Harm | None:
     for read in reads:
         writes = [access for access in accesses if access.key == read.key and access.action != "get"]
         if not all(isinstance(write.value, str | None) for write in writes):
-            continue  # the rules look for substrings
+            continue  # the tests look for substrings
         harm = _duplicate(read, writes) or _missing(read, writes, reads)
         if harm:
             return harm

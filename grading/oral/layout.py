@@ -19,7 +19,6 @@ from typing import NamedTuple
 from grading.oral.bank import Question
 from grading.oral.candidates import CONTEXT_LINES
 from grading.oral.diff_lines import CODE_WIDTH, Code, excerpt
-from grading.oral.diff_lines import marked as marked
 from grading.oral.harm import NO_PROGRESS
 from grading.oral.preparation import ChangeQuestion
 from grading.oral.story import Row
@@ -48,7 +47,7 @@ PROPERTY_LABEL = 40  # "Violated property: ... The check reports:"
 NO_INVARIANT_NOTE = 35  # "(its scenario need not be the cause)"
 QUESTION_LABEL = 18  # "4. Your design."
 ANSWER_LABEL = 16  # "Model answer."
-MARK_LABELS = {"first": 38, "violation": 14, "decisive": 14}  # the note after a marked row
+MARK_LABELS = {"first": 38, "violation": 14, "decisive": 14}  # the note after a highlighted row
 
 # The most characters for the values that the changed code reads, and for the check's message.
 VALUES_MAX = 240

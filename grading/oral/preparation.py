@@ -22,8 +22,9 @@ from grading.classroom.submissions import Location, read_submission
 from grading.content.course import CourseLab, open_lab
 from grading.oral.bank import Bank
 from grading.oral.candidates import DiffLine, FunctionLine
-from grading.oral.contrast import Contrast
-from grading.oral.runs import Budget, Outcome, OutOfTime
+from grading.oral.effect_contrast import Contrast
+from grading.oral.metering import OutOfTime
+from grading.oral.runs import Budget, Outcome
 from grading.oral.search import WANTED, Finding, Search
 from grading.oral.story import Row
 from grading.untrusted import sandbox
@@ -112,6 +113,7 @@ class Preparer:
     root: Path
     lab_id: str
     bank: Bank
+    """The project's ``oral.toml``, which has the settings for the search."""
     settings: Settings
     private: tuple[Path, ...]
 
@@ -166,7 +168,7 @@ def _without_checks(task: Task) -> Prepared:
 
 
 def attempt_names(attempt: int) -> tuple[str, ...]:
-    """Return what distinguishes an attempt's seeds and files from those of the first attempt."""
+    """Return the extra part of a repeated check's seeds and paths: ("attempt-2",), or () for the first."""
     return (f"attempt-{attempt}",) if attempt > 1 else ()
 
 

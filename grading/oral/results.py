@@ -1,8 +1,11 @@
-"""Describe the results of a step in one row of an examiner's sheet.
+"""Describe the results of a step (one handler call) for ``story``, in one row of an examiner's sheet.
 
-A *step* is one handler call of a failed run. Its results are its effects (sends, saves, ...), its lost
-messages, and its changes to the node's state. If the failure is a lost or repeated write, a *move* is a
-change in which the state gains or loses the written value. Moves are listed first.
+The results are the step's effects (sends, saves, ...), its lost messages, and its changes to the state::
+
+    ["sends n2 Ack(1)", "its Ack to n2 is lost", "state: log gains 'x1'"]
+
+A failure is often about one lost or repeated write, here 'x1'. Changes that add or remove that value are
+listed before the other changes.
 """
 
 from __future__ import annotations
@@ -39,7 +42,8 @@ def results_of(
 ) -> list[str]:
     """Return a step's effects in order, its lost messages and its changes. Count what does not fit.
 
-    Replies to `clients` and the log `entries` are kept first, as are changes to `attributes` and to `value`.
+    The other arguments say what the failure is about, and therefore what to keep if room is short: replies to
+    `clients`, changes to `attributes`, the written `value`, and these `entries` of a replicated log.
     """
     wording = SheetWording(value)
     effects = list(filter(is_action, own_effects(step.input, step.effects)))
@@ -65,26 +69,27 @@ def has_states(step: RunStep) -> bool:
     return bool(step.before and step.after)
 
 
-def moves_in(step: RunStep, wording: SheetWording) -> list[Change]:
-    """Return the changes in which a stored string, or else the node as a whole, gains or loses the write.
+def changes_to_write(step: RunStep, wording: SheetWording) -> list[Change]:
+    """Return the changes in which a step adds or removes the written value.
 
-    A request that only moves from one queue to another has not been lost.
+    If some are in the key-value store itself, only those count. Other changes count unless the node has the
+    value both before and after: a request that only moves from one queue to another has not been lost.
     """
     if not (wording.written and has_states(step)):
         return []
-    changes = filter(wording.copies_gained, differences(step.state_before, step.state))
-    moves = [change for change in changes if not is_private(step.after, change.path)]
-    stored = [move for move in moves if _is_stored_string(move, step)]
+    changes = filter(wording.occurrences_gained, differences(step.state_before, step.state))
+    write_changes = [change for change in changes if not is_private(step.after, change.path)]
+    stored = [change for change in write_changes if _is_stored_string(change, step)]
     if stored:
         return stored
-    if moves and _keeps_copy(step, wording):
+    if write_changes and _keeps_write(step, wording):
         return []
-    return moves
+    return write_changes
 
 
-def _keeps_copy(step: RunStep, wording: SheetWording) -> bool:
+def _keeps_write(step: RunStep, wording: SheetWording) -> bool:
     """Whether the node has the written value somewhere, both before and after the step."""
-    return wording.copies_in(dict(step.before)) > 0 and wording.copies_in(dict(step.after)) > 0
+    return wording.occurrences_in(dict(step.before)) > 0 and wording.occurrences_in(dict(step.after)) > 0
 
 
 def _is_stored_string(change: Change, step: RunStep) -> bool:
@@ -102,7 +107,7 @@ def _wanted_effects(
         if effect.kind == "apply":
             latest_application = [effect]
             entry = effect.data[0]
-            if entry in entries or wording.copies_in(effect.data):
+            if entry in entries or wording.occurrences_in(effect.data):
                 yield effect
         elif effect.kind == "send" and effect.peer in clients:
             yield from latest_application
@@ -115,13 +120,13 @@ def _ranked_changes(
     """Return the descriptions of a step's changes by relevance, and the number of the other changes."""
     if not has_states(step):
         return [], 0
-    moves = moves_in(step, wording)
+    write_changes = changes_to_write(step, wording)
 
     def affects_write(change: Change) -> bool:
-        return wording.copies_gained(change) != 0
+        return wording.occurrences_gained(change) != 0
 
     state = state_changes(step.state_before, step.state, is_hidden=affects_write)
-    unlisted = state.hidden - len(moves)  # the moves are hidden there, but described here
+    unlisted = state.hidden - len(write_changes)  # those are described separately below
     preferred = []
     others = []
     for change in state.listed:
@@ -133,13 +138,14 @@ def _ranked_changes(
             preferred.append(text)
         else:
             others.append(text)
-    return [_describe_move(move, wording) for move in moves] + preferred + others, unlisted
+    about_write = [_describe_write_change(change, wording) for change in write_changes]
+    return about_write + preferred + others, unlisted
 
 
-def _describe_move(change: Change, wording: SheetWording) -> str:
-    has_both = wording.copies_in(change.old) and wording.copies_in(change.new)
+def _describe_write_change(change: Change, wording: SheetWording) -> str:
+    has_both = wording.occurrences_in(change.old) and wording.occurrences_in(change.new)
     copy = "a copy of " if has_both else ""
-    if wording.copies_gained(change) > 0:
+    if wording.occurrences_gained(change) > 0:
         return f"{change.name} gains {copy}{wording.written!r}"
     now = f" and is now {wording.value(change.new, SHORT_MAX)}" if isinstance(change.new, str) else ""
     return f"{change.name} loses {copy}{wording.written!r}{now}"

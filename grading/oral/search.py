@@ -1,22 +1,24 @@
-"""Find small changes to a student's program that each cause a different failure.
+"""Find small changes to a student's program that each cause a different failure, as oral questions.
 
-1. Run the instrumented original on a sample of the public scenarios. Keep the scenarios that it passes.
-2. Run each changed program on the few scenarios that exercise the change most, up to its first failure.
-3. Continue that run until a client sees harm, which the unchanged program must not show.
-4. Find the step that causes the failure, and the events that lead from there to the harm.
+``preparation`` runs one ``Search`` for each submission. A typical *finding* is "without this save, a restart
+loses an acknowledged write", with the events that show it.
 
-All four steps run in the sandbox. Limits count events, so the result depends only on the program and seed.
+1. Run the original on a sample of the public scenarios. Those that it passes are the *baseline*.
+2. Run each *candidate* change on the few scenarios that exercise it most, up to its first failure.
+3. Continue that run until a client sees *harm*, such as a lost write.
+4. Find the handler call that causes the failure, and the events from there to the harm (the *story*).
 
-A *candidate* is a change that may be tried, and *harm* is a failure that a client sees, such as a lost write.
-Each failure waits in a *reserve* until as many candidates have been tried as its *weakness* says, so that
-better questions get their chance first. Once it is chosen and explained, it is a *finding*.
+Before step 4, a failure waits in a *reserve*, so that better questions get their chance. Its *weakness* is a
+penalty that says how long: with 0 it is used at once, and with 30 only after 30 candidates have been tried,
+or when the search ends.
+
+All runs are sandboxed. Limits count events (handler calls), so the result depends only on program and seed.
 """
 
 from __future__ import annotations
 
 import math
 import random
-from collections import Counter
 from collections.abc import Callable, Collection, Container, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -26,39 +28,41 @@ from grading.oral.bank import Clients
 from grading.oral.baseline import BaselineRuns, effort
 from grading.oral.candidates import Candidate, FunctionLine, candidates_in, with_probes
 from grading.oral.cause import Cause, find_cause
-from grading.oral.continuation import Schedule, continuations
-from grading.oral.failures import Failure, Sequel, Weakness
-from grading.oral.harm import NO_PROGRESS, Harm
-from grading.oral.runs import WHOLE_CHECK, Budget, Loader, MeteredProgram, Observation, Outcome, Scenario
+from grading.oral.failures import Failure, Weakness
+from grading.oral.harm_search import HarmSearch
+from grading.oral.metering import Loader, MeteredProgram
+from grading.oral.runs import WHOLE_CHECK, Budget, Observation, Outcome, Scenario
 from grading.oral.story import Story
 from grading.untrusted.judge import LabJudge
 from labkit.judging.verdict import Check
 from labkit.loading.bundle import Bundle
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN
 from labkit.nodes.handle import origin
-from labkit.nodes.message import NodeId
 from labkit.nodes.program import ProgramError
-from labkit.runs.scripted import ScriptedSimulation
 
 WANTED = 3
 """The number of changes on a sheet."""
 SAMPLE_EVENTS = 1_500
 """A check's scenarios are sampled until they have had this many events."""
 RUN_EVENTS_MAX = 10_000
-"""A sampled run is abandoned after this many events. Repetitions get a multiple of it."""
+"""A sampled run is abandoned after this many events. The next three limits derive from it."""
+EXTRA_EVENTS_MAX = RUN_EVENTS_MAX // 2
+"""How many more events a changed program may use than the original did in the same scenario."""
+RERUN_EVENTS_MAX = 2 * RUN_EVENTS_MAX
+"""The limit for repeating a failed run, which may have used those extra events."""
+DOUBLE_RUN_EVENTS_MAX = 2 * RERUN_EVENTS_MAX
+"""The limit for a scenario that may run twice: with its faults, and then without."""
 ROUNDS = (0, 2_500, 15_000, math.inf)
-"""Each round tries more scenarios on the remaining candidates: those between two of these event totals."""
+"""Each candidate first gets about 2,500 events' worth of scenarios. If it passes, later rounds add more."""
 FAULT_FREE_RUNS = 2
 """The number of fault-free scenarios that a change must pass to count as needing a fault."""
-HARM_EVENTS = 15_000
-"""No further continuation of a failure starts after this many events."""
-HARMLESS_MAX = 2
-"""After this many violations of a property without a wrong result, only the first continuation is tried."""
 STORY_MAX = 15
 """An explanation is long if it needs more steps and faults than this."""
 SEARCH_SHARE = 0.7
 """The share of the budget after which the search stops. The rest is for explaining the reserve's failures."""
 
+NOT_PROPERTIES = (RAISED, STORM, UNWRITTEN)
+"""Violations that make no question: an exception, a message storm, and an unwritten exercise."""
 SAFETY_ASSERTION = "a safety assertion"
 OTHER_ASSERTION = "another assertion"
 """A scenario's own assertions do not name their property, so they count as only these two properties."""
@@ -92,14 +96,13 @@ class Search:
     """The positions in the ranking of the candidates that were run."""
     _baseline: BaselineRuns = field(default_factory=BaselineRuns)
     _reserve: list[Failure] = field(default_factory=list)
-    """Failures with a weakness. They are used if there are few others."""
+    """The failures that have not been chosen yet."""
     _explained: dict[Candidate, Finding] = field(default_factory=dict)
     """The findings that went back to the reserve because of a poor explanation."""
-    _harmless: Counter[str] = field(default_factory=Counter)
-    """For each property, the number of violations that led to no wrong result."""
 
     def __post_init__(self) -> None:
         self._loader = Loader(self.judge, self.budget)
+        self._harm_search = HarmSearch(self._loader, self.program, self.clients, RERUN_EVENTS_MAX)
 
     def run(self) -> None:
         """Add up to WANTED findings to ``found``. Raises OutOfTime."""
@@ -145,7 +148,8 @@ class Search:
                 if not runs or position in failed or self._overlaps(candidate):
                     continue
                 self.tried.add(position)
-                if self._fails(candidate, runs):
+                has_failed = self._try_candidate(candidate, runs)
+                if has_failed:
                     failed.add(position)
 
     @property
@@ -167,13 +171,13 @@ class Search:
             if best.weakness_beside(self._chosen) > weakness_max:
                 return
             self._reserve = [failure for failure in self._reserve if failure is not best]
-            self._explain(best)
+            self._add_finding(best)
 
     def _weakness_then_effort(self, failure: Failure) -> tuple[int, float]:
         return failure.weakness_beside(self._chosen), effort(failure.outcome)
 
-    def _fails(self, candidate: Candidate, runs: Sequence[Outcome]) -> bool:
-        """Return whether a changed program fails one of `runs`. Add a useful failure to the reserve."""
+    def _try_candidate(self, candidate: Candidate, runs: Sequence[Outcome]) -> bool:
+        """Run a changed program, and add a useful failure to the reserve. Return False if it passes all."""
         with suppress(ProgramError), self._loader.loaded(candidate.applied_to(self.program)) as changed:
             outcome = _first_failure(changed, runs)
             if outcome is None:
@@ -185,53 +189,8 @@ class Search:
                 violated = self._property_of(simpler).replace(OTHER_ASSERTION, "")
                 failure = Failure(candidate, simpler, violated, Weakness.NEEDS_NO_FAULT)
             if failure.property:
-                self._reserve.append(self._with_harm(changed, failure))
+                self._reserve.append(self._harm_search.investigate(changed, failure))
         return True
-
-    def _with_harm(self, changed: MeteredProgram, failure: Failure) -> Failure:
-        """Return a failure with the harm that it leads to. A wrong result is better evidence than a stall."""
-        violation = failure.outcome.violation
-        violates_safety = violation is not None and violation.safety
-        first_stall = None
-        for harm, sequel in self._harms(changed, failure):
-            harmful = replace(failure, harm=harm, sequel=sequel)
-            if harm.kind != NO_PROGRESS:
-                return harmful
-            if not violates_safety:
-                return harmful.weakened(Weakness.ONLY_A_STALL)
-            if first_stall is None:
-                first_stall = harmful
-
-        self._harmless[failure.property] += 1
-        if first_stall is None:
-            return failure.weakened(Weakness.NO_HARM)
-        # A stall that follows a violation of safety is rarely what the student would think of.
-        return first_stall.weakened(2 * Weakness.ONLY_A_STALL)
-
-    def _harms(self, changed: MeteredProgram, failure: Failure) -> Iterator[tuple[Harm, Sequel]]:
-        """Continue a failed run in several ways, and yield the harm that the original does not cause."""
-        spent_before = self.budget.spent
-        schedule = self._schedule_of(changed, failure.outcome)
-        if schedule is None:
-            return
-        for continuation in continuations(_suspects(failure.outcome)):
-            if harm := schedule.observe(changed, continuation).harm:
-                with self._loader.loaded(self.program) as original:
-                    original_passes = schedule.observe(original, continuation).passes
-                if original_passes:
-                    yield harm, Sequel(schedule, continuation)
-            is_unpromising = not self.clients.roles or self._harmless[failure.property] >= HARMLESS_MAX
-            if is_unpromising or self.budget.spent - spent_before > HARM_EVENTS:
-                return
-
-    def _schedule_of(self, changed: MeteredProgram, outcome: Outcome) -> Schedule | None:
-        """Record the script of a failed run with clients."""
-        if outcome.failed_run and outcome.has_clients:
-            with changed.metered(2 * RUN_EVENTS_MAX):
-                run = outcome.failed_run.rerun(changed)
-                if isinstance(run, ScriptedSimulation) and run.events == outcome.failed_run.run.events:
-                    return Schedule(outcome.failed_run.experiment, run.script(), self.clients)
-        return None
 
     def _failure_without_fault(self, changed: MeteredProgram, failure: Failure) -> Outcome | None:
         """Return a failure of the changed program that needs no fault, if a few runs find one."""
@@ -245,7 +204,7 @@ class Search:
         if outcome := _first_failure(changed, fault_free_runs[:FAULT_FREE_RUNS]):
             return outcome
 
-        repeated = changed.run(replace(scenario, tries_without_faults=True), 4 * RUN_EVENTS_MAX)
+        repeated = changed.run(replace(scenario, tries_without_faults=True), DOUBLE_RUN_EVENTS_MAX)
         return repeated if repeated.violation and not repeated.faults else None
 
     def _property_of(self, outcome: Outcome) -> str:
@@ -259,7 +218,7 @@ class Search:
             return ""
         if outcome.scenario.is_whole_check:
             return check.title
-        if violation is None or violation.rule in (RAISED, STORM, UNWRITTEN):
+        if violation is None or violation.rule in NOT_PROPERTIES:
             return ""
         if violation.rule == check.title:
             return SAFETY_ASSERTION if violation.safety else OTHER_ASSERTION
@@ -268,7 +227,7 @@ class Search:
     def _overlaps(self, candidate: Candidate) -> bool:
         return any(candidate.overlaps(failure.candidate) for failure in self._chosen)
 
-    def _explain(self, failure: Failure) -> None:
+    def _add_finding(self, failure: Failure) -> None:
         """Add a finding if the failure's cause can be shown. Put it back if its explanation is long."""
         if failure.candidate in self._explained:
             self.found.append(self._explained[failure.candidate])
@@ -279,7 +238,7 @@ class Search:
                 return self._observe(running, failure)
             return Observation([])
 
-        # If there is a sequel, ``_harms`` has already run the original on it.
+        # If there is a sequel (an extended run), the search for harm has already run the original on it.
         original_passes = failure.sequel is not None or observe(self.program, ()).passes
         if not original_passes:
             return
@@ -298,7 +257,7 @@ class Search:
         if failure.sequel:
             schedule, continuation = failure.sequel
             return schedule.observe(program, continuation)
-        outcome = program.run(failure.outcome.scenario, 4 * RUN_EVENTS_MAX)
+        outcome = program.run(failure.outcome.scenario, DOUBLE_RUN_EVENTS_MAX)
         run = outcome.failed_run.run if outcome.failed_run else None
         # A scenario may run twice, with and then without faults. Only the last run's calls count.
         calls = program.calls[-run.events :] if run else program.calls
@@ -312,25 +271,10 @@ def _runs_between(runs: Sequence[Outcome], low: float, high: float) -> list[Outc
     return [run for run, start in zip(runs, starts, strict=False) if low <= start < high]
 
 
-def _suspects(outcome: Outcome) -> list[NodeId]:
-    """Return the servers that a continuation may crash, starting with those that the violation names."""
-    if not (outcome.failed_run and outcome.violation):
-        return []
-    run = outcome.failed_run.run
-    server_roles = dict(run.system.nodes)
-    main_role, _ = Counter(server_roles.values()).most_common(1)[0]
-
-    named = [subject for subject in outcome.violation.about if isinstance(subject, str)]
-    latest_sends = reversed(run.trace.of_kind("send"))
-    replied_to_clients = [send.node for send in latest_sends if send.peer not in server_roles]
-    suspects = dict.fromkeys([*named, *replied_to_clients, *server_roles])
-    return [node for node in suspects if server_roles.get(node) == main_role]
-
-
 def _first_failure(program: MeteredProgram, runs: Sequence[Outcome]) -> Outcome | None:
     """Repeat the original's `runs` with a changed program, and return the first that it does not pass."""
     for original in runs:
-        outcome = program.run(original.scenario, original.events + RUN_EVENTS_MAX // 2)
+        outcome = program.run(original.scenario, original.events + EXTRA_EVENTS_MAX)
         if not outcome.passed:
             return outcome
     return None

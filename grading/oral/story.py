@@ -1,8 +1,14 @@
-"""Describe the few events that lead from a change in a student's program to a failure.
+"""Build the table of events (the *story*) that shows an examiner how a code change leads to a failure.
 
-This *story* is the table of events on an examiner's sheet. It centres on the *decisive* step: the handler
-call in which the change causes the failure. ``timeline`` finds the run's landmarks, ``relevance`` chooses the
-events, and this module puts them into words.
+Each row is a step (one handler call) or a group of faults::
+
+    step  time  event                           results               mark
+    40    210   n1 receives Put('x') from c1                          decisive
+          250   crash of n1; restart of n1                            fault
+    90    400   n1 receives Get('x') from c2    sends c2 Value(None)
+
+The *decisive* step is the one in which the change causes the failure. ``timeline`` locates such steps,
+``relevance`` chooses the events, and this module puts them into words.
 """
 
 from __future__ import annotations
@@ -11,10 +17,10 @@ from dataclasses import replace
 from typing import TypedDict
 
 from grading.oral.cause import Cause
-from grading.oral.contrast import lasting
 from grading.oral.faults import FaultGroup, fault_text
 from grading.oral.relevance import EventRanking, StepOrFaults
 from grading.oral.results import has_states, results_of
+from grading.oral.state_contrast import lasting_differences
 from grading.oral.switch import RECEIVED_MAX
 from grading.oral.timeline import FailureTimeline
 from labkit.diagnosis.excerpt_steps import described, timing_notes
@@ -24,7 +30,7 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.formatting import state_changes
 
 ROWS_MAX = 25
-NAMED_MAX = 6
+SERVERS_LISTED_MAX = 6
 """The largest number of servers that an answer lists."""
 FINAL_VALUES_MAX = 2
 """The largest number of attributes that describe the end of a stall."""
@@ -36,7 +42,7 @@ class Row(TypedDict):
     step: str
     """The step's number, or "" for faults."""
     time: str
-    """In milliseconds, or "" in an untimed run."""
+    """In milliseconds, or "" if the test has no clock."""
     event: str
     results: list[str]
     mark: str
@@ -74,13 +80,13 @@ class Story:
         return tuple(_formatted(step) for step in steps)
 
     def final_state(self) -> str:
-        """After a stall, describe the attributes that the change affected, as they are at the end."""
+        """If a client waits forever, describe the values from the decisive step that last to the end."""
         timeline = self._timeline
         node = timeline.decisive.node
         if not (timeline.is_stalled and timeline.simulation and timeline.simulation.is_up(node)):
             return ""
         final = next(step.state for step in reversed(timeline.steps) if step.node == node)
-        values = lasting(timeline.cause.submitted_state, timeline.decisive.state, final)
+        values = lasting_differences(timeline.cause.submitted_state, timeline.decisive.state, final)
         if not values:
             return ""
         listed = " and ".join(values[:FINAL_VALUES_MAX])
@@ -89,7 +95,7 @@ class Story:
     def cluster(self) -> str:
         """Name the servers of a small system. The rows alone do not show that a server has no peers."""
         servers = self._timeline.servers
-        if len(servers) > NAMED_MAX:
+        if len(servers) > SERVERS_LISTED_MAX:
             return ""
         return f"Servers in this run: {', '.join(servers)}."
 
@@ -100,7 +106,7 @@ class Story:
         return Row(
             step=str(item.number),
             time=_milliseconds(item.event.time_us),
-            event=self._input(item) + self._timing(item),
+            event=self._describe_input(item) + self._timing_note(item),
             results=self._results(item),
             mark=self._mark(item),
             rank=rank,
@@ -115,7 +121,7 @@ class Story:
             return "first"
         return ""
 
-    def _input(self, step: RunStep) -> str:
+    def _describe_input(self, step: RunStep) -> str:
         """Describe the event that a step handles."""
         timeline = self._timeline
         if step is timeline.decisive:
@@ -125,7 +131,7 @@ class Story:
         return timeline.wording.input(step.input, timeline.background)
 
     def _decisive_input(self) -> str:
-        """Name the message or the log entries that the changed code received."""
+        """Name the message that the changed code received or, on a replicated log, the entries."""
         timeline = self._timeline
         step = timeline.decisive
         wording = replace(timeline.wording, limit=RECEIVED_MAX)
@@ -141,17 +147,17 @@ class Story:
             names += f" (and {omitted} more)"
         return f"{wording.input(step.input)}; the changed code runs for {names}"
 
-    def _timing(self, step: RunStep) -> str:
+    def _timing_note(self, step: RunStep) -> str:
         """Note a duplicate or late input only where it does harm. Elsewhere it suggests a wrong cause."""
         timeline = self._timeline
-        moves_write_later = step in self._ranking.moves and step.number > timeline.decisive.number
+        moves_write_later = step in self._ranking.losses_and_gains and step.number > timeline.decisive.number
         does_harm = step in (timeline.decisive, timeline.violating) or moves_write_later
         if not does_harm:
             return ""
 
         entries = timeline.entries_of(step)
         if step is not timeline.decisive and len(entries) > 1:
-            entries = [applied for applied in entries if timeline.wording.copies_in(applied.entry)]
+            entries = [applied for applied in entries if timeline.wording.occurrences_in(applied.entry)]
         notes = "; ".join(timing_notes(replace(step, applied=entries)))
         return f" [{notes}]" if notes else ""
 

@@ -1,19 +1,30 @@
-"""Build a program in which a change can be switched off in the middle of a run.
+"""Rewrite a student's source, so that a small change to it (a *mutant*) can be watched or switched off.
 
-This shows what the submitted code would have done in the changed program's state. The program can also report
-each step in which the change takes effect, and the values that a changed condition reads.
+``cause`` runs these versions to find the handler call in which the change causes a failure. For a mutant that
+turns ``a > b`` into ``a >= b``:
 
-A *mutant* is a small change to the source. In outline, ``switched`` turns a changed condition into
-``new if is_on else old``, and ``announcing`` adds prints. The program runs in a sandbox, which returns its
-output. The added code is inline, with lambdas and ``__import__``, so that it adds no names to the program.
+- ``switched`` produces ``a >= b if IS_ON else a > b``, where IS_ON becomes false partway through the run.
+  This shows what the original code would have done in the changed program's state.
+- ``announcing`` produces code that acts like ``a >= b``, prints both operands, and prints TAKES_EFFECT if
+  ``a > b`` disagrees. It prints because the program runs in a sandbox, which returns the output.
+
+The added code must not add names to the program, so it consists of lambdas and ``__import__``. It uses
+``(print(...), value)[-1]`` to print within an expression.
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
-from grading.authoring.mutants import Kind, Mutant, Span
+from grading.authoring.mutants import Mutant
+from grading.oral.syntax_edits import (
+    function_around,
+    parse_expression,
+    replace_expression,
+    replace_statements,
+)
 from labkit.nodes.trace import Event
 from labkit.state.text import readable
 
@@ -33,22 +44,46 @@ VALUE_MAX = 70
 RECEIVED_MAX = 160
 ARGUMENTS_MAX = 2_000
 
-Limits = Mapping[str, tuple[int, Sequence[str]]]
-"""For each node, the last time on its clock at which the change is on, and the calls at that time for which
-it is off, each as its ``arguments_text``. The change is off at all other nodes."""
 
 # Source code for the node whose handler is running, and for the function ``readable``.
 _NODE = "__import__('labkit.nodes.running', fromlist=['node']).node"
 _READABLE = "__import__('labkit.state.text', fromlist=['readable']).readable"
 
 
-def switched(source: str, mutant: Mutant, limits: Limits) -> str:
-    """Return a program that behaves like the mutant within `limits`, and like `source` otherwise."""
+class SwitchOff(NamedTuple):
+    """The point at which one node returns to the original code."""
+
+    last_us: int
+    """The last time on the node's clock at which the change is on."""
+    excluded_calls: Sequence[str]
+    """The handler calls at exactly that time for which it is already off, each as its ``arguments_text``."""
+
+
+def switched(source: str, mutant: Mutant, switch_offs: Mapping[str, SwitchOff]) -> str:
+    """Return a program in which each node in `switch_offs` runs the mutant at first. The others never do."""
+    is_on = _is_on_expression(switch_offs)
+    tree = ast.parse(source)
+    if mutant.trigger.is_statement:
+        replace_statements(tree, mutant, lambda old, new: [ast.If(is_on, body=new, orelse=old)])
+    else:
+        replace_expression(tree, mutant, lambda old, new: ast.IfExp(is_on, body=new, orelse=old))
+    return ast.unparse(ast.fix_missing_locations(tree))
+
+
+def _is_on_expression(switch_offs: Mapping[str, SwitchOff]) -> ast.expr:
+    """Build an expression that is true until the running node reaches its SwitchOff. It means::
+
+        now = node._now_us or 0
+        last, off = switch_offs[node.id]
+        now < last or (now == last and ARGUMENTS not in off)
+
+    Outside a handler there is no running node, and the change is off.
+    """
+    literals = {node: tuple(switch_off) for node, switch_off in switch_offs.items()}
+    last_and_off = f"{literals!r}.get(node.id, (-1e18, ()))"  # by default, off since long ago
     arguments = f"{_READABLE}(node._handler_args, {ARGUMENTS_MAX}, is_exact=True)"
-    is_within = f"lambda now, last, off: now < last or now == last and {arguments} not in off"
-    node_limit = f"{dict(limits)!r}.get(node.id, (-1e18, ()))"  # by default, off since long ago
-    is_on = f"(lambda node: node and ({is_within})(node._now_us or 0, *{node_limit}))({_NODE})"
-    return _rewritten(source, mutant, _parsed(is_on), compares=False)
+    test = f"lambda now, last, off: now < last or now == last and {arguments} not in off"
+    return parse_expression(f"(lambda node: node and ({test})(node._now_us or 0, *{last_and_off}))({_NODE})")
 
 
 def arguments_text(event: Event) -> str:
@@ -64,135 +99,70 @@ def arguments_text(event: Event) -> str:
 def announcing(source: str, mutant: Mutant, *, compares: bool = True) -> str:
     """Return a mutant of `source` that prints TAKES_EFFECT whenever it departs from the original code.
 
-    With `compares`, a changed condition is evaluated in both forms. If it has side effects, the result can
-    therefore behave differently from the plain mutant, and the caller has to test for that. Otherwise every
-    evaluation is reported.
+    With `compares`, it also prints arguments and operands, and evaluates a changed condition in both forms.
+    That repeats the condition's side effects, so the caller must test that the run stays the same. Without
+    `compares`, only the new form is evaluated, and every evaluation prints TAKES_EFFECT.
     """
-    return _rewritten(source, mutant, is_on=None, compares=compares)
-
-
-def _rewritten(source: str, mutant: Mutant, is_on: ast.expr | None, *, compares: bool) -> str:
-    """Apply the change whenever `is_on` holds. Without `is_on`, always apply it, and report that."""
     tree = ast.parse(source)
-    function = _function_around(tree, mutant.span)
+    function = function_around(tree, mutant.span)
     if mutant.trigger.is_statement:
-        _replace_statements(tree, mutant, is_on)
+        replace_statements(tree, mutant, _announcing_statements)
     elif compares:
-        _ExpressionSwitch(mutant, test=None).visit(tree)
+        replace_expression(tree, mutant, _announcing_disagreement)
     else:
-        always_on_and_reporting = _parsed(f"not print({TAKES_EFFECT!r})")
-        _ExpressionSwitch(mutant, test=is_on or always_on_and_reporting).visit(tree)
+        replace_expression(tree, mutant, _announcing_always)
     if compares and function:
-        _report_arguments(function)
+        _insert_argument_prints(function)
     return ast.unparse(ast.fix_missing_locations(tree))
 
 
-def _function_around(tree: ast.Module, span: Span) -> ast.FunctionDef | None:
-    """Return the innermost function in which `span` starts."""
-    functions = [node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)]
-    for function in reversed(functions):
-        extent = Span.of(function)
-        if _start(extent) <= _start(span) <= _end(extent):
-            return function
-    return None
+def _announcing_statements(old: list[ast.stmt], new: list[ast.stmt]) -> list[ast.stmt]:
+    """Return `new` after a print. A print at the end would be lost if the node crashes partway through."""
+    announcement: ast.stmt = ast.Expr(parse_expression(f"print({TAKES_EFFECT!r})"))
+    if isinstance(old[0], ast.If):  # a change to ``if c: ...`` matters only when c holds
+        announcement = ast.If(old[0].test, body=[announcement], orelse=[])
+    return [announcement, *new]
 
 
-def _contains(outer: Span, inner: Span) -> bool:
-    return _start(outer) <= _start(inner) and _end(inner) <= _end(outer)
+def _announcing_always(old: ast.expr, new: ast.expr) -> ast.expr:
+    """Return an expression that prints TAKES_EFFECT, and has the value of `new`."""
+    always_true = parse_expression(f"not print({TAKES_EFFECT!r})")
+    return ast.IfExp(always_true, body=new, orelse=old)
 
 
-def _start(span: Span) -> tuple[int, int]:
-    return span.line, span.column
+def _announcing_disagreement(old: ast.expr, new: ast.expr) -> ast.expr:
+    """Return an expression that has the value of `new`, and prints TAKES_EFFECT if just one form is true."""
+    compare = f"lambda _, old, new: ((not new) == (not old) or print({TAKES_EFFECT!r}), new)[-1]"
+    header = parse_expression(
+        f"print({EVALUATES!r})"
+    )  # the first argument, so that it prints before the operands
+    return ast.Call(parse_expression(compare), args=[header, _printing_operands(old), new], keywords=[])
 
 
-def _end(span: Span) -> tuple[int, int]:
-    return span.end_line, span.end_column
-
-
-def _report_arguments(function: ast.FunctionDef) -> None:
-    """Make a function begin by printing ENTERS and its arguments."""
-    reports = [f"print({ENTERS!r})"]
-    for argument in (*function.args.posonlyargs, *function.args.args, *function.args.kwonlyargs):
-        if argument.arg != "self":
-            label = f"{RECEIVES}{argument.arg} ="
-            reports.append(f"print({label!r}, {_READABLE}({argument.arg}, {RECEIVED_MAX}))")
-    function.body[:0] = [ast.Expr(_parsed(report)) for report in reports]
-
-
-def _replace_statements(tree: ast.Module, mutant: Mutant, is_on: ast.expr | None) -> None:
-    for block in _blocks(tree):
-        old = [statement for statement in block if _contains(mutant.span, Span.of(statement))]
-        if old:
-            first = block.index(old[0])
-            block[first : first + len(old)] = _replacement(old, mutant, is_on)
-            return
-
-
-def _blocks(tree: ast.Module) -> Iterator[list[ast.stmt]]:
-    """Yield every list of statements, with the outer ones first."""
-    for node in ast.walk(tree):
-        for name in ("body", "orelse", "finalbody"):
-            block = getattr(node, name, None)
-            if isinstance(block, list):
-                yield block
-
-
-def _replacement(old: list[ast.stmt], mutant: Mutant, is_on: ast.expr | None) -> list[ast.stmt]:
-    if mutant.kind == Kind.SAVE_DELAYED:
-        save, *following = old
-        new = [*following, save]
-    else:
-        new = ast.parse(mutant.after).body
-
-    if is_on:
-        return [ast.If(test=is_on, body=new, orelse=old)]
-    return [_report(old[0]), *new]
-
-
-def _report(changed: ast.stmt) -> ast.stmt:
-    """Report a change in the statement's old place, because a crash after a send cuts off later output."""
-    report = ast.Expr(_parsed(f"print({TAKES_EFFECT!r})"))
-    return ast.If(changed.test, [report], []) if isinstance(changed, ast.If) else report
-
-
-class _ExpressionSwitch(ast.NodeTransformer):
-    """Lets `test` choose between the two forms of an expression. Without a `test`, it compares them."""
-
-    def __init__(self, mutant: Mutant, test: ast.expr | None) -> None:
-        self._mutant = mutant
-        self._test = test
-
-    def visit(self, node: ast.AST) -> ast.AST:
-        if not isinstance(node, ast.expr) or Span.of(node) != self._mutant.span:
-            return self.generic_visit(node)
-        new = _parsed(self._mutant.after)
-        if self._test:
-            return ast.IfExp(self._test, new, node)
-
-        # This has the new value, and prints TAKES_EFFECT if exactly one of the two values is true.
-        compare = f"lambda _, old, new: ((not new) == (not old) or print({TAKES_EFFECT!r}), new)[-1]"
-        announcement = _parsed(f"print({EVALUATES!r})")
-        return ast.Call(_parsed(compare), args=[announcement, _with_operands(node), new], keywords=[])
-
-
-def _with_operands(node: ast.expr) -> ast.expr:
+def _printing_operands(node: ast.expr) -> ast.expr:
     """Return a condition that prints each of its operands, unless short-circuiting skips that operand."""
     match node:
         case ast.BoolOp(op=operator, values=values):
-            return ast.BoolOp(operator, [*map(_with_operands, values)])
+            return ast.BoolOp(operator, [*map(_printing_operands, values)])
         case ast.UnaryOp(op=ast.Not(), operand=operand):
-            return ast.UnaryOp(ast.Not(), _with_operands(operand))
+            return ast.UnaryOp(ast.Not(), _printing_operands(operand))
         case ast.Compare(left=left, ops=operators, comparators=others):
-            return ast.Compare(_with_operands(left), operators, [*map(_with_operands, others)])
+            return ast.Compare(_printing_operands(left), operators, [*map(_printing_operands, others)])
 
     is_enum_member = isinstance(node, ast.Attribute) and node.attr.isupper()  # such as Role.LEADER
     is_literal = not any(isinstance(part, ast.Name) for part in ast.walk(node))
     if is_enum_member or is_literal:
         return node
     label = f"{READS}{ast.unparse(node)} ="
-    report = f"lambda value: (print({label!r}, {_READABLE}(value, {VALUE_MAX})), value)[-1]"
-    return ast.Call(_parsed(report), [node], [])
+    print_and_return = f"lambda value: (print({label!r}, {_READABLE}(value, {VALUE_MAX})), value)[-1]"
+    return ast.Call(parse_expression(print_and_return), args=[node], keywords=[])
 
 
-def _parsed(expression: str) -> ast.expr:
-    return ast.parse(f"({expression})", mode="eval").body
+def _insert_argument_prints(function: ast.FunctionDef) -> None:
+    """Make a function begin by printing ENTERS and its arguments."""
+    prints = [f"print({ENTERS!r})"]
+    for argument in (*function.args.posonlyargs, *function.args.args, *function.args.kwonlyargs):
+        if argument.arg != "self":
+            label = f"{RECEIVES}{argument.arg} ="
+            prints.append(f"print({label!r}, {_READABLE}({argument.arg}, {RECEIVED_MAX}))")
+    function.body[:0] = [ast.Expr(parse_expression(source)) for source in prints]

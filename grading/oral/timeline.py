@@ -1,9 +1,15 @@
-"""The steps of a failed run, and the landmarks among them that an explanation must mention.
+"""Locate the steps (handler calls) of a failed run that an explanation for an examiner must mention.
 
-The run is that of a student's program with one small change. A *step* is one handler call, and the *decisive*
-step is the one in which the change causes the failure. *Harm* is a failure that a client sees, such as a lost
-write. Some projects run on a *given log*, a replicated log that the lab provides: a node submits an *entry*
-in one step, and each replica applies it in a later one.
+``story`` builds a timeline for a student's program with one small change. With a removed save, it could be::
+
+    step 12  n1 skips the save, with no ill effect     first_affected
+    step 40  n1 skips the save of x=1                  decisive: it causes the failure
+    step 75  n1 restarts
+    step 90  n1 becomes the leader without x=1         violating: it violates an invariant
+    step 99  c1 reads x, and gets nothing              witness: a client sees the *harm*
+
+Some projects run on a *given log*, a replicated log that the lab provides: a node submits an *entry* in one
+step, and each replica applies it in a later one.
 """
 
 from __future__ import annotations
@@ -38,25 +44,39 @@ class FailureTimeline:
         self.harm = cause.run.harm
         self.simulation = cause.run.simulation
         """None for a test of one node."""
-        self.steps = _steps_of(cause.run)
         self.background = cause.run.background()
         """Identifies a given log's internal messages and timers, if there is such a log."""
-        self.wording = SheetWording(self.harm.value if self.harm else "")
+        self.wording = SheetWording(written=self.harm.value if self.harm else "")
 
+        self.steps = _steps_of(cause.run)
         self.decisive = self.steps[cause.place]
         self.first_affected = self.steps[cause.first_place]
-        """The first step in which the change takes effect."""
         self.violating = self._step_at(violation.at) if violation and violation.at else None
-        """The step that violates an invariant, if a single step does."""
         self.witness = self._end_of(self.harm.witness) if self.harm else None
-        """The step in which a client gets the wrong result, if any."""
-        self.last = self._last_relevant_step()
-        self.after_decisive = self.steps[cause.place + 1 : self.last.number]
-        """The steps that follow the decisive one, up to and including ``last``."""
 
-        self.servers = self.simulation.system.node_ids if self.simulation else (self.decisive.node,)
-        self.unsaved = cause.contrast["unsaved"]
+    @property
+    def last(self) -> RunStep:
+        """The step with which the explanation ends."""
+        if self.witness:
+            return self.witness
+        if self.violating and not self.harm:
+            return self.violating
+        return self.steps[-1]
+
+    @property
+    def after_decisive(self) -> list[RunStep]:
+        """The steps that follow the decisive one, up to and including ``last``."""
+        return self.steps[self.cause.place + 1 : self.last.number]
+
+    @cached_property
+    def servers(self) -> Sequence[NodeId]:
+        """The nodes that are not clients."""
+        return self.simulation.system.node_ids if self.simulation else (self.decisive.node,)
+
+    @property
+    def unsaved(self) -> list[str]:
         """The names of the values that only the unchanged code saves in the decisive step."""
+        return self.cause.contrast["unsaved"]
 
     @property
     def is_stalled(self) -> bool:
@@ -80,6 +100,11 @@ class FailureTimeline:
             outline.append(self.last)
         return outline
 
+    @cached_property
+    def outline_nodes(self) -> set[NodeId]:
+        """The nodes that take the outline's steps."""
+        return {step.node for step in self.outline}
+
     def later_steps_of_node(self) -> list[RunStep]:
         """Return the steps that the decisive step's node takes after it, up to the failure."""
         return [step for step in self.after_decisive if step.node == self.decisive.node]
@@ -94,11 +119,14 @@ class FailureTimeline:
             return step.applied
         indexes = [index for index in self.cause.entries if index < len(step.applied)]
         # Prefer the entries that contain the affected write.
-        indexes.sort(key=lambda index: not self.wording.copies_in(step.applied[index].entry))
+        indexes.sort(key=lambda index: not self.wording.occurrences_in(step.applied[index].entry))
         return [step.applied[index] for index in sorted(indexes[:ENTRIES_MAX])]
 
     def stalled_attempts(self) -> list[RunStep]:
-        """In a stall, return the last reactions to the stuck client's messages, and the steps that follow."""
+        """In a stall, return the last reactions to the stuck client's messages, and the steps that follow.
+
+        The client keeps retrying, so one example of each kind of reaction, from late in the run, is enough.
+        """
         if self.harm is None or not self.is_stalled:
             return []
         client = self.harm.witness.client if self.harm.witness else ""
@@ -112,13 +140,6 @@ class FailureTimeline:
         attempts = [application_of(step) for step in reactions]
         following = [step for step in descendants(attempts[:1]) if step.node in self.servers]
         return attempts + following[:2]
-
-    def _last_relevant_step(self) -> RunStep:
-        if self.witness:
-            return self.witness
-        if self.violating and not self.harm:
-            return self.violating
-        return self.steps[-1]
 
     def _step_at(self, trace_row: int) -> RunStep:
         index = bisect_right(self.steps, trace_row, key=lambda step: step.row) - 1
@@ -167,6 +188,7 @@ def _replying_step(end: RunStep | None) -> list[RunStep]:
 def _steps_of(run: Observation) -> list[RunStep]:
     if run.simulation is None:
         return _steps_without_trace(run.calls)
+    # ``steps_of`` expects the recorder that watched the run. Fill one with the calls recorded here.
     watched = Watched(run.simulation.program, with_states=True)
     watched.calls = [(call.effects, call.state) for call in run.calls]
     return steps_of(run.simulation.trace, watched)

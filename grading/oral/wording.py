@@ -1,8 +1,15 @@
 """Put a run's events and values into words for the examiner's sheet of an oral check.
 
-The sentences are those of labkit's reports, but a printed sheet has to shorten long values. A failure is
-often about one write that was lost or applied twice, and shortening could cut out exactly that value. In that
-case the text gets a note, as in ``Append(...) [with 'x1']``.
+A printed sheet has to shorten long values. But a failure is often about one write that was lost or applied
+twice, and shortening could remove exactly that value. ``SheetWording`` then adds a note:
+
+>>> wording = SheetWording(written="x1")
+>>> wording.value("a x1 b")
+"'a x1 b'"
+>>> wording.value("a " * 50 + "x1" + " b" * 50, limit=20)
+"'a a a a a… b b b b' [with 'x1']"
+
+An ``Event`` is either a handler's input, such as a message, or one of its *effects*, such as a send or save.
 """
 
 from __future__ import annotations
@@ -10,7 +17,6 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
 from itertools import islice
 from typing import Any
 
@@ -27,10 +33,8 @@ MESSAGE_MAX = 90
 VALUE_MAX = 50
 """The number of characters for any other value."""
 
-# Patterns that match anywhere except between two word characters. Unlike \b, they also suit a value that
-# starts or ends with punctuation.
-_START_OF_VALUE = r"(?:(?<!\w)|(?=\W))"
-_END_OF_VALUE = r"(?:(?<=\W)|(?!\w))"
+# Matches anywhere except between two word characters. \b would not match after the ";" in "1; 2;".
+_NOT_WITHIN_WORD = r"(?!(?<=\w)\w)"
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,26 +46,26 @@ class SheetWording:
     limit: int = MESSAGE_MAX
     """The number of characters for a message."""
 
-    def copies_in(self, value: Any) -> int:
+    def occurrences_in(self, value: Any) -> int:
         """Count the occurrences of the written value anywhere in `value`."""
         if not self.written:
             return 0
-        return self._copies_in_text(readable(value, is_exact=True))
+        return self._occurrences_in_text(readable(value, is_exact=True))
 
-    def copies_gained(self, change: Change) -> int:
-        """Return how many occurrences of the written value a change adds. A loss is negative."""
-        return self.copies_in(change.new) - self.copies_in(change.old)
+    def occurrences_gained(self, change: Change) -> int:
+        """Return how many occurrences of the written value a change of state adds. A loss is negative."""
+        return self.occurrences_in(change.new) - self.occurrences_in(change.old)
 
     def value(self, value: Any, limit: int = VALUE_MAX) -> str:
         """Format a value in `limit` characters. If that hides the written value, name it afterwards."""
         text = readable(value, limit)
-        copies = self.copies_in(value)
-        copies_shown = self._copies_in_text(text)
+        count = self.occurrences_in(value)
+        count_shown = self._occurrences_in_text(text)
 
-        hides_repetition = isinstance(value, str) and copies > 1 and copies > copies_shown
+        hides_repetition = isinstance(value, str) and count > 1 and count > count_shown
         if hides_repetition:
-            return f"{text} [with {self.written!r} {copies} times]"
-        if copies and not copies_shown:
+            return f"{text} [with {self.written!r} {count} times]"
+        if count and not count_shown:
             return f"{text} [with {self.written!r}]"
         return text
 
@@ -70,49 +74,55 @@ class SheetWording:
         return self.value(message, self.limit)
 
     def input(self, event: Event, background: Background | None = None) -> str:
-        """Describe the event that a handler receives.
+        """Describe the event that a handler receives, as in "n1 receives Ack(1) from n2".
 
-        If the lab provides a replicated log, `background` identifies that log's internal messages and timers.
-        They are not the student's, so they are not named.
+        Some labs give students a replicated log to build on. `background` then recognizes that log's internal
+        messages and timers. The student did not write those, so they are not named.
         """
         if background and background.owns(event):
             return f"{event.node} handles an event of the given log"
-        return Wording(self.message, self.message).sentence(event)
+        return Wording(message=self.message, value=self.message).sentence(event)
 
     def lines(
         self, effects: Sequence[Event], wanted: Sequence[Event] = (), storage: Mapping[str, Any] | None = None
     ) -> list[EffectLine]:
-        """Describe a handler's effects (sends, saves, ...), in order.
+        """Describe a handler's effects in order, with lines such as "sends n2 Ack(1)".
 
-        Each line has a rank, and a caller that lacks room keeps the lowest ranks. Those go to the `wanted`
-        effects. Saved fields that the node's `storage` already holds are only counted.
+        Args:
+            effects: The effects. The sends of one broadcast share a line.
+            wanted: The effects that matter most. Their lines get the lowest ``rank``, so a caller that lacks
+                room drops them last.
+            storage: What the node had saved before, to abbreviate a save with "and 1 unchanged field".
         """
-        describe = partial(self._effect, Describer(storage))
+        describe_briefly = Describer(storage)  # omits unchanged fields and tracebacks
+
+        def describe(effect: Event) -> str:
+            if effect.kind not in ("save", "error"):
+                return Wording(message=self.message, value=self.value).effect(effect)
+            text = describe_briefly(effect)
+            hides_write = self.occurrences_in(effect.data) and not self._occurrences_in_text(text)
+            return f"{text} [with {self.written!r}]" if hides_write else text
+
         lines = effect_lines(effects, describe, format_message=self.message)
-        return _wanted_first(lines, effects, wanted)
+        return _rank_wanted_first(lines, effects, wanted)
 
-    def _effect(self, describer: Describer, effect: Event) -> str:
-        """Describe one effect. Saves and errors are left to the `describer`, which knows the storage."""
-        if effect.kind not in ("save", "error"):
-            return Wording(self.message, self.value).effect(effect)
-        text = describer(effect)
-        hides_write = self.copies_in(effect.data) and not self._copies_in_text(text)
-        return f"{text} [with {self.written!r}]" if hides_write else text
-
-    def _copies_in_text(self, text: str) -> int:
-        """Match whole words, so that "1;" is not found in "11;"."""
+    def _occurrences_in_text(self, text: str) -> int:
+        """Count the written value in `text`. Only whole words count, so "1;" is not found in "11;"."""
         if not self.written:
             return 0
         as_printed = repr(self.written)[1:-1]  # with escapes, but without the quotes
-        pattern = _START_OF_VALUE + re.escape(as_printed) + _END_OF_VALUE
+        pattern = _NOT_WITHIN_WORD + re.escape(as_printed) + _NOT_WITHIN_WORD
         return len(re.findall(pattern, text))
 
 
-def _wanted_first(
+def _rank_wanted_first(
     lines: Sequence[EffectLine], effects: Sequence[Event], wanted: Sequence[Event]
 ) -> list[EffectLine]:
-    """Renumber the lines' ranks, so that the lines of `wanted` effects rank before all others."""
-    # Equal texts may stand for different effects, so match by position: a line covers `count` effects.
+    """Renumber the lines' ranks, so that the lines of `wanted` effects rank before all others.
+
+    For example, the ranks 0, 1, 2 become 1, 2, 0 if only the last line is wanted.
+    """
+    # A line does not keep its effects, but both lists have the same order: it covers the next `line.count`.
     remaining_effects = iter(effects)
     priorities = []
     for line in lines:
@@ -128,15 +138,21 @@ def _wanted_first(
 def is_action(effect: Event) -> bool:
     """Whether a sheet lists an effect as something that the handler did.
 
-    It omits prints, crashes, and the facts (inputs to invariants) that only restate the program's state.
+    A "fact" is a (key, value) pair that a node publishes for the checks. It is listed if it reports an event,
+    but not if it only restates the node's state, such as who the primary is.
     """
     if effect.kind == "fact":
-        return is_report(*effect.data)
+        key, value = effect.data
+        return is_report(key, value)
     return effect.kind not in ("print", "crash")
 
 
 def joined(items: Sequence[str], limit: int) -> str:
-    """Join the first item and as many more as fit in `limit` characters, and count the others."""
+    """Join the first item and as many more as fit in `limit` characters, and count the others.
+
+    >>> joined(["one", "two", "three"], limit=10)
+    'one; two (and 1 other)'
+    """
     shown = list(items)
     while len(shown) > 1 and len("; ".join(shown)) > limit:
         shown.pop()

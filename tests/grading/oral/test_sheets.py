@@ -8,7 +8,8 @@ import shutil
 import pytest
 
 from grading.oral.bank import Question
-from grading.oral.layout import fitted, marked
+from grading.oral.diff_lines import marked
+from grading.oral.layout import fitted
 from grading.oral.sheets import sheet_paths, write_sheets
 
 PAGE_PIXELS = 680
