@@ -28,7 +28,7 @@ def _with_error_messages(argv: Sequence[str]) -> int:
     from labkit.notebook.course.lab import CourseError
     from labkit.notebook.display.console import print_anything, until_pipe_closes
 
-    print_anything()
+    print_anything()  # printing must not fail on a character that the terminal cannot encode
     try:
         return until_pipe_closes(lambda: _dispatch(argv))
     except (CourseError, ValueError, OSError) as error:

@@ -1,10 +1,16 @@
-"""Separate a student's protocol from the replicated log that a lab provides.
+"""Hide the internals of a replicated log that a lab provides, so that reports show the student's protocol.
 
-The log declares its own messages, timers, storage and state as *background*. Views then show that a node
-submits or applies an entry, and not how the log replicates it.
+The log's own messages, timers and saves are the *background*. Reports and the debugger call
+``Background.foreground`` to remove them from a *step*: one call of a handler, with an input event and effects
+such as sends and saves. For example::
 
-A *step* is one call of a handler: an input event, followed by effects such as sends and saves. ``trace.py``
-lists the ``data`` of each kind of event.
+    as recorded                                     in the foreground
+    n1 receives Put('x', 1) from c1                 n1 receives Put('x', 1) from c1
+        saves the log's entries, with a new one         submits Put('x', 1) to the log
+        sends the new entry to n2 and n3
+
+The ``data`` of an event is the message for a send, {name: value} for a save, and (key, value) for a "fact",
+which is a statement that a node adds to the trace.
 """
 
 from __future__ import annotations
@@ -18,29 +24,27 @@ from labkit.nodes.trace import Event
 from labkit.state.values import Instance, Path, lookup
 
 ATTRIBUTE = "__background__"
+"""The attribute of the log's message classes that holds its ``Background``."""
 
 
 @dataclass(frozen=True)
 class Background:
-    """Identifies the messages, timers and saved values of the replicated log that a lab provides.
-
-    - `log` is its class. It applies an entry by calling a method named "apply".
-    - `messages` are the classes that its replicas send each other.
-    - `report` is the class of the record that it adds to the trace, as the value of a "fact" event, before
-      the effects of each applied entry. A record has an ``index`` and an ``entry``.
-    - `prefix` begins the names of its timers and its saved values.
-    - `entries` names the saved tuple of entries. To submit an entry, it saves only that.
-    - `snapshot` names the saved snapshot, whose ``state`` comes from the student's code.
-    - ``position(node, storage)`` identifies the last saved entry, as (group, index).
-    """
+    """Identifies the messages, timers and saved values of the replicated log that a lab provides."""
 
     log: type
+    """The log's class. It applies an entry by calling a method named "apply"."""
     messages: tuple[type, ...]
+    """The classes of the messages that its replicas send each other."""
     report: type[Any]
+    """The class of the fact that precedes the effects of each applied entry, with ``index`` and ``entry``."""
     prefix: str
+    """The start of the names of its timers and saved values, such as "vr_"."""
     entries: str
+    """The name of the saved tuple of entries. To submit an entry, the log saves only that."""
     snapshot: str
+    """The name of the saved snapshot, whose ``state`` comes from the student's code. For other modules."""
     position: Callable[[NodeId, Mapping[str, Any]], tuple[str, int]]
+    """Maps a node and its storage to the (replica group, index) of its last entry. For other modules."""
 
     def declare(self) -> None:
         """Attach this declaration to the log's messages, so that it can be found in a trace."""
@@ -80,6 +84,7 @@ class Background:
         The log's saved values whose names are in `kept` are shown too.
         """
         shown: list[Event] = []
+        # Only the student's code submits entries. Before it runs, a save of entries is mere replication.
         student_code_has_run = not self.owns(event)
         for effect in effects:
             if self._reports_applied_entry(effect):

@@ -1,31 +1,40 @@
-"""Decide what a breakpoint in a learner's code does: open a debugger, or leave a warning.
+"""Decide what ``breakpoint()`` in a learner's code does: open a debugger, or leave a warning.
 
-A debugger opens if somebody can answer it, unless breakpoints are ``ignored``. pdb, IPython's debugger, ipdb
-and pytest's debugger all extend ``bdb.Bdb``, so adapting that class covers each of them. The changes apply
-only while a handler or a ``managed`` block runs.
+A debugger would hang where nobody can type, and must never stop grading. So the kit (labkit) runs a
+learner's code in one of two blocks::
 
-*The kit* is labkit itself. It records what a node's handler prints, so a debugger's prompt must bypass that.
+    with breakpoints.managed():  # open a debugger if there is a terminal, a notebook or an editor
+        run_checks()
+
+    with breakpoints.ignored():  # continue, and warn: "A breakpoint was ignored (cell 3, line 2). ..."
+        grade()
+
+A debugger can start in two ways, and both are intercepted:
+
+- Through a function such as ``breakpoint``. A ``Breakpoint`` object replaces that function.
+- Directly, as in ``pdb.Pdb().set_trace()``. pdb, IPython, ipdb and pytest share the base class ``bdb.Bdb``,
+  so ``_patch_bdb`` wraps its methods. The wrappers act only in these blocks, or in a node's handler.
 """
 
 from __future__ import annotations
 
 import bdb
-import signal
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, redirect_stdout, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cache
 from types import FrameType, TracebackType
-from typing import Any, NoReturn, TextIO
+from typing import Any, TextIO
 
 from labkit.nodes import running
+from labkit.nodes.debugger_prompt import at_prompt, is_editor_attached, jupyter_kernel, usable_hook
 from labkit.nodes.interrupts import Interrupt
 from labkit.nodes.source_files import label_of
 
-PROMPTS = ("Bdb.trace_dispatch", "Pdb.interaction", "PyDB.do_wait_suspend")
+_WAITING_FUNCTIONS = ("Bdb.trace_dispatch", "Pdb.interaction", "PyDB.do_wait_suspend")
 """The functions in which a paused program waits: under pdb, and under debugpy or PyCharm."""
-PAUSED = "{} is paused, and time limits are suspended. Type c to continue, or q to end the run."
+_PAUSED_NOTICE = "{} is paused, and time limits are suspended. Type c to continue, or q to end the run."
 WHEN_GRADED = "Handing in and grading never stop in a debugger, so you can remove it."
 ELSEWHERE = (
     "A debugger cannot run in a worker process or a real cluster, or where nobody can type. "
@@ -36,7 +45,9 @@ ELSEWHERE = (
 
 @dataclass
 class _State:
-    output: TextIO | None = None
+    """The settings of this process. There is one instance, because ``sys.breakpointhook`` is global too."""
+
+    real_stdout: TextIO | None = None
     """In a ``managed`` block, the stream that stdout was before the kit redirected it."""
     is_ignoring: bool = False
     """Whether an ``ignored`` block is running."""
@@ -45,6 +56,11 @@ class _State:
     warning: str = ""
     """The warning about an ignored breakpoint, until ``take_warning`` removes it."""
 
+    @property
+    def is_managed(self) -> bool:
+        """Whether a ``managed`` block is running."""
+        return self.real_stdout is not None
+
 
 _state = _State()
 
@@ -52,19 +68,19 @@ _state = _State()
 @contextmanager
 def managed() -> Iterator[None]:
     """Handle breakpoints within the block. At its end, print the warning if no report has taken it."""
-    if _state.output is not None:
+    if _state.is_managed:  # an outer block does the work
         yield
         return
 
-    _adapt_bdb()
+    _patch_bdb()
     original_hook = sys.breakpointhook
-    managed_hook = Breakpoint(lambda: _usable_hook(original_hook))
-    _state.output = sys.stdout
+    managed_hook = Breakpoint(lambda: usable_hook(original_hook))
+    _state.real_stdout = sys.stdout
     sys.breakpointhook = managed_hook
     try:
         yield
     finally:
-        _state.output = None
+        _state.real_stdout = None
         sys.breakpointhook = original_hook
         if warning := take_warning():
             print(f"! {warning}")
@@ -88,7 +104,7 @@ def remember_terminal() -> None:
 
 
 def take_warning() -> str:
-    """Return the warning about the first breakpoint that was ignored since the last call, or ""."""
+    """Return and clear the warning about the first breakpoint that was ignored since the last call, or ""."""
     warning = _state.warning
     _state.warning = ""
     return warning
@@ -96,7 +112,7 @@ def take_warning() -> str:
 
 def is_paused(frame: FrameType | None) -> bool:
     """Whether a debugger is in control of the stack that ends in `frame`, so that no time limit applies."""
-    while frame is not None and frame.f_code.co_qualname not in PROMPTS:
+    while frame is not None and frame.f_code.co_qualname not in _WAITING_FUNCTIONS:
         frame = frame.f_back
     return frame is not None and not _state.is_ignoring
 
@@ -107,19 +123,20 @@ class Breakpoint:
     `find` returns the real function. Without `find`, or if no debugger may open, a call only leaves a warning
     and returns `result`.
 
-    ``__call__`` is a property, so that the debugger's caller is the learner's frame and not one of ours.
+    A debugger stops in the frame that calls it. So ``__call__`` is a property that returns the real function,
+    which Python then calls from the learner's frame. With a method, the debugger would stop in this class.
     """
 
     def __init__(self, find: Callable[[], Callable[..., Any]] | None = None, result: Any = None) -> None:
-        self._find = find
-        self._result = result
+        self._find_real_function = find
+        self._result_if_ignored = result
 
     @property
     def __call__(self) -> Callable[..., Any]:
-        if self._find and not _state.is_ignoring and (_can_prompt() or _is_editor_attached()):
-            return self._find()
-        _warn(sys._getframe(1))
-        return lambda *_, **__: self._result
+        if self._find_real_function and not _state.is_ignoring and (_can_prompt() or is_editor_attached()):
+            return self._find_real_function()
+        _record_warning(sys._getframe(1))
+        return lambda *_, **__: self._result_if_ignored
 
 
 def post_mortem(traceback: TracebackType | BaseException | None = None) -> None:
@@ -130,139 +147,94 @@ def post_mortem(traceback: TracebackType | BaseException | None = None) -> None:
     if target is None:
         raise ValueError("post_mortem needs a traceback, since no exception is being handled")
     debugger = pdb.Pdb()
-    debugger.stdout = _state.output or sys.stdout
+    debugger.stdout = _state.real_stdout or sys.stdout
     debugger.reset()
-    with _at_prompt(debugger):
+    with at_prompt(debugger):
         debugger.interaction(None, target.__traceback__ if isinstance(target, BaseException) else target)
     if debugger.quitting:
         raise Interrupt
 
 
 def _has_terminal() -> bool:
-    streams = (sys.stdin, _state.output or sys.stdout)
+    streams = (sys.stdin, _state.real_stdout or sys.stdout)
     return all(stream is not None and not stream.closed and stream.isatty() for stream in streams)
 
 
-def _kernel() -> Any:
-    """Return the Jupyter kernel that this process runs, or None."""
-    shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
-    return getattr(shell, "kernel", None)
-
-
 def _can_prompt() -> bool:
-    if kernel := _kernel():  # nbval and nbclient do not allow input
-        return bool(kernel.get_parent("shell").get("content", {}).get("allow_stdin"))
+    """Whether somebody can type an answer to a debugger's prompt."""
+    if kernel := jupyter_kernel():  # tools that run a notebook unattended, such as nbval, do not allow input
+        execute_request = kernel.get_parent("shell").get("content", {})
+        return bool(execute_request.get("allow_stdin"))
     return _state.had_terminal or _has_terminal()
 
 
-def _is_editor_attached() -> bool:
-    if debugpy := sys.modules.get("debugpy"):
-        return bool(debugpy.is_client_connected())
-    return "pydevd" in sys.modules  # PyCharm's debugger
-
-
-def _usable_hook(hook: Callable[..., Any]) -> Callable[..., Any]:
-    """Return the hook to use. Every kernel has debugpy's hook, which does nothing without a client."""
-    is_debugpy = str(getattr(hook, "__module__", "")).startswith("debugpy.")
-    return sys.__breakpointhook__ if is_debugpy and not _is_editor_attached() else hook
-
-
-def _warn(frame: FrameType) -> None:
+def _record_warning(frame: FrameType) -> None:
     """Record that the breakpoint in `frame` was ignored, unless a warning is already pending."""
     if _state.warning:
         return
     place = f"{label_of(frame.f_code.co_filename)}, line {frame.f_lineno}"
     advice = WHEN_GRADED if _state.is_ignoring else ELSEWHERE
     _state.warning = f"A breakpoint was ignored ({place}). {advice}"
-    if _state.output is None and running.node is not None:  # there is no report, as in a real cluster
+
+    # In a real cluster, no `managed` block will print the warning, so add it to the handler's output.
+    if not _state.is_managed and running.node is not None:
         running.node._effects.append(("print", _state.warning))
 
 
-def _is_active() -> bool:
+def _should_intercept() -> bool:
     """Whether a ``managed`` block or a handler is running."""
-    return _state.output is not None or running.node is not None
+    return _state.is_managed or running.node is not None
 
 
 @cache
-def _adapt_bdb() -> None:
+def _patch_bdb() -> None:
     """Patch the base class of all debuggers, once in each process."""
     members = vars(bdb.Bdb)
     dispatch_names = [name for name in members if name.startswith("dispatch_")]
     for name in dispatch_names:
-        setattr(bdb.Bdb, name, _outside_handler(members[name]))
-    bdb.Bdb.set_trace = _guarded(members["set_trace"])  # type: ignore[method-assign]
+        setattr(bdb.Bdb, name, _wrap_dispatch(members[name]))
+    bdb.Bdb.set_trace = _wrap_set_trace(members["set_trace"])  # type: ignore[method-assign]
 
 
-def _guarded(set_trace: Callable[..., None]) -> Callable[..., None]:
-    """Wrap the method that starts a debugger. It is also reached from classes that the kit did not load."""
+def _wrap_set_trace(set_trace: Callable[..., None]) -> Callable[..., None]:
+    """Wrap ``Bdb.set_trace``, which starts a debugger, so that it only warns if no debugger may open."""
 
     def guarded(debugger: Any, frame: FrameType | None = None) -> None:
         frame = frame or sys._getframe(1)
-        if _is_active():
+        if _should_intercept():
             if _state.is_ignoring or not _can_prompt():
-                _warn(frame)
+                _record_warning(frame)
                 return
-            if not getattr(debugger, "stdout", sys.stdout).isatty():
-                debugger.stdout = _state.output or sys.stdout
-            debugger.nosigint = True  # Ctrl-C ends the run, instead of stopping somewhere in the kit
-            subject = f"Node {running.node.id}" if running.node else "Your program"
-            with _at_prompt(debugger):
-                print(PAUSED.format(subject))
+            _prepare_to_pause(debugger)
         set_trace(debugger, frame)
 
     return guarded
 
 
-def _outside_handler(dispatch: Callable[..., Any]) -> Callable[..., Any]:
-    """Wrap a method that may show the prompt. However a debugger signals "quit", raise Interrupt."""
+def _prepare_to_pause(debugger: Any) -> None:
+    """Connect a debugger to the real stdout, and tell the learner how to continue."""
+    if not getattr(debugger, "stdout", sys.stdout).isatty():
+        debugger.stdout = _state.real_stdout or sys.stdout
+    debugger.nosigint = True  # Ctrl-C ends the run, instead of stopping somewhere in the kit
+    subject = f"Node {running.node.id}" if running.node else "Your program"
+    with at_prompt(debugger):
+        print(_PAUSED_NOTICE.format(subject))
+
+
+def _wrap_dispatch(dispatch: Callable[..., Any]) -> Callable[..., Any]:
+    """Wrap a method such as ``Bdb.dispatch_line``, which may show the prompt.
+
+    Debuggers signal "quit" with various exceptions, which would be reported as bugs in the learner's code.
+    They become an Interrupt, which ends the run as Ctrl-C does.
+    """
 
     def wrapped(debugger: bdb.Bdb, *arguments: Any) -> Any:
-        if not _is_active():
+        if not _should_intercept():
             return dispatch(debugger, *arguments)
         try:
-            with _at_prompt(debugger):
+            with at_prompt(debugger):
                 return dispatch(debugger, *arguments)
         except (Exception, SystemExit):
             raise Interrupt from None
 
     return wrapped
-
-
-@contextmanager
-def _at_prompt(debugger: bdb.Bdb) -> Iterator[None]:
-    """Show the block's output at once, instead of recording it as the output of the running handler."""
-    node = running.node
-    running.node = None
-    try:
-        with redirect_stdout(getattr(debugger, "stdout", sys.stdout)), _quit_on_stop(debugger):
-            yield
-    finally:
-        running.node = node
-
-
-class _StopPressed(BaseException):
-    """Replaces KeyboardInterrupt at a notebook's prompt, which IPython's debugger treats as "continue"."""
-
-
-def _raise_stop_pressed(*_: object) -> NoReturn:
-    raise _StopPressed
-
-
-@contextmanager
-def _quit_on_stop(debugger: bdb.Bdb) -> Iterator[None]:
-    """Make a notebook's Stop button quit the debugger.
-
-    In a cell that has ``await``, the kernel's own signal handler would wait for the blocked event loop.
-    """
-    handler = None
-    if _kernel():
-        with suppress(ValueError):  # only the main thread can handle signals
-            handler = signal.signal(signal.SIGINT, _raise_stop_pressed)
-    try:
-        yield
-    except _StopPressed:
-        debugger.set_quit()
-        raise Interrupt from None
-    finally:
-        if handler is not None:
-            signal.signal(signal.SIGINT, handler)

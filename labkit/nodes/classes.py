@@ -1,7 +1,9 @@
 """Find a program's message and Enum classes, and give each one the name that identifies it in encoded values.
 
-Every process loads the program again, so a class can cross a process boundary only if loading creates it.
-``program_classes`` finds those classes in the same order in every process, wherever the program keeps them.
+A *program* is a learner's code, which every process loads for itself. ``Ack(3)`` is sent as
+``{"message": ["Ack", 3]}``, so the processes must agree on which class "Ack" is. Each calls
+``program_classes`` after loading. If the program has both ``Ack`` and a nested ``Server.Ack``, the result is
+``{"Ack": Ack, "Ack_2": Server.Ack}`` in every process.
 """
 
 from __future__ import annotations
@@ -17,6 +19,7 @@ from typing import Any
 
 from labkit.nodes.namespaces import namespaces_of
 
+# Further classes, and those with more fields, are left out. Longer names are truncated.
 CLASSES_MAX = 500
 FIELDS_MAX = 500
 NAME_MAX = 100
@@ -27,12 +30,15 @@ SEARCHED_MAX = 20_000
 SCALARS = frozenset({type(None), bool, int, float, str, bytes})
 _LOADED_MODULE_PREFIXES = ("labkit_program", "labkit_given")
 """The prefixes of the modules that a learner's code and a lab's provided code are loaded into."""
-_WRAPPERS = (staticmethod, classmethod, property, partial, type(cache(len)))
+_CACHED_FUNCTION_TYPE = type(cache(len))
+_WRAPPERS = (staticmethod, classmethod, property, partial, _CACHED_FUNCTION_TYPE)
 _CONTAINERS = (tuple, list, dict, deque, MappingProxyType, SimpleNamespace, *_WRAPPERS)
 """The library types whose contents are searched."""
 
 _encoded_names: dict[type, str] = {}
+"""The name of every class that has been found in this process."""
 _searched_modules: set[str] = set()
+"""The modules with a learner's code that ``program_classes`` has searched."""
 
 
 def is_value_class(thing: object) -> bool:
@@ -61,7 +67,10 @@ def is_missed(cls: type) -> bool:
 
 
 def program_classes(namespace: Mapping[str, Any]) -> dict[str, type]:
-    """Return all message and Enum classes that can be reached from a program's globals, by encoded name."""
+    """Return all message and Enum classes that can be reached from a program's globals, by encoded name.
+
+    This also registers them for ``name_of``, ``is_found`` and ``is_missed``.
+    """
     namespaces = namespaces_of(namespace)
     search = _Search(namespaces)
     # If classes share a name, the one that is bound to it globally keeps it. Stored data relies on this.
@@ -129,7 +138,7 @@ class _Search:
         if issubclass(kind, type):
             return self._class_parts(value) if self._is_from_program(value) else ()
         if issubclass(kind, ModuleType):
-            return self._module_parts(vars(value))
+            return self._enter_module(vars(value))
         if self._is_from_program(kind) or is_value_class(kind):
             return [kind, *gc.get_referents(value)]
         if issubclass(kind, (set, frozenset)):
@@ -143,7 +152,8 @@ class _Search:
             return [*cls.__bases__, *(member._value_ for member in cls.__members__.values())]
         defaults = [field.default for field in vars(cls).get("__dataclass_fields__", {}).values()]
         annotations = vars(cls).get("__annotations__", {})
-        # A program may find its classes with ``__subclasses__()``. Skip those that ``@message`` copied.
+        # A program may find its classes with ``__subclasses__()``. ``@message`` replaces a class with a copy,
+        # which has ``__message_declaration__``. The discarded original may still be listed, and is skipped.
         subclasses = [
             subclass
             for subclass in type.__subclasses__(cls)
@@ -155,10 +165,10 @@ class _Search:
         cells = function.__closure__ or ()
         captured = gc.get_referents(*cells)
         defaults = function.__defaults__, function.__kwdefaults__
-        return [*captured, *defaults, *vars(function).values(), *self._module_parts(function.__globals__)]
+        return [*captured, *defaults, *vars(function).values(), *self._enter_module(function.__globals__)]
 
-    def _module_parts(self, namespace: Mapping[str, Any]) -> list[Any]:
-        """Return the globals of another loaded module, such as that of an earlier lab."""
+    def _enter_module(self, namespace: Mapping[str, Any]) -> list[Any]:
+        """Add a loaded module, such as an earlier lab's, to ``modules``. Return its globals if it is new."""
         module = str(namespace.get("__name__"))
         if module in self.modules or not module.startswith(_LOADED_MODULE_PREFIXES):
             return []

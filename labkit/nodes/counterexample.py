@@ -1,13 +1,17 @@
-"""Counterexamples: a violated invariant and a minimized schedule that reproduces it.
+"""Counterexamples: a violated invariant, and the steps that lead to the violation.
 
-A *schedule* is a list of steps, each of which is one handler call: ``start`` (a restart), ``deliver``,
-``timer`` or ``invoke``. It has no timestamps, and a lost message is simply never delivered. A counterexample
-is serialized as canonical JSON and named by its hash. It can be replayed on the current code, attached to a
-grade, or drawn.
+A failed check produces one. It is saved as JSON, named by its hash, and can be replayed on the current code,
+attached to a grade, or drawn. Each *step* is one call of a node's handler::
 
-A *timed* run is a simulation with a clock. If it cannot be reduced to a schedule, its counterexample is an
-*excerpt*: only the most relevant steps, with a summary of the run in ``setup["summary"]``. A *stall* is a run
-that stops making progress. A *released* counterexample is one that an earlier version of the kit saved.
+    counterexample: 2 steps (shrunk from 140)
+      1  n1 → n2  Ping(1)  sends n1 Pong(1)
+      2  n2 → n1  Pong(1)  raises KeyError
+
+Usually the steps are a *schedule*: all that is needed to reproduce the failure, without timestamps. A lost
+message is simply never delivered.
+
+A *timed* run, a simulation with a clock, cannot always be reduced to a schedule. Its counterexample is then
+an *excerpt*: only the most relevant steps, with a summary of the run in ``setup["summary"]``.
 """
 
 from __future__ import annotations
@@ -32,18 +36,19 @@ from labkit.nodes.step_listing import DETAILS_MAX as DETAILS_MAX
 from labkit.state.tables import Comparison
 from labkit.state.text import brief as brief
 
+# The labels of the rows in `Counterexample.summary`.
 MINIMIZED = "minimized"
 FAULTS = "faults"
-LAST_PROGRESS = "last progress"
-FINAL_STATE = "final state"
 AT_THE_END = "at the end"
-"""The labels of the rows in a summary. Only released counterexamples have LAST_PROGRESS and FINAL_STATE."""
+STATE_THEN = "state then"  # the state when an endless cycle of messages began
+LAST_PROGRESS = "last progress"  # only in files from earlier versions of the kit
+FINAL_STATE = "final state"  # likewise
+
+# The labels of the rows in `Counterexample.evidence`, which `labkit.diagnosis` writes.
 LEFT_OVER = "left over"
 IGNORED = "ignored"
 NO_TIMER = "no timer"
-"""The labels of a stall's evidence."""
-STATE_THEN = "state then"
-"""The label of the row with the state when a message storm's cycle began."""
+
 NODE_HARNESS = "by hand"
 """The ``kind`` in the setup of a counterexample that comes from a single-node unit test."""
 _LABEL_WIDTH = 16
@@ -70,7 +75,7 @@ class Counterexample:
     replicas: Comparison | None = field(default=None, compare=False)
     is_unsafe: bool = field(default=False, compare=False)
     evidence: tuple[tuple[str, str], ...] = field(default=(), compare=False)
-    """The (label, text) rows about a stall. They have line numbers, so they are not hashed either."""
+    """The (label, text) rows on why a run stopped making progress. Not hashed: they have line numbers."""
 
     @property
     def schedule(self) -> tuple[Step, ...]:
@@ -155,7 +160,7 @@ class Counterexample:
     def steps_text(self, last: int | None = None, details: int = DETAILS_MAX) -> str:
         """Format all steps, or only the final `last` steps.
 
-        `details` is the room for the results of each step: see ``step_listing.DETAILS_MAX``.
+        `details` is the number of lines for each step's state changes. A low one shortens its effects too.
         """
         most_relevant = next((step for _, step in self.numbered(1)), None)
         lines = step_listing.listing(self.numbered(last), details, most_relevant)
@@ -184,6 +189,9 @@ class Counterexample:
     def numbered(self, last: int | None = None) -> list[tuple[int, FormattedStep]]:
         """Return (number, step) pairs for all steps, or for only the final `last` steps.
 
+        The numbers count this counterexample's steps from 1. In contrast, ``step.number`` is the position of
+        an excerpt's step in the whole run.
+
         If the steps have a ``ranking``, the `last` most relevant steps are returned instead, in order.
         Otherwise, the final steps exclude the ticks of a periodic timer that only update counters.
         """
@@ -203,7 +211,7 @@ class Counterexample:
 
     @property
     def key_heading(self) -> str:
-        """The heading of the key steps."""
+        """The heading of the key steps. It counts the hidden effects of a log that the lab provides."""
         heading = f"key steps of a run of {self.events:,}"
         if hidden := sum(step.results.background for step in self.steps if step.results):
             return f"{heading} (the excerpt omits the given log's state, and {hidden:,} of its effects)"
@@ -281,5 +289,5 @@ def _with_results(step: FormattedStep, raw: Any) -> FormattedStep:
     return step if raw is None else replace(step, results=Results.from_encoded(raw))
 
 
-# Released names.
+# The name in earlier versions of the kit, which must stay importable.
 Told = FormattedStep

@@ -2,6 +2,9 @@
 
 A *counterexample* is a list of steps (handler calls) that leads to a failure. A step is *relevant* if it
 mentions a name from the failure message, such as a key or a request id.
+
+``condensed`` is the entry point. For example, it reduces 40 heartbeats in a row to the first one, with the
+note "then 39 more steps of this kind, not shown".
 """
 
 from __future__ import annotations
@@ -43,7 +46,11 @@ _MATCHES_NOTHING = "(?!)"
 
 
 def names_in(what: str) -> tuple[str, ...]:
-    """Extract the quoted strings, ids such as c2.7, and tuples from a failure message."""
+    """Extract the quoted strings, ids such as c2.7, and tuples from a failure message.
+
+    >>> names_in("request c2.7 read 'x' at version (1, 2)")
+    ('c2.7', 'x', '(1, 2)')
+    """
     names = ["".join(groups) for groups in _NAMES.findall(what)]  # all groups but one are empty
     return tuple(dict.fromkeys(names))
 

@@ -1,8 +1,17 @@
-"""A step's effects as lines of text, in the order in which they happened.
+"""Describe what a node's handler did, as lines of text for a failure report.
 
-A *step* is one call of a node's handler, and its *effects* are what the handler requests, such as sends and
-saves. Each line has a rank, by importance. A report that lacks room calls ``shortened``, which replaces the
-least important lines with *gaps* such as "(3 saves not shown)". Nothing else may drop or reorder lines.
+A *step* is one call of a handler, and its *effects* are what it requests, such as sends and saves.
+``effect_lines`` describes them in order, and ranks the lines by importance. A report that lacks room calls
+``shortened``, which replaces the least important lines with *gaps* that only count them:
+
+>>> effects = events_of([("save", {"term": 2}), ("sync",), ("ok", 0, 7)], "c1")
+>>> lines = effect_lines(effects, Describer())
+>>> [line.text for line in lines]
+['saves term = 2', 'syncs its disk', 'completes with 7']
+>>> [line.text for line in shortened(lines, 1)]
+['(2 effects not shown)', 'completes with 7']
+
+Nothing else may drop or reorder lines.
 """
 
 from __future__ import annotations
@@ -34,14 +43,18 @@ EFFECTS_MAX = 8
 _IMPORTANCE: dict[Kind | None, int] = {
     "error": 0,
     "crash": 0,
+    # A client's operation succeeds, fails, or ends with an unknown outcome.
     "ok": 1,
     "fail": 1,
     "info": 1,
+    # The node uses the network or its disk.
     "send": 2,
     "save": 2,
     "sync": 2,
+    # It applies an entry of a replicated log, or submits one.
     "apply": 1,
     "submit": 2,
+    # It asserts an invariant.
     "fact": 4,
 }
 """Lines with a lower number are kept first."""
@@ -96,10 +109,10 @@ class EffectLine:
 
 
 class Describer:
-    """Describes a node's effects for a report. Call it for each effect in turn.
+    """Describes a node's effects for a report. Call it for each effect in turn: it remembers the saves.
 
     It is briefer if it knows the node's `storage` before the step, and its `attributes` afterwards.
-    `calls` has the (f, key, value) of a client's operations, by id.
+    `calls` has the (function, key, value) of a client's operations, by id.
     """
 
     def __init__(
@@ -163,7 +176,7 @@ def shortened(lines: Sequence[EffectLine], limit: int) -> list[EffectLine]:
 
 
 def skipped_effects(intended: Iterable[Effect], cut: int | None, node: NodeId) -> list[Event]:
-    """Return the effects that a crash after `cut` of the `intended` ones prevented."""
+    """Return the `intended` effects that never happened, because the node crashed after the first `cut`."""
     if cut is None:
         return []
     without_prints = (effect for effect in intended if effect[0] != "print")
@@ -216,7 +229,10 @@ def _send_line(sends: Sequence[Event], message: str) -> EffectLine:
 
 
 def _ranked(lines: Sequence[EffectLine], is_wanted: Callable[[EffectLine], bool]) -> list[EffectLine]:
-    """Rank the lines. The kinds take turns, so that ten saves do not crowd out a message."""
+    """Rank the lines from 0, the most important. The kinds take turns, so saves do not crowd out a message.
+
+    For example, three saves followed by a send are ranked: the send, the last save, the other two saves.
+    """
     save_indexes = [index for index, line in enumerate(lines) if line.kind == "save"]
     last_save = save_indexes[-1] if save_indexes else None
 

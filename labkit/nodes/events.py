@@ -13,17 +13,17 @@ from labkit.nodes.message import NodeId
 HandlerKind = Literal["start", "deliver", "timer", "invoke"]
 """The kinds of event that run a handler."""
 EndKind = Literal["ok", "fail", "info"]
-"""The kinds of event that end a client's operation."""
+"""The kinds of event that end a client's operation. As in Jepsen, "info" means an unknown outcome."""
 EffectKind = Literal["send", "save", "sync", "set_timer", "cancel_timer", EndKind, "fact", "print", "error"]
 FaultKind = Literal["crash", "pause", "resume", "net"]
 LogKind = Literal["submit", "apply"]
-"""The kinds of event that ``background.py`` derives for a view. No trace has them."""
+"""A node submits or applies an entry of a replicated log. Reports derive these; no trace has them."""
 Kind = Literal[HandlerKind, EffectKind, "drop", FaultKind, "note", LogKind]
 
 Row = tuple[int | Any, Kind, NodeId, Any, Any, int]
 """An event as (time_us, kind, node, peer, data, id). ``trace.Event`` gives these fields names.
 
-The time is None in an untimed run. It is typed ``int | Any``, so that code for timed runs need not test it.
+The time is None in a run without a clock. It is typed ``int | Any``, so that other code need not test it.
 """
 
 Send = tuple[Literal["send"], NodeId, Any]

@@ -2,6 +2,11 @@
 
 For example, a node asserts that the leader of term 5 is n3, or that the entry committed at index 7 is x.
 Every runtime reports a violation as soon as any node asserts a different value for the same key.
+
+>>> facts = FactBook()
+>>> facts.state(("leader of term", 5), "n3", node="n3", at=10)
+>>> facts.state(("leader of term", 5), "n1", node="n1", at=20).what
+'leader of term 5 is n3 according to n3, but n1 according to n1'
 """
 
 from __future__ import annotations
@@ -20,12 +25,16 @@ from labkit.state.text import brief
 class Violation:
     """An invariant violation: ``rule`` names the invariant, and ``what`` describes how it was violated.
 
-    ``at`` and ``earlier`` are the trace indexes of the violation and of the contradicted fact. ``about``
-    lists the nodes, operations and values involved, and a ``Mark`` for each value that conflicts. ``safety``
-    marks a safety property, which must hold even if faults and operations are omitted from the run.
-    ``look_at`` is advice on where to look for the bug. ``stated`` is
-    the ``Requirement`` that a scenario's failed assertion named, if any. ``remarks`` are the parts of
-    ``what`` that only suggest a cause. An oral sheet, which knows the cause, leaves them out.
+    The other fields help a report to explain it:
+
+    - ``at`` and ``earlier``: the indexes of the violation and of the contradicted fact in the run's trace.
+    - ``about``: the nodes, operations and values involved. A ``Mark`` among them locates a conflicting value
+      in a node's state, for highlighting.
+    - ``safety``: whether the invariant must hold even if faults and operations are omitted from the run.
+    - ``look_at``: advice on where to look for the bug.
+    - ``stated``: the ``Requirement`` that a scenario's failed assertion named, if any.
+    - ``remarks``: the parts of ``what`` that only suggest a cause. The sheet for an oral exam, which knows
+      the cause, leaves them out.
     """
 
     rule: str
@@ -63,7 +72,7 @@ class Violation:
 
     @property
     def reads_clock(self) -> bool:
-        """Whether the run ended because a handler read ``now_ms``, which an untimed run does not have."""
+        """Whether the run ended because a handler read ``now_ms`` in a run that has no clock."""
         return read_exception(self.what).reads_clock
 
 

@@ -1,7 +1,13 @@
 """Compile the annotation of a message's field into a run-time check of its values.
 
-A value *fits* a field if it matches the annotation and is plain data (see ``plain.py``). The checks run
-whenever a message is created, so the common cases are tested inline, without further calls.
+A value *fits* a field if it matches the annotation and is *plain data*: an immutable value of limited size
+and depth, such as a number, a string, a tuple or another message.
+
+>>> check = compile_annotation(tuple[int, ...] | None)
+>>> type(None) in check.exact_types, check.fits((1, 2)), check.fits((1, "a"))
+(True, True, False)
+
+The checks run whenever a message is created, so the common cases are tested inline, without further calls.
 """
 
 from __future__ import annotations
@@ -99,7 +105,7 @@ def _is_recursive(cls: Any) -> bool:
 
 def _test_of(annotation: Any) -> Fits:
     """Return the test for an annotation that is not a union."""
-    if annotation is Validated:
+    if annotation is Validated:  # a decoder has already checked the value
         return lambda _value: True
     if is_value_class(annotation) or annotation in (tuple, frozenset):
         return _test_of_instances((annotation,))

@@ -1,9 +1,13 @@
-"""One step of a counterexample: the handler call that a replay repeats, and its results as text.
+"""One step of a counterexample, which is a list of handler calls that leads to a failure.
 
-- A *counterexample* is a list of steps that leads to a failure. A *released* one was saved by an earlier
-  version of the kit, with fewer fields, and must still load.
-- A step's *effects* are what its handler requests, such as sends and saves.
-- A *given log* is a replicated log that a lab provides. Reports hide its own work (see ``background.py``).
+A ``Step`` is the call itself, which a replay repeats:
+
+>>> print(Step("timer", "n1", data="election", cut=1))
+n1's timer 'election' fires, crashes after 1 effect and restarts
+
+A ``FormattedStep`` adds the text that a report shows for it: the node's state changes, and the handler's
+*effects*, such as sends and saves. Both are saved as JSON. A *legacy* step is one that an earlier version of
+the kit saved, with fewer fields. It must still load.
 """
 
 from __future__ import annotations
@@ -23,10 +27,13 @@ from labkit.nodes.message import NodeId, decode, encode
 from labkit.nodes.plain import words
 from labkit.nodes.trace import Event
 from labkit.nodes.wording import Wording
-from labkit.state.text import MESSAGE_MAX, brief, cut, short_form_of
+from labkit.state.text import MESSAGE_MAX, brief, short_form_of
+from labkit.state.text import cut as truncate
 
 ARGUMENT_MAX = 100
-INPUT = Wording(message=brief, value=lambda value: cut(short_form_of(value) or words(value), ARGUMENT_MAX))
+INPUT = Wording(
+    message=brief, value=lambda value: truncate(short_form_of(value) or words(value), ARGUMENT_MAX)
+)
 """Formats a step's input: its message, timer or operation."""
 
 
@@ -42,7 +49,7 @@ class Step:
     node: NodeId
     source: NodeId | None = None
     data: Any = None
-    """The message, the timer's name, or the operation's (f, key, value).
+    """The message, the timer's name, or the operation's (function, key, value).
 
     For a first start, the (name, value) pairs in the node's storage. For a restart, None.
     """
@@ -100,7 +107,10 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Results:
-    """A step's effects in order, and counts of what is not shown. Released counterexamples lack these."""
+    """A step's effects in order, and counts of what is not shown. A legacy step lacks these.
+
+    The last two fields concern a *given log*: a replicated log that a lab provides, whose own work is hidden.
+    """
 
     effects: tuple[EffectLine, ...]
     hidden_changes: int | None
@@ -135,19 +145,19 @@ class Results:
 class FormattedStep:
     """A step annotated for a report: its state changes, its effects, a note and, if known, its time.
 
-    A step of a released counterexample has no `results`. It has some of its effects in `sent` and `note`,
-    but not their order.
+    A legacy step has no `results`. It has some of its effects in `sent` and `note`, but not their order.
     """
 
     step: Step
     changes: tuple[Change, ...] = ()
+    """Each is (attribute, before, after) as text, such as ("term", "1", "2")."""
     sent: tuple[str, ...] = ()
     note: str = ""
     at_ms: float | None = None
     printed: tuple[str, ...] = field(default=(), compare=False)
     """The handler's output. It is not serialized, so a ``print`` cannot change a counterexample's hash."""
     number: int | None = None
-    """In an excerpt of a timed run, the step's position in the whole run."""
+    """If the counterexample shows only part of a run with a clock, the step's position in the whole run."""
     leaders_before: tuple[NodeId, ...] = field(default=(), compare=False)
     leaders_after: tuple[NodeId, ...] = field(default=(), compare=False)
     """The nodes that declare that they lead. Like ``Counterexample.replicas``, these are not hashed."""
@@ -200,7 +210,7 @@ class FormattedStep:
         """The step's effects, in order if it has `results`."""
         if self.results:
             return self.results.effects
-        return tuple(map(_released_line, self.sent))
+        return tuple(map(_legacy_line, self.sent))
 
     @property
     def sendings(self) -> list[EffectLine]:
@@ -211,7 +221,7 @@ class FormattedStep:
     def preface(self) -> str:
         """What to say before the effects, or in their place: that there are none, or what is unknown."""
         if self.results is None:
-            return self._released_preface()
+            return self._legacy_preface()
         if self.results.effects:
             return ""
         if self.results.hidden_changes is None:
@@ -223,7 +233,7 @@ class FormattedStep:
             return wording.NO_EFFECT
         return wording.ONLY_BACKGROUND if self.results.background else wording.NOTHING
 
-    def _released_preface(self) -> str:
+    def _legacy_preface(self) -> str:
         texts = [*self.sent, self.note] if self.note else self.sent
         if len(texts) > 1:
             return wording.ORDER_NOT_RECORDED
@@ -263,7 +273,7 @@ class FormattedStep:
 
     @property
     def news(self) -> list[Change]:
-        """The released name of `changes`."""
+        """The name of `changes` in earlier versions of the kit."""
         return list(self.changes)
 
     @property
@@ -275,7 +285,10 @@ class FormattedStep:
         return only_sets_timers and all(old.isdigit() and new.isdigit() for _, old, new in self.changes)
 
     def encoded(self) -> list[Any]:
-        """Serialize the released fields to JSON values. An unknown time or number is left out."""
+        """Serialize the legacy fields to JSON values. ``Counterexample`` stores the results and leaders.
+
+        An unknown time or number is left out.
+        """
         step = self.step
         call = [step.kind, step.node, step.source, encode(step.data), step.cut]
         texts = [[list(change) for change in self.changes], list(map(str, self.sent)), self.note]
@@ -310,8 +323,8 @@ def _have_types(values: Sequence[object], *types: type) -> bool:
     return all(type(value) in types for value in values)
 
 
-def _released_line(text: str) -> EffectLine:
-    """Convert one text in the `sent` of a released counterexample to a line."""
+def _legacy_line(text: str) -> EffectLine:
+    """Convert one text in the `sent` of a legacy step to a line."""
     if isinstance(text, Sending):
         return EffectLine("send", text, len(text.peers), message=text.message, peers=text.peers)
     return EffectLine(None, text)

@@ -1,8 +1,14 @@
-"""Changes to a node's state and storage as text, in the form in which a counterexample stores them.
+"""Describe the changes to a node's state and storage, for the steps (handler calls) of a failure report.
 
 ``labkit.state.diff`` compares two snapshots of a node. This module selects the differences to list, and turns
-each ``diff.Change``, which holds values, into a ``Change``, which holds text. A *path* locates a value inside
-an attribute, as in ``locks['x']``. *Given code* is the code that a lab provides.
+each ``diff.Change``, which holds values, into a ``Change``, which holds text:
+
+>>> before, after = Snapshot({"term": 1, "locks": {}}), Snapshot({"term": 2, "locks": {"x": 7}})
+>>> [as_words(change) for change in changes(before, after)]
+['term 1→2', "locks['x'] = 7"]
+
+A *path*, such as ``locks['x']``, locates the changed value. ``SHORT_MAX``, ``VALUE_MAX`` and ``MESSAGE_MAX``
+are lengths in characters, and ``fits(value, length)`` tests whether a value's text is that short.
 """
 
 from __future__ import annotations
@@ -56,7 +62,7 @@ def is_long(value: Any) -> bool:
 
 
 def changes(before: Snapshot, after: Snapshot, about: Iterable[Any] = ()) -> tuple[Change, ...]:
-    """Describe the changes to a node's attributes, except those to the private fields of given code.
+    """Describe the changes to a node's attributes, except to private fields of code that the lab provides.
 
     If an attribute has too many changes to list, those that mention a value in `about` are listed first.
 
@@ -170,6 +176,7 @@ def _lost_ending(old: Any, new: Any) -> str:
 def _value_text(value: Any) -> str:
     if value is MISSING:
         return "None"
+    # `brief` omits a string's quotes, but the string "12" must not look like the number.
     looks_like_another_type = isinstance(value, str) and _NON_STRING_LITERAL.fullmatch(value)
     return readable(value, VALUE_MAX) if looks_like_another_type else str(brief(value))
 
@@ -227,7 +234,7 @@ def as_words(change: Change) -> str:
 
 
 class Sending(str):
-    """A sent message in a released counterexample, with fields for its recipients and the message's text."""
+    """A text such as "sends n1 Ack(3)" that an earlier version of the kit saved, with its parts as fields."""
 
     peers: tuple[NodeId, ...]
     message: str
@@ -240,7 +247,7 @@ class Sending(str):
 
 
 def sendings(sent: Iterable[tuple[NodeId, Any]]) -> tuple[Sending, ...]:
-    """Describe sent messages for a ``FormattedStep`` without results. A released name, unused by the kit."""
+    """Describe (recipient, message) pairs. The kit no longer uses this, but published labs may."""
     recipients: dict[Any, list[NodeId]] = {}
     for peer, message in sent:
         recipients.setdefault(message, []).append(peer)

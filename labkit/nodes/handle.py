@@ -1,8 +1,12 @@
 """Node handles: the interface through which runtimes and checks call a learner's node.
 
-Each event method runs one handler and returns its effects in order. ``LocalHandle`` holds the node in this
-process. In grading, the same calls go over a pipe to a separate process that holds only the learner's code
-(``grading/untrusted/PROTOCOL.md``). That process returns data about the node, never a verdict.
+Each event method runs one handler and returns its *effects*: the actions that it requested, in order, as
+tuples that start with their kind. For example, ``handle.deliver("n2", Ping(), now_us)`` may return
+``[("save", {"count": 1}), ("send", "n2", Pong())]``.
+
+``LocalHandle`` holds the node in this process. In grading, the same calls go over a pipe to a separate
+process that holds only the learner's code (``grading/untrusted/PROTOCOL.md``). That process returns data
+about the node, never a verdict.
 
 An exception in a handler becomes the effect ``("error", text)``. It is reported as a violation with a
 traceback into the learner's cell, and does not crash the check.
@@ -48,7 +52,7 @@ MEASURE_EVERY = 128
 
 
 class Handle(Protocol):
-    """One node of a running system. Times are microseconds on its local clock, or None in an untimed run."""
+    """One node of a running system. Times are microseconds on its local clock, or None if it has none."""
 
     def start(self, storage: Mapping[str, Any], life: int, now_us: int | None) -> list[Effect]:
         """Create a node from `storage` and run ``on_start``. `life` is the 1-based incarnation number."""
@@ -63,10 +67,10 @@ class Handle(Protocol):
         """Run a client's ``on_invoke``."""
 
     def observe(self) -> dict[str, Any]:
-        """Return the result of the node's ``observe``, as plain data."""
+        """Return an immutable copy of the result of the node's ``observe``."""
 
     def attributes(self) -> dict[str, Any]:
-        """Return all attributes, including private ones, as plain data. Checks measure these."""
+        """Return an immutable copy of all attributes, including private ones. Checks measure these."""
 
     def close(self) -> None:
         """Release the node's resources."""
@@ -121,9 +125,9 @@ class LocalHandle:
         return {str(name): value if type(value) in ALWAYS_PLAIN else view(value) for name, value in state}
 
     def attributes(self) -> dict[str, Any]:
-        expanded_objects: set[int] = set()
+        opened_objects: set[int] = set()
         state = {str(name): value for name, value in own_attributes(self.node).items()}
-        return within_size_limit({name: view(state[name], expanded_objects) for name in sorted(state)})
+        return within_size_limit({name: view(state[name], opened_objects) for name in sorted(state)})
 
     def close(self) -> None:
         pass
@@ -139,11 +143,11 @@ class LocalHandle:
         running.node = node
         try:
             handler(*arguments)
-            if node._states_facts:
+            if node._states_facts:  # its class declares invariants in `facts()`
                 effects.extend(newly_stated(node, self._stated))
         except KeyboardInterrupt:
             raise
-        except NotImplementedError as error:
+        except NotImplementedError as error:  # the learner has not done this exercise yet
             effects.append(("unwritten", str(error) or "a handler is not written yet"))
         except BaseException as error:  # report anything that a handler raises, even SystemExit
             effects.append(("error", explain(error)))
@@ -173,7 +177,7 @@ def capture_print(*values: Any, sep: str | None = " ", end: str | None = "\n", *
 
     separator = " " if sep is None else sep
     text = separator.join(map(str, values))
-    sample = printing.sample.get()
+    sample = printing.sample.get()  # collects the first lines of output for a check's report
     if sample is not None:
         is_first = all(effect[0] != "print" for effect in node._effects)
         sample.add(node.id, node._handler_args, text, is_first=is_first)

@@ -39,7 +39,7 @@ OMISSION = (
     r"(?:setup|cell \d+|exercise [\d.]+|a \w+ cell|\w+\.py)[\w ,]*, line \d+: `.*`"
     r" is left out of the program: .*"
 )
-"""Matches the message about a skipped statement in a saved grade. A released name, unused by the kit."""
+"""Matches the message about a skipped statement in a saved grade. Kept only for code that imports it."""
 
 
 class Raised(NamedTuple):
@@ -48,7 +48,7 @@ class Raised(NamedTuple):
     type: str
     frames: tuple[tuple[str, int], ...]
     reads_clock: bool
-    """Whether the exception was raised because a handler read ``now_ms`` in an untimed run."""
+    """Whether the exception was raised because a handler read ``now_ms`` in a run without a clock."""
 
 
 def read_exception(text: str) -> Raised:
@@ -114,7 +114,7 @@ def released_text(value: Any) -> str:
 
 
 def read_rule_change(text: str) -> NetworkChange:
-    """Parse the start or the end of a message rule in a run's script, which holds only its text.
+    """Parse the text with which a test starts or ends a *rule*: dropping, holding or copying some messages.
 
     >>> read_rule_change("no longer dropping pings").rule
     'dropping pings'

@@ -5,6 +5,9 @@ Nodes may only send and save *plain data*: immutable values such as numbers, str
 ``encode`` converts plain data to tagged JSON values, and ``decode`` converts them back. Traces, replays,
 storage, the grader and the network all use this format. ``decode`` only instantiates classes that the caller
 supplies, so untrusted input cannot run arbitrary code.
+
+>>> encode((1, "a", frozenset({2}), 0.5))
+[1, 'a', {'set': [2]}, {'float': '0.5'}]
 """
 
 from __future__ import annotations

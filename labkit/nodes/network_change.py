@@ -1,4 +1,12 @@
-"""The data of a trace's ``net`` events: links that are cut, slowed down, reconfigured or healed."""
+"""Describe a fault that is injected into the network, or its repair.
+
+The simulator and real clusters record these descriptions in a run's trace (its event log). Figures show their
+text, and read their fields to work out which links are down. Nothing here changes a network.
+
+>>> change = partition([("n1",), ("n2",)])
+>>> change, change.action, sorted(change.links)
+('n1 | n2', 'cut', [('n1', 'n2'), ('n2', 'n1')])
+"""
 
 from __future__ import annotations
 
@@ -12,22 +20,33 @@ Ends = tuple[NodeId, NodeId]
 """The source and the destination of a link."""
 
 Action = Literal[
-    "cut", "slow", "heal", "lift", "copy", "end copy", "clock", "normal clock", "link", "reliable", "other"
+    "cut",  # links stop delivering messages
+    "slow",  # all links of a node are delayed
+    "heal",  # cut or slow links are repaired
+    "lift",  # a test stops dropping or holding back selected messages
+    "copy",  # a test starts to copy selected messages, to deliver them again later
+    "end copy",  # it stops doing so
+    "clock",  # a node's clock runs fast or slow
+    "normal clock",  # a node's clock runs at the normal rate
+    "link",  # links get new settings, such as a loss rate
+    "reliable",  # the random faults of all links are switched off
+    "other",  # anything else, as when a test starts to drop selected messages
 ]
-"""A "normal clock" runs at the normal rate. After "reliable", no link has random faults."""
+
+_RANDOM_FAULTS = ("loss", "duplication", "tail")
+"""The settings for the fractions of a link's messages that are lost, duplicated, or delayed for very long."""
 
 
 class NetworkChange(str):
-    """A change in network conditions. It is the text that figures show, with fields for code to read.
-
-    ``action`` says what happens to the directed ``links``, or to all links of the ``nodes``. A heal with
-    neither applies to the whole network. A "lift" or "end copy" ends the message rule described by ``rule``.
-    """
+    """A change in network conditions. It is the text that figures show, with fields for code to read."""
 
     action: Action
     links: frozenset[Ends]
+    """The directed links that are cut or healed."""
     nodes: frozenset[NodeId]
+    """The nodes whose links are all slowed or healed. A heal without links or nodes repairs everything."""
     rule: str
+    """For "lift" and "end copy", the text of the change that ends, such as "dropping pings"."""
 
     def __new__(
         cls,
@@ -45,18 +64,26 @@ class NetworkChange(str):
         return change
 
     def encoded(self) -> tuple[Any, ...]:
-        """Return the constructor's arguments as plain data."""
+        """Return the constructor's arguments as strings and tuples, which can be serialized."""
         return str(self), self.action, tuple(sorted(self.links)), tuple(sorted(self.nodes)), self.rule
 
     def after(self, later: NetworkChange) -> NetworkChange | None:
-        """Return the part of this cut or slowdown that remains after a later change, or None if it ends."""
+        """Return the part of this cut or slowdown that remains after a later change, or None if it ends.
+
+        >>> partition([("n1",), ("n2",)]).after(heal_link("n1", "n2")).links
+        frozenset({('n2', 'n1')})
+        """
         if later.action != "heal":
             return self
-        if not later.links and not later.nodes:
+        heals_everything = not later.links and not later.nodes
+        if heals_everything:
             return None
-        links = {ends for ends in self.links - later.links if later.nodes.isdisjoint(ends)}
-        nodes = self.nodes - later.nodes
-        return NetworkChange(self, self.action, links, nodes) if links or nodes else None
+
+        still_cut = {ends for ends in self.links - later.links if later.nodes.isdisjoint(ends)}
+        still_slow = self.nodes - later.nodes
+        if not still_cut and not still_slow:
+            return None
+        return NetworkChange(self, self.action, links=still_cut, nodes=still_slow)
 
 
 def partition(sides: list[tuple[NodeId, ...]]) -> NetworkChange:
@@ -76,7 +103,7 @@ def cut(source: NodeId, destination: NodeId) -> NetworkChange:
 
 
 def slow(id: NodeId, delay_ms: tuple[float, float]) -> NetworkChange:
-    """Describe a delay on all links of one node."""
+    """Describe a delay on all links of one node. `delay_ms` is its (minimum, maximum)."""
     return NetworkChange(f"{id} takes up to {delay_ms[1]:g} ms", "slow", nodes=[id])
 
 
@@ -84,14 +111,14 @@ def set_link(ends: Iterable[NodeId], settings: Mapping[str, Any]) -> NetworkChan
     """Describe new `settings` for one directed link, or for all links if `ends` is empty."""
     assignments = ", ".join(f"{name}={value}" for name, value in settings.items())
     link = " → ".join(ends)
-    has_no_faults = all(settings.get(name) == 0 for name in ("loss", "duplication", "tail"))
+    has_no_faults = all(settings.get(name) == 0 for name in _RANDOM_FAULTS)
     action: Action = "reliable" if has_no_faults and not link else "link"
     subject = link or "all links"
     return NetworkChange(f"{subject}: {assignments}", action)
 
 
 def set_clock(id: NodeId, ahead_ms: float, drift_ppm: int) -> NetworkChange:
-    """Describe a clock that is `ahead_ms` ahead at the moment, and gains `drift_ppm`.
+    """Describe a clock that is `ahead_ms` ahead at the moment, and gains `drift_ppm` parts per million.
 
     >>> set_clock("n1", 0, 5_000_000), set_clock("n2", -200, -45_000)
     ("n1's clock runs 6 times as fast", "n2's clock runs 4.5% slow, and is 200 ms behind")
@@ -122,7 +149,7 @@ def heal(*ids: NodeId) -> NetworkChange:
 
 
 def heal_link(source: NodeId | None, destination: NodeId | None) -> NetworkChange:
-    """Describe the effect of ``Network.heal``, which can also repair one directed link."""
+    """Describe the repair of one directed link, of all links of `source` alone, or else of everything."""
     if source is None:
         return heal()
     if destination is None:

@@ -78,7 +78,7 @@ class Storage:
         for name, value in fields.items():
             # Nodes save long logs again and again, so avoid validating their entries each time.
             is_checked = type(value) is tuple and (
-                value is self._fields.get(name) or self._is_log(name, value)
+                value is self._fields.get(name) or self._validate_log(name, value)
             )
             if not (is_checked or surely_plain((value,))):
                 plain(value, f"storage.save({name}=...)")
@@ -93,8 +93,8 @@ class Storage:
         """Return the value last saved under `name`, or else `default`. Saved values survive restarts."""
         return self._fields.get(name, default)
 
-    def _is_log(self, name: str, value: tuple[Any, ...]) -> bool:
-        """Whether `value` is a long tuple of messages, which needs no further validation.
+    def _validate_log(self, name: str, value: tuple[Any, ...]) -> bool:
+        """Return whether `value` is a long tuple of messages, and so is valid. If it is, remember it.
 
         If it extends the last such tuple saved under `name`, only the new entries are checked.
         """

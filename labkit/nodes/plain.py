@@ -4,48 +4,45 @@ These are None, bool, int (up to 4,096 bits), finite float, str, bytes, Enum, tu
 Any other value could let simulated nodes share mutable state, which real nodes cannot do. The grader's
 sandbox and real clusters can transfer every value that this module accepts. See ``docs/own_protocol.md``.
 
-``plain`` is the entry point. It runs for most effects of a simulation, so it tries the quick test
-``surely_plain`` first, and the functions here test each type inline instead of calling helpers.
+``plain`` is the entry point: ``plain((1, "a"))`` returns its argument, and ``plain([1])`` raises NotPlainData
+with the advice "Use a tuple." It runs very often in a simulation, so it tries the quick test ``surely_plain``
+first. Only if that fails does ``check_plain`` look for the reason.
 """
 
 from __future__ import annotations
 
 import math
-import sys
-import types
-import typing
 from collections.abc import Iterable
 from dataclasses import is_dataclass
-from enum import Enum
-from functools import cache
 from typing import Any
 
-from labkit.nodes import running
-from labkit.nodes.classes import CLASSES_MAX, FIELDS_MAX, SCALARS, is_found, is_missed, is_value_class
-from labkit.nodes.plain_text import counted as counted
-from labkit.nodes.plain_text import differences as differences
-from labkit.nodes.plain_text import words as words
+from labkit.nodes.classes import is_value_class
+from labkit.nodes.plain_limits import (
+    BYTES_MAX,
+    DECODED_NESTING_MAX,
+    DEPTH_MAX,
+    INT_BITS_MAX,
+    NESTING_MAX,
+    SHALLOW,
+    TAGGED_LEVELS,
+    UNIONS,
+    field_types,
+    has_item_types,
+    nesting,
+    size_estimate,
+)
+from labkit.nodes.plain_text import counted, differences, words
+from labkit.nodes.sendable import SENDABLE, is_sendable, is_viewable, why_not_sendable
 
-INT_BITS_MAX = 4096
-DEPTH_MAX = 50
-"""The limit for nested tuples. With messages and frozensets, ``nesting`` may be twice as much."""
-TAGGED_LEVELS = 2
-"""The ``nesting`` that a message or frozenset adds, because it is encoded as ``{tag: [items]}``."""
-NESTING_MAX = TAGGED_LEVELS * DEPTH_MAX
-DECODED_NESTING_MAX = 3 * DEPTH_MAX + 10
-"""The ``nesting`` that decoders accept. The margin covers what is not counted when a value is validated: the
-levels that field annotations spell out, and a few tuples around a message."""
-BYTES_MAX = 8 << 20
-"""The limit for the ``size_estimate`` of everything that one call of a handler sends and saves."""
-SHALLOW = 8
-"""The number of nested tuples and frozensets below which their total ``nesting`` need not be computed."""
-
-SENDABLE: set[type] = set()
-"""The message and Enum classes that are already known to be able to cross a process boundary."""
+__all__ = [
+    "ALWAYS_PLAIN", "BYTES_MAX", "DECODED_NESTING_MAX", "DEPTH_MAX", "INT_BITS_MAX", "NESTING_MAX",
+    "SENDABLE", "SHALLOW", "TAGGED_LEVELS", "UNIONS", "NotPlainData", "Validated", "check_plain", "counted",
+    "differences", "field_types", "has_item_types", "is_message", "is_sendable", "is_viewable", "nesting",
+    "plain", "refusal", "size_estimate", "surely_plain", "too_deep_message", "words",
+]  # fmt: skip
 
 ALWAYS_PLAIN = frozenset({type(None), bool, str, bytes})
 """The types of which every value is plain data."""
-UNIONS = (typing.Union, types.UnionType)
 
 _REPLACEMENTS = {
     "list": "a tuple",
@@ -102,141 +99,6 @@ def surely_plain(values: Iterable[Any], depth: int = 0) -> bool:
     return True
 
 
-def is_sendable(kind: type) -> bool:
-    """Whether `kind` is a message or Enum class whose instances can cross a process boundary."""
-    if kind in SENDABLE:
-        return True
-    if not is_value_class(kind) or _why_not_sendable(kind):
-        return False
-    if is_found(kind) or not (_is_from_stdlib(kind) or kind.__module__.startswith("labkit_program")):
-        SENDABLE.add(kind)  # otherwise the program is still loading, and the answer can change
-    return True
-
-
-def _why_not_sendable(cls: Any) -> str:
-    """Return why another process could not rebuild a message or Enum class, with the remedy, or else ""."""
-    if is_missed(cls):
-        return (
-            "but other processes cannot find that class. Define it at the top level of your program, "
-            f"not in a handler. The limits are {CLASSES_MAX} classes, and {FIELDS_MAX} fields in each."
-        )
-    if running.node is not None and _is_from_stdlib(cls) and not is_found(cls):
-        return (
-            "but other processes cannot find that class. "
-            f"Add `from {cls.__module__} import {cls.__name__}` at the top level of your program."
-        )
-    return ""
-
-
-def _is_from_stdlib(cls: type) -> bool:
-    return cls.__module__.partition(".")[0] in sys.stdlib_module_names
-
-
-def is_viewable(kind: type) -> bool:
-    """Like ``is_sendable``, but also exclude Python's own Enum classes that no program has imported."""
-    if kind in SENDABLE:
-        return True
-    return is_sendable(kind) and (is_found(kind) or not _is_from_stdlib(kind))
-
-
-def nesting(value: Any, limit: int = NESTING_MAX) -> int:
-    """Return the depth of plain data, or some larger number than `limit` if it is deeper than that.
-
-    A tuple counts as one level, and a message or frozenset as two, as in their encodings. Fields whose
-    annotations bound their depth are skipped.
-    """
-    kind: Any = type(value)
-    if kind is tuple or kind is frozenset:
-        outer_levels = 1 if kind is tuple else TAGGED_LEVELS
-        if SCALARS.issuperset(map(type, value)):
-            return outer_levels
-        parts = value
-    elif hasattr(kind, "__message_fields__"):
-        outer_levels = TAGGED_LEVELS
-        parts = [getattr(value, name) for name in _unbounded_fields(kind)]
-    else:
-        return 0
-
-    inner_levels = 0
-    for part in parts:
-        if type(part) in SCALARS:
-            continue
-        if outer_levels > limit:
-            return outer_levels + 1
-        inner_levels = max(inner_levels, nesting(part, limit - outer_levels))
-        if outer_levels + inner_levels > limit:
-            break
-    return outer_levels + inner_levels
-
-
-@cache
-def _unbounded_fields(cls: Any) -> tuple[str, ...]:
-    """Return the fields of a message class that can hold values of any depth."""
-    hints = field_types(cls)
-    return tuple(name for name in cls.__message_fields__ if not _is_bounded(hints[name], (cls,)))
-
-
-def _is_bounded(annotation: Any, enclosing: tuple[type, ...]) -> bool:
-    """Whether an annotation limits the depth of its values. It is in a field of the `enclosing` classes."""
-    origin = typing.get_origin(annotation)
-    if origin is typing.Literal or annotation is Ellipsis or annotation is None:
-        return True
-    if origin in (*UNIONS, tuple, frozenset):
-        arguments = typing.get_args(annotation)
-        return has_item_types(annotation) and all(_is_bounded(argument, enclosing) for argument in arguments)
-    if is_value_class(annotation):
-        return _is_bounded_class(annotation, enclosing)
-    return isinstance(annotation, type) and annotation in SCALARS
-
-
-def _is_bounded_class(cls: type, enclosing: tuple[type, ...]) -> bool:
-    """Like ``_is_bounded``, for a message or Enum class."""
-    if issubclass(cls, Enum):
-        return True
-    if cls in enclosing or cls.__subclasses__():  # a subclass can add any fields
-        return False
-    return all(_is_bounded(hint, (*enclosing, cls)) for hint in field_types(cls).values())
-
-
-def field_types(cls: Any) -> dict[str, Any]:
-    """Return the annotation of each field of a message class. One that cannot be resolved counts as Any."""
-    try:
-        hints = typing.get_type_hints(cls)
-    except Exception:  # an annotation can be any expression, or any text
-        hints = {}
-    return {name: hints.get(name, Any) for name in cls.__message_fields__}
-
-
-def size_estimate(value: Any) -> int:
-    """Return at least half of a value's encoded size in bytes. Stop counting above ``BYTES_MAX``."""
-    size = 0
-    waiting = [value]
-    while waiting and size <= BYTES_MAX:
-        part = waiting.pop()
-        kind = type(part)
-        size += 8  # the overhead of any value
-        if kind is int:
-            size += part.bit_length() // 4  # its hex digits
-        elif kind is str:
-            size += len(part) if part.isascii() else 2 * len(part)
-        elif kind is bytes:
-            size += len(part)
-        elif kind is tuple or kind is frozenset or kind is list:
-            waiting += part
-        elif kind is dict:
-            waiting += part.items()
-        elif kind not in SCALARS:
-            size += len(kind.__name__)
-            waiting += [getattr(part, name) for name in getattr(kind, "__message_fields__", ())]
-    return size
-
-
-def has_item_types(annotation: Any) -> bool:
-    """Whether a generic annotation has a type for each item, unlike ``Tuple`` and ``tuple[int, *Rest]``."""
-    origins: list[Any] = [typing.get_origin(part) for part in typing.get_args(annotation)]
-    return hasattr(annotation, "__args__") and typing.Unpack not in origins
-
-
 def check_plain(value: Any, what: str, depth: int) -> Any:
     """Validate `value` recursively and return it, or raise NotPlainData. `depth` is its nesting level."""
     kind = type(value)
@@ -255,6 +117,8 @@ def check_plain(value: Any, what: str, depth: int) -> Any:
     if kind is tuple or kind is frozenset:
         for item in value:
             check_plain(item, what, depth + 1)
+        # `depth` ignores what is inside messages. `nesting` counts that too, but is slow, so it runs only
+        # in a value that is already SHALLOW levels deep.
         if depth == SHALLOW and nesting(value) + depth > NESTING_MAX:
             raise NotPlainData(too_deep_message(what))
         return value
@@ -272,7 +136,7 @@ def refusal(value: Any, what: str) -> str:
     """Return the error message for a value that is not plain data, with a suggested replacement."""
     kind = type(value)
     if is_value_class(kind):
-        return f"{what} holds a {kind.__name__}, {_why_not_sendable(kind)}"
+        return f"{what} holds a {kind.__name__}, {why_not_sendable(kind)}"
     return (
         f"{what} holds a {kind.__name__}, but nodes can only send and save plain data "
         f"(None, bool, int, float, str, bytes, Enum, tuple, frozenset, message). Use {_replacement(kind)}."

@@ -49,7 +49,11 @@ class Program(Protocol):
         """Return a handle to a new node of class `role`, without starting the node."""
 
     def call(self, function: str, *given: Any) -> Any:
-        """Call a function with plain data. Raise Unwritten for a stub, and ProgramError for other errors."""
+        """Call a function with plain data. Raise Unwritten for a stub, and ProgramError for other errors.
+
+        The arguments, `given`, must be values that a node could send, such as numbers, strings and tuples.
+        A *stub* is the placeholder for an exercise, which raises NotImplementedError.
+        """
 
 
 class LocalProgram:
@@ -108,7 +112,7 @@ class LocalProgram:
 
     def findings(self, roles: Iterable[str]) -> list[Any]:
         """Return the lint findings for these node classes."""
-        # That package depends on this one, so it is imported late. This method is released, and cannot move.
+        # That package depends on this one, so it is imported late. This method is public API, so it stays.
         lint = import_module("labkit.mistakes.lint")
         return [finding for name in sorted(set(roles)) for finding in lint.findings_in(self.role(name))]
 

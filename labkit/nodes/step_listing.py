@@ -23,11 +23,11 @@ from labkit.state.text import VALUE_MAX, brief, cut
 
 Numbered = Sequence[tuple[int, FormattedStep]]
 
-LINE_MAX = 109
-"""A step's results go beside its input if they fit in this width."""
-HEAD_MAX = 120
+SIDE_BY_SIDE_WIDTH = 109
+"""A step's results go beside its head if they fit in this width."""
+WRAP_WIDTH = 120
 """The width at which a line is wrapped."""
-INPUT_COLUMNS = 40
+HEAD_COLUMN_WIDTH = 40
 """The greatest width of the column of heads."""
 _SENT_MESSAGE_MAX = VALUE_MAX // 2
 """A sent message with a longer text may be shown by its class alone."""
@@ -35,7 +35,7 @@ DETAILS_MAX = 3
 """The usual number of lines for a step's state changes. With fewer, its effects are shortened too."""
 EXCERPT_EFFECTS = {1: 1, 2: 3}
 SCHEDULE_EFFECTS = {1: 4, 2: 5}
-"""The number of effects that a step lists, by its number of lines for state changes."""
+"""{lines for state changes: effects listed}, for a step that has fewer lines than ``DETAILS_MAX``."""
 MARGIN = " " * 9
 
 
@@ -49,7 +49,7 @@ class _NumberedMessage(NamedTuple):
 def heads(steps: Numbered) -> list[str]:
     """Describe each step's input.
 
-    A long message is shown as a diff against the previous long message of the same class.
+    A long message is compared with the previous long one of its class: "Append as in 3, but term 1→2".
     """
     texts = []
     latest_by_class: dict[type, _NumberedMessage] = {}
@@ -84,8 +84,8 @@ def listing(steps: Numbered, details: int, focus: FormattedStep | None) -> list[
 
     Each step gets `details` lines for its state changes. The step in `focus` gets at least ``DETAILS_MAX``.
     """
-    inputs = heads(steps)
-    width = min(INPUT_COLUMNS, max(map(len, inputs), default=0)) + len(MARGIN)
+    head_texts = heads(steps)
+    width = min(HEAD_COLUMN_WIDTH, max(map(len, head_texts), default=0)) + len(MARGIN)
     lines = []
     for position, (number, formatted) in enumerate(steps):
         state_lines = max(details, DETAILS_MAX) if formatted is focus else details
@@ -93,7 +93,7 @@ def listing(steps: Numbered, details: int, focus: FormattedStep | None) -> list[
         results = _effect_texts(formatted, later_steps, state_lines) + _state_texts(formatted, state_lines)
         if formatted.note:
             results.append(formatted.note)
-        lines += _arranged(f"  {number:>3}  {inputs[position]}", results, width)
+        lines += _arranged(f"  {number:>3}  {head_texts[position]}", results, width)
         lines += [f"{MARGIN}printed: {line}" for line in formatted.printed]
     return lines
 
@@ -103,7 +103,7 @@ def index(steps: Numbered) -> list[str]:
     lines = []
     for number, formatted in steps:
         head = formatted.text(brief(formatted.step.message, VALUE_MAX))
-        effects = [_by_class(line) for line in shortened(formatted.effects, 1)]
+        effects = [_without_long_message(line) for line in shortened(formatted.effects, 1)]
         results = [formatted.preface, *effects, formatted.state_text(1), formatted.note]
         summary = "; ".join(text for text in results if text)
         lines += _arranged(f"  {number:>3}  {head}", [summary], width=0)
@@ -111,18 +111,21 @@ def index(steps: Numbered) -> list[str]:
     return lines
 
 
-def _by_class(line: EffectLine) -> str:
+def _without_long_message(line: EffectLine) -> str:
     """Return the text of a line, with only the class of a long message."""
     if len(line.message) > _SENT_MESSAGE_MAX:
         return wording.sends(line.peers, f"{line.message_class}(…)")
     return line.text
 
 
-def _effect_texts(formatted: FormattedStep, later: Numbered, details: int) -> list[str]:
-    """Return a line for each effect that fits. A gap (a count of omitted effects) joins its neighbour."""
+def _effect_texts(formatted: FormattedStep, later: Numbered, state_lines: int) -> list[str]:
+    """Return a line for each effect that fits.
+
+    A gap (a count of omitted effects) shares a line, as in "saves term = 2; (3 effects not shown)".
+    """
     is_excerpt = formatted.number is not None  # otherwise the steps are few, and any effect may matter
     limits = EXCERPT_EFFECTS if is_excerpt else SCHEDULE_EFFECTS
-    limit = limits.get(details, EFFECTS_MAX)
+    limit = limits.get(state_lines, EFFECTS_MAX)
 
     rows: list[list[str]] = [[]]
     has_effect = False
@@ -159,7 +162,7 @@ def _state_texts(formatted: FormattedStep, lines_max: int) -> list[str]:
 
 def _arranged(head: str, results: Sequence[str], width: int) -> list[str]:
     """Put the results in a column beside the head if they fit there, and otherwise below it."""
-    fits_beside = len(head) + 2 <= width and all(width + len(text) <= LINE_MAX for text in results)
+    fits_beside = len(head) + 2 <= width and all(width + len(text) <= SIDE_BY_SIDE_WIDTH for text in results)
     if results and fits_beside:
         lines = [head.ljust(width) + results[0]]
         lines += [" " * width + text for text in results[1:]]
@@ -175,4 +178,4 @@ def _arranged(head: str, results: Sequence[str], width: int) -> list[str]:
 
 
 def _wrapped(line: str) -> list[str]:
-    return textwrap.wrap(line, HEAD_MAX, subsequent_indent=MARGIN + "    ", break_on_hyphens=False)
+    return textwrap.wrap(line, WRAP_WIDTH, subsequent_indent=MARGIN + "    ", break_on_hyphens=False)

@@ -27,7 +27,8 @@ net            links changed; ``node`` is ""              a NetworkChange
 note           any other event                            the text
 =============  =========================================  ==================  ===========
 
-Times are virtual or measured microseconds, or None in an untimed run. Incarnations count from 1.
+Times are virtual or measured microseconds, or None in a run without a clock. A node's *incarnation* counts
+its boots, from 1. The outcome "info" means unknown. A *fact* is an invariant: a key may have only one value.
 A crash "within" a handler happened after ``id`` of that handler's effects.
 """
 

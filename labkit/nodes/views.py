@@ -1,7 +1,13 @@
-"""Views: immutable snapshots of arbitrary values, such as a node's attributes.
+"""Convert any value, such as a node's attribute, to a *view*: an immutable copy that can be serialized.
 
-A view can always cross a process boundary, so a check sees the same attributes wherever the node runs. It is
-plain data, except that a float outside a set may be infinite. Whatever else is not plain data becomes text.
+In grading, a learner's code runs in another process than the check that inspects it. Checks therefore always
+get views, and see the same values wherever the code runs.
+
+>>> view({"votes": {"n1"}, "log": [1, 2], "lock": object()})
+(('lock', '<object object>'), ('log', (1, 2)), ('votes', frozenset({'n1'})))
+
+A view consists of *plain data*, the values that nodes may send: None, numbers, strings, bytes, Enum members,
+tuples, frozensets and messages. Unlike a message, it may also hold an infinite float, except in a set.
 """
 
 from __future__ import annotations
@@ -30,10 +36,12 @@ from labkit.nodes.plain import (
     words,
 )
 
-LEVELS_MAX = 120
-"""The depth at which a view is cut off. It is fixed, so that a view does not depend on the free stack."""
-CUT_TEXT_MAX = 1 << 18
-"""The length to which an oversized value is cut. That still exceeds the labs' memory limits."""
+RECURSION_MAX = 120
+"""Anything deeper than this becomes "...". Python's own limit would make a view depend on the free stack."""
+TRUNCATED_TEXT_MAX = 1 << 18
+"""The length to which an oversized value is truncated. That still exceeds the labs' memory limits."""
+_TRUNCATED_TOTAL_MAX = BYTES_MAX // 8
+"""The total length of truncated values. It leaves a wide margin, as a character can take several bytes."""
 
 _COLLECTIONS = (tuple, list, dict, set, frozenset)
 _ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=[>;,]| \()")
@@ -47,8 +55,8 @@ def view(value: Any, opened: set[int] | None = None) -> Any:
 
     Lists become tuples, dicts become sorted (key, value) pairs, and unknown objects become strings.
 
-    If `opened` is given, an object without its own ``__repr__`` is shown with its attributes. The set
-    collects the ids of these objects, so that each is expanded only once.
+    If the set `opened` is given, an object without its own ``__repr__`` is *opened*: it is shown with its
+    attributes, as in "Lock(owner='c1')". Its id is added to the set, so that it is opened only once.
     """
     if surely_plain((value,)):
         return value
@@ -57,18 +65,20 @@ def view(value: Any, opened: set[int] | None = None) -> Any:
         shown = viewer.view(value)
     except Exception:  # for example, from a subclass of a collection
         return _placeholder(value)
-    is_too_deep = viewer.deepest > SHALLOW and nesting(shown) > NESTING_MAX
+
+    # A view deeper than NESTING_MAX cannot be sent, so it becomes text. A shallow one need not be measured.
+    is_too_deep = viewer.collection_depth > SHALLOW and nesting(shown) > NESTING_MAX
     return words(shown) if is_too_deep else shown
 
 
 def within_size_limit(views: Mapping[str, Any]) -> dict[str, Any]:
-    """Return `views`, with the largest ones cut to text as far as is needed to fit in ``BYTES_MAX``."""
+    """Return `views`, with the largest ones replaced by truncated text until all fit in ``BYTES_MAX``."""
     fitted = dict(views)
     sizes = {name: size_estimate(value) for name, value in views.items()}
     for name in sorted(sizes, key=sizes.__getitem__, reverse=True):
         if sum(sizes.values()) <= BYTES_MAX:
             break
-        length = min(CUT_TEXT_MAX, BYTES_MAX // 8 // len(views))  # leaves room even if every view is cut
+        length = min(TRUNCATED_TEXT_MAX, _TRUNCATED_TOTAL_MAX // len(views))
         fitted[name] = words(views[name])[:length] + " ..."
         sizes[name] = size_estimate(fitted[name])
     return fitted
@@ -89,18 +99,18 @@ def without_module_numbers(text: str) -> str:
 
 
 class _Viewer:
-    """Builds one view. ``deepest`` is the depth of its nested collections."""
+    """Builds one view recursively, and guards against cycles and excessive depth."""
 
     def __init__(self, opened: set[int] | None) -> None:
-        self._expanded = opened  # the ids of the objects whose attributes are shown already
-        self._enclosing: set[int] = set()  # the ids of the collections around the current value
+        self._opened = opened  # the ids of the objects whose attributes are shown already
+        self._enclosing_collections: set[int] = set()  # the ids of the collections around the current value
         self._visited: dict[int, Any] = {}  # all collections so far; holding them keeps their ids unique
         self._has_cycle = False
-        self._object_depth = 0  # the number of expanded objects around the current value
-        self.deepest = 0
+        self._enclosing_objects = 0  # the number of opened objects around the current value
+        self.collection_depth = 0  # the greatest depth of collections in the result
 
-    def view(self, value: Any, *, expand: bool = True) -> Any:
-        """Return the view of `value`. If `expand` is false, objects are not shown with their attributes."""
+    def view(self, value: Any, *, may_open: bool = True) -> Any:
+        """Return the view of `value`. `may_open` is false inside a dict's key or a set's item."""
         kind = type(value)
         if kind in ALWAYS_PLAIN or is_viewable(kind):
             return value
@@ -108,65 +118,69 @@ class _Viewer:
             return f"{kind.__name__}.{words(value)}"
         if isinstance(value, (str, bytes, int, float)):
             return _scalar(value)
-        if len(self._enclosing) + self._object_depth >= LEVELS_MAX:
+        if len(self._enclosing_collections) + self._enclosing_objects >= RECURSION_MAX:
             return "..."
         if isinstance(value, _COLLECTIONS):
-            return self._collection(value, expand)
-        return self._text(value, expand)
+            return self._collection(value, may_open)
+        return self._text(value, may_open)
 
-    def _collection(self, value: Any, expand: bool) -> Any:
+    def _collection(self, value: Any, may_open: bool) -> Any:
         address = id(value)
-        # In a cyclic value, each collection is shown once. Following every path could take exponential time.
-        if address in self._enclosing or (self._has_cycle and address in self._visited and value):
+        if address in self._enclosing_collections:  # it contains itself
             self._has_cycle = True
             return "..."
+        # In a cyclic value, each collection is shown once. Following every path could take exponential time.
+        if self._has_cycle and address in self._visited and value:
+            return "..."
 
-        self._enclosing.add(address)
+        self._enclosing_collections.add(address)
         self._visited[address] = value
-        if not self._object_depth:
-            self.deepest = max(self.deepest, len(self._enclosing))
+        if not self._enclosing_objects:  # an opened object becomes one string, so its contents add no depth
+            self.collection_depth = max(self.collection_depth, len(self._enclosing_collections))
 
         shown: Any
         if isinstance(value, dict):
-            shown = self._sorted_pairs(value, expand)
+            shown = self._sorted_pairs(value, may_open)
         elif isinstance(value, (set, frozenset)):
             shown = frozenset(value if surely_plain(value) else map(self._set_item, value))
         elif surely_plain(value):
             shown = tuple(value)
         else:
-            shown = tuple([self.view(item, expand=expand) for item in value])
+            shown = tuple([self.view(item, may_open=may_open) for item in value])
 
-        self._enclosing.remove(address)
+        self._enclosing_collections.remove(address)
         return shown
 
     def _set_item(self, item: Any) -> Any:
-        shown = self.view(item, expand=False)
+        shown = self.view(item, may_open=False)
         return shown if surely_plain((shown,)) else words(shown)
 
-    def _sorted_pairs(self, items: dict[Any, Any], expand: bool) -> tuple[tuple[Any, Any], ...]:
+    def _sorted_pairs(self, items: dict[Any, Any], may_open: bool) -> tuple[tuple[Any, Any], ...]:
         """Return a snapshot of a dict as (key, value) pairs, sorted by each key's canonical JSON."""
         pairs = list(items.items())
         if not (surely_plain(items.values()) and surely_plain(items)):
-            pairs = [(self.view(key, expand=False), self.view(item, expand=expand)) for key, item in pairs]
+            pairs = [
+                (self.view(key, may_open=False), self.view(item, may_open=may_open)) for key, item in pairs
+            ]
         pairs.sort(key=lambda pair: _json_of(pair[0]))
         return tuple(pairs)
 
-    def _text(self, value: Any, expand: bool) -> str:
+    def _text(self, value: Any, may_open: bool) -> str:
         """Describe an object that is neither plain data nor a collection."""
         if isinstance(value, Operation):
             return value.short_form()
         if isinstance(value, type):
             return value.__name__
         if (
-            expand
-            and self._expanded is not None
-            and id(value) not in self._expanded
+            may_open
+            and self._opened is not None
+            and id(value) not in self._opened
             and _has_default_repr(value)
         ):
-            self._expanded.add(id(value))
-            self._object_depth += 1
+            self._opened.add(id(value))
+            self._enclosing_objects += 1
             shown = [f"{name}={_field_text(item, self.view(item))}" for name, item in _fields_of(value)]
-            self._object_depth -= 1
+            self._enclosing_objects -= 1
             return f"{type(value).__name__}({', '.join(shown)})"
         try:
             return without_module_numbers(_ADDRESS.sub("", repr(value)))
@@ -179,7 +193,10 @@ def _placeholder(value: Any) -> str:
 
 
 def _scalar(value: str | bytes | int | float) -> Any:
-    """Convert an instance of a subclass to the built-in type. NaN and oversized integers become text."""
+    """Convert an instance of a subclass to the built-in type. NaN and oversized integers become text.
+
+    This calls the built-in type's own method, because the subclass may override it.
+    """
     if isinstance(value, str):
         return str.__str__(value)
     if isinstance(value, bytes):

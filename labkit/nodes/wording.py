@@ -1,9 +1,11 @@
-"""The words for events and effects. Reports, diagrams, the debugger and oral sheets all get them here.
+"""The words for what happens in a run, such as "n1 receives Ping() from n2" and "saves term = 2".
 
-Views differ in how much room they have, so each has a ``Wording`` that says how to format values.
+Reports, diagrams, the debugger and the sheets for oral exams all get them here. These *views* differ in how
+much room they have, so each has a ``Wording`` that says how to format values.
 
-An event is a row of a trace: (time_us, kind, node, peer, data, id). ``trace.py`` explains these fields for
-each kind. A *given log* is a replicated log that a lab provides.
+An event is a tuple (time_us, kind, node, peer, data, id). Its id depends on the kind: the number of a
+message, the incarnation of a node that starts, or the number of effects before a crash "within" a handler.
+An *effect* is an event that a handler requests, such as a send, and a *step* is one call of a handler.
 """
 
 from __future__ import annotations
@@ -22,6 +24,7 @@ NO_EFFECT = "no effect"
 """The same for the application of a log entry."""
 NO_EFFECTS_OR_STATE = "no effects (its state was not recorded)"
 ONLY_BACKGROUND = "no effect outside the given log"
+"""The *given log* is a replicated log that a lab provides. Views hide its own work, the *background*."""
 STORES_SNAPSHOT = "stores a snapshot"
 NO_DETAILS = "(no details were recorded)"
 ORDER_NOT_RECORDED = "in an order that was not recorded:"
@@ -49,7 +52,7 @@ class Wording:
     def sentence(self, event: Row) -> str:
         """Describe any event in a whole sentence.
 
-        >>> Wording(repr, repr).sentence((None, "deliver", "n1", "n2", "ping", 1))
+        >>> Wording(message=repr, value=repr).sentence((None, "deliver", "n1", "n2", "ping", 1))
         "n1 receives 'ping' from n2"
         """
         _, kind, node, peer, data, incarnation = event
@@ -72,7 +75,7 @@ class Wording:
     def effect(self, event: Row) -> str:
         """Describe what a node does, without its name.
 
-        >>> Wording(repr, repr).effect((None, "save", "n1", None, {"term": 2}, 0))
+        >>> Wording(message=repr, value=repr).effect((None, "save", "n1", None, {"term": 2}, 0))
         'saves term = 2'
         """
         _, kind, _, peer, data, effects_done = event
@@ -82,13 +85,15 @@ class Wording:
             case "save":
                 return saves(f"{name} = {self.value(value)}" for name, value in data.items())
             case "set_timer":
-                return self._timer_setting(*data)
+                timer_name, least_us, most_us = data
+                return self._timer_setting(timer_name, least_us, most_us)
             case "cancel_timer":
                 return f"cancels timer {self.value(data)}"
             case "ok":
                 return f"completes with {self.value(data)}"
             case "fact":
-                return self._fact(*data)
+                key, value = data
+                return self._fact(key, value)
             case "submit":
                 return f"submits {self.message(data)} to the log"
             case "apply":
@@ -142,6 +147,7 @@ class Wording:
         return f"sets timer {self.value(name)} for {delay} ms"
 
     def _fact(self, key: Any, value: Any) -> str:
+        """Describe a *fact*: a (key, value) pair that asserts an invariant, or reports a log's progress."""
         if not is_report(key, value):
             return f"asserts {self.value(key)} = {self.value(value)}"
         if getattr(value, "entry", None) is not None:

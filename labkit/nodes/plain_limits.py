@@ -1,0 +1,134 @@
+"""Limit and measure the size and depth of *plain data*, the immutable values that nodes send and save.
+
+The limits ensure that a value which works in the simulator can also be sent to another process. A learner is
+told of one depth limit, ``DEPTH_MAX``. The others restate it in terms of ``nesting``, the depth of the
+value's JSON encoding. There a tuple is ``[items]``, and a message or frozenset is ``{tag: [items]}``:
+
+>>> nesting(7), nesting((1, (2, 3))), nesting(frozenset({1}))
+(0, 2, 2)
+"""
+
+from __future__ import annotations
+
+import types
+import typing
+from enum import Enum
+from functools import cache
+from typing import Any
+
+from labkit.nodes.classes import SCALARS, is_value_class
+
+INT_BITS_MAX = 4096
+BYTES_MAX = 8 << 20
+"""The limit for the ``size_estimate`` of everything that one call of a handler sends and saves."""
+
+DEPTH_MAX = 50
+"""How many tuples, frozensets or messages may be inside each other."""
+TAGGED_LEVELS = 2
+"""The ``nesting`` that a message or frozenset adds, because it is encoded as ``{tag: [items]}``."""
+NESTING_MAX = TAGGED_LEVELS * DEPTH_MAX
+"""The ``nesting`` that a sender accepts: enough for ``DEPTH_MAX`` messages inside each other."""
+DECODED_NESTING_MAX = 3 * DEPTH_MAX + 10
+"""The ``nesting`` that decoders accept. The margin covers what is not counted when a value is validated: the
+levels that field annotations spell out, and a few tuples around a message."""
+SHALLOW = 8
+"""The number of nested tuples and frozensets below which their total ``nesting`` need not be computed."""
+UNIONS = (typing.Union, types.UnionType)
+
+
+def size_estimate(value: Any) -> int:
+    """Return at least half of a value's encoded size in bytes. Stop counting above ``BYTES_MAX``."""
+    size = 0
+    waiting = [value]
+    while waiting and size <= BYTES_MAX:
+        part = waiting.pop()
+        kind = type(part)
+        size += 8  # the overhead of any value
+        if kind is int:
+            size += part.bit_length() // 4  # its hex digits
+        elif kind is str:
+            size += len(part) if part.isascii() else 2 * len(part)
+        elif kind is bytes:
+            size += len(part)
+        elif kind is tuple or kind is frozenset or kind is list:
+            waiting += part
+        elif kind is dict:
+            waiting += part.items()
+        elif kind not in SCALARS:
+            size += len(kind.__name__)
+            waiting += [getattr(part, name) for name in getattr(kind, "__message_fields__", ())]
+    return size
+
+
+def nesting(value: Any, limit: int = NESTING_MAX) -> int:
+    """Return the depth of a value's encoding, or some larger number than `limit` if it is deeper than that.
+
+    To save time, this skips a message's fields whose annotations bound their depth, such as
+    ``tuple[int, ...]``.
+    """
+    kind: Any = type(value)
+    if kind is tuple or kind is frozenset:
+        outer_levels = 1 if kind is tuple else TAGGED_LEVELS
+        if SCALARS.issuperset(map(type, value)):
+            return outer_levels
+        parts = value
+    elif hasattr(kind, "__message_fields__"):
+        outer_levels = TAGGED_LEVELS
+        parts = [getattr(value, name) for name in _unbounded_fields(kind)]
+    else:
+        return 0
+
+    inner_levels = 0
+    for part in parts:
+        if type(part) in SCALARS:
+            continue
+        if outer_levels > limit:
+            return outer_levels + 1
+        inner_levels = max(inner_levels, nesting(part, limit - outer_levels))
+        if outer_levels + inner_levels > limit:
+            break
+    return outer_levels + inner_levels
+
+
+@cache
+def _unbounded_fields(cls: Any) -> tuple[str, ...]:
+    """Return the fields of a message class that can hold values of any depth."""
+    hints = field_types(cls)
+    return tuple(name for name in cls.__message_fields__ if not _is_bounded(hints[name], (cls,)))
+
+
+def _is_bounded(annotation: Any, enclosing: tuple[type, ...]) -> bool:
+    """Whether an annotation limits the depth of its values. It is in a field of the `enclosing` classes."""
+    origin = typing.get_origin(annotation)
+    if origin is typing.Literal or annotation is Ellipsis or annotation is None:
+        return True
+    if origin in (*UNIONS, tuple, frozenset):
+        arguments = typing.get_args(annotation)
+        return has_item_types(annotation) and all(_is_bounded(argument, enclosing) for argument in arguments)
+    if is_value_class(annotation):
+        return _is_bounded_class(annotation, enclosing)
+    return isinstance(annotation, type) and annotation in SCALARS
+
+
+def _is_bounded_class(cls: type, enclosing: tuple[type, ...]) -> bool:
+    """Like ``_is_bounded``, for a message or Enum class."""
+    if issubclass(cls, Enum):
+        return True
+    if cls in enclosing or cls.__subclasses__():  # a subclass can add any fields
+        return False
+    return all(_is_bounded(hint, (*enclosing, cls)) for hint in field_types(cls).values())
+
+
+def field_types(cls: Any) -> dict[str, Any]:
+    """Return the annotation of each field of a message class. One that cannot be resolved counts as Any."""
+    try:
+        hints = typing.get_type_hints(cls)
+    except Exception:  # an annotation can be any expression, or any text
+        hints = {}
+    return {name: hints.get(name, Any) for name in cls.__message_fields__}
+
+
+def has_item_types(annotation: Any) -> bool:
+    """Whether a generic annotation has a type for each item, unlike ``Tuple`` and ``tuple[int, *Rest]``."""
+    origins: list[Any] = [typing.get_origin(part) for part in typing.get_args(annotation)]
+    return hasattr(annotation, "__args__") and typing.Unpack not in origins

@@ -1,0 +1,60 @@
+"""Decide whether the instances of a message or Enum class can be sent to another process.
+
+A value is encoded with the name of its class, and the receiver looks that name up in its own copy of the
+learner's program. That works for the classes that ``classes.program_classes`` *found* when the program was
+loaded. It fails for a class that this search *missed*, such as one that is defined inside a handler.
+"""
+
+from __future__ import annotations
+
+import sys
+from typing import Any
+
+from labkit.nodes import running
+from labkit.nodes.classes import CLASSES_MAX, FIELDS_MAX, is_found, is_missed, is_value_class
+
+SENDABLE: set[type] = set()
+"""The message and Enum classes that are already known to be able to cross a process boundary."""
+
+
+def is_sendable(kind: type) -> bool:
+    """Whether `kind` is a message or Enum class whose instances can cross a process boundary."""
+    if kind in SENDABLE:
+        return True
+    if not is_value_class(kind) or why_not_sendable(kind):
+        return False
+
+    # While a program is still loading, the search may yet miss one of its own classes or one of Python's.
+    is_final = is_found(kind) or not (_is_from_stdlib(kind) or kind.__module__.startswith("labkit_program"))
+    if is_final:
+        SENDABLE.add(kind)
+    return True
+
+
+def is_viewable(kind: type) -> bool:
+    """Whether a snapshot of a node's attributes can hold instances of `kind`, without converting them.
+
+    This is like ``is_sendable``, but excludes Python's own Enum classes that no program has imported.
+    """
+    if kind in SENDABLE:
+        return True
+    return is_sendable(kind) and (is_found(kind) or not _is_from_stdlib(kind))
+
+
+def why_not_sendable(cls: Any) -> str:
+    """Return why another process could not rebuild a message or Enum class, with the remedy, or else ""."""
+    if is_missed(cls):
+        return (
+            "but other processes cannot find that class. Define it at the top level of your program, "
+            f"not in a handler. The limits are {CLASSES_MAX} classes, and {FIELDS_MAX} fields in each."
+        )
+    if running.node is not None and _is_from_stdlib(cls) and not is_found(cls):
+        return (
+            "but other processes cannot find that class. "
+            f"Add `from {cls.__module__} import {cls.__name__}` at the top level of your program."
+        )
+    return ""
+
+
+def _is_from_stdlib(cls: type) -> bool:
+    return cls.__module__.partition(".")[0] in sys.stdlib_module_names
