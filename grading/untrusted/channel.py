@@ -1,8 +1,15 @@
-"""The judge's connections to a submission's processes: the template, the zygotes and the nodes.
+"""Start the processes that run a student's submission, and talk to them over sockets.
 
-The judge is the trusted process that runs the checks. The template preloads the code that the lab provides
-(``given``) and forks a zygote for each program. A zygote compiles the student's code and forks the nodes.
-Everything that a node sends is untrusted, so every reply has a size limit and a time limit.
+This code runs in the *judge*, the trusted process that runs the checks. Starting Python is slow, so the
+processes are forked in stages, each of which does its work once for all its children::
+
+    with Template() as template:            # one per submission: loads labkit and the lab's own code
+        zygote = Zygote(template, bundle)   # one per program: compiles its source code, the bundle
+        pipe = zygote.fork()                # one per node: runs the student's code
+        reply = pipe.exchange(request, now_us, meter)
+
+``host.py`` is the other end. Everything that a node sends is untrusted, so every reply has a size limit and
+a time limit.
 """
 
 from __future__ import annotations
@@ -76,10 +83,13 @@ class Pipe:
         self._poller = select.poll()
         self._poller.register(own, select.POLLIN)
 
+    # -- talking to a node ----------------------------------------------------------------------
+
     def exchange(self, request: bytes, now_us: int | None, meter: Meter) -> bytes:
         """Send a request to a node and return its reply.
 
-        `now_us` is the node's clock, or None in an untimed run. `meter` is charged for the node's time.
+        `now_us` is the node's simulated clock, if it has one. `meter` enforces the time limits, for which it
+        needs a *sample* of the node's CPU usage at regular intervals.
         Raises ProcessGone if the node has ended, ValueError for a malformed frame, and LimitExceeded.
         """
         # This runs for every event, so the usual case of a prompt, short reply is read without a helper.
@@ -89,26 +99,27 @@ class Pipe:
         try:
             self._write(frame, meter)
             try:
-                if meter.next_sample - time.monotonic() < READ_S:  # a read could delay the sample
-                    self._wait(meter)
+                is_sample_due = meter.next_sample - time.monotonic() < READ_S
+                if is_sample_due:  # a blocking read could delay it
+                    self._wait_metered(meter)
                 data = os.read(self._descriptor, wire.READ_BYTES)
             except BlockingIOError:  # the read timed out
                 data = b""
 
             while len(data) < _HEADER_BYTES:
                 data += self._read_more(meter)
-            size, number, _ = _HEADER.unpack_from(data)
-            if number != self._request_number or size > wire.LINE_BYTES_MAX:
+            body_size, request_number, _ = _HEADER.unpack_from(data)
+            if request_number != self._request_number or body_size > wire.LINE_BYTES_MAX:
                 raise ValueError(
                     f"it is not the reply to this request, or exceeds {wire.LINE_BYTES_MAX:,} bytes"
                 )
 
-            end = _HEADER_BYTES + size
-            if len(data) < end:
-                data = self._read_rest(data, end, meter)
+            frame_size = _HEADER_BYTES + body_size
+            if len(data) < frame_size:
+                data = self._read_rest(data, frame_size, meter)
         except OSError as error:
             raise ProcessGone(str(error)) from error
-        return data[_HEADER_BYTES:end]
+        return data[_HEADER_BYTES:frame_size]
 
     def _write(self, data: bytes, meter: Meter) -> None:
         sent = 0
@@ -117,7 +128,7 @@ class Pipe:
                 sent += self._socket.send(data[sent : sent + wire.READ_BYTES], socket.MSG_DONTWAIT)
             except BlockingIOError:  # the request is larger than the socket's buffer
                 self._poller.modify(self._descriptor, select.POLLOUT)
-                self._wait(meter)
+                self._wait_metered(meter)
                 self._poller.modify(self._descriptor, select.POLLIN)
 
     def _read_rest(self, beginning: bytes, frame_size: int, meter: Meter) -> bytes:
@@ -127,12 +138,12 @@ class Pipe:
         return bytes(frame)
 
     def _read_more(self, meter: Meter) -> bytes:
-        self._wait(meter)
+        self._wait_metered(meter)
         if more := os.read(self._descriptor, wire.READ_BYTES):
             return more
         raise ProcessGone("it ended")
 
-    def _wait(self, meter: Meter) -> None:
+    def _wait_metered(self, meter: Meter) -> None:
         """Wait until the socket is ready, counting the node's CPU and sleep time against its limits."""
         started = time.monotonic()
         first_cpu_s = None
@@ -149,13 +160,15 @@ class Pipe:
                 return
 
             meter.charge(self.pid, usage)
-            if usage is None:
+            if usage is None:  # its CPU time is unknown, so limit the wall-clock time
                 if time.monotonic() - started > CALL_S:
                     raise meter.exceed(f"a call did not return within {CALL_S:g} s")
             else:
                 first_cpu_s = first_cpu_s or usage.cpu_s
                 if usage.cpu_s - first_cpu_s > COMPUTED_S:
                     raise meter.exceed(f"a call was still running after {COMPUTED_S:g} s of CPU time")
+
+    # -- talking to the template or a zygote ----------------------------------------------------
 
     def send(self, value: Any) -> None:
         """Send one JSON line to the template or a zygote. Raises ProcessGone if the socket is closed."""
@@ -211,7 +224,8 @@ class Pipe:
         with remote_end:
             try:
                 socket.send_fds(self._socket, [command], [remote_end.fileno()])
-                self._await_control(CALL_S if self.pid else START_S)
+                is_template = not self.pid  # it may still be starting
+                self._await_control(START_S if is_template else CALL_S)
                 pid_bytes, ancillary, _, _ = self._socket.recvmsg(
                     wire.PID_BYTES, socket.CMSG_SPACE(_CREDENTIALS_BYTES)
                 )
@@ -254,8 +268,8 @@ class Template:
         self._hash_seed = hash_seed
         self._in_sandbox = in_sandbox
         self._launched: Launched | None = None
-        self._given: Bundle | None = None
-        self._control: Pipe
+        self._given: Bundle | None = None  # the lab's code that the process has loaded
+        self._control: Pipe  # set when the first ``fork`` starts the process
 
     def fork(self, given: Bundle | None = None) -> Pipe:
         """Fork the template with the lab's code (`given`) loaded, and return a pipe to the child.
@@ -296,7 +310,7 @@ class Template:
             loading = self._control.open(wire.LOAD_GIVEN)
             try:
                 loading.send({"bundle": given.encoded()})
-                loading.receive(START_S)
+                loading.receive(START_S)  # wait until it is loaded
             finally:
                 loading.close()
             self._given = given
@@ -326,7 +340,7 @@ class Zygote:
         self.pid = self._channel.pid
         try:
             self._channel.send(Bundle(sections=bundle.sections, modules=bundle.modules).encoded())
-            self._channel.receive()
+            self._channel.receive()  # wait until it is compiled
         except (ProcessGone, TimeoutError, ValueError) as error:
             self.kill()
             raise ProgramError(f"{NOT_LOADED}: compiling it failed ({error})") from error

@@ -1,12 +1,14 @@
-"""The fork server that runs inside the sandbox. See ``PROTOCOL.md``.
+"""The fork server that creates the processes for a student's submission, inside the sandbox.
 
-It starts as a *template* that has loaded labkit and the code that the lab provides. For each program the
-template forks a *zygote*, which compiles the learner's code without running it. The zygote forks
-one process for each incarnation of a node, and only that process runs the learner's code. So no
-file, pipe or memory that the learner's code creates is ever shared between nodes.
+The *judge*, the trusted process that runs the checks, starts this script and sends it commands
+(``channel.py``). Each stage does its slow work once, and forks the next stage on request:
 
-An *incarnation* is a node's lifetime from a start to the next crash. A program consists of *sections*, such
-as notebook cells, and of the learner's own *modules*.
+1. ``main`` is the *template*. It loads labkit and the *given* code, which the lab provides to all students.
+2. ``load`` is a *zygote*. It compiles one of the student's programs, without running it.
+3. ``_become_node`` runs that program, as one node of a simulated cluster.
+
+Only the last stage runs the student's code, so no file, pipe or memory that this code creates is shared
+between the nodes of a cluster. See ``PROTOCOL.md``.
 """
 
 from __future__ import annotations
@@ -48,21 +50,25 @@ class Given:
     def __init__(self) -> None:
         self.loaded = Bundle().load_given()
         self.seal: Callable[[], None] = lambda: None
-        """Installs the seccomp filter in a node's process. It does nothing outside the sandbox."""
+        """Blocks the system calls that a node must not make. ``main`` sets it if there is a sandbox."""
 
     def replace(self, channel: socket.socket) -> None:
-        """Load the lab's code and acknowledge it. The sender is the judge, the process that runs checks."""
+        """Receive the given code from the judge, load it, and acknowledge it."""
         self.loaded = Bundle.from_encoded(_read_request(channel)["bundle"]).load_given()
+        self._warm_up()
+        gc.collect()
+        gc.freeze()
+        channel.sendall(wire.to_line({}))
+
+    def _warm_up(self) -> None:
+        """Trigger the work that happens on first use, so that the forks need not repeat it."""
         import_libraries(["from labkit import exercise"], ())  # every program needs it, and it takes 30 ms
         precompiled([])
         names = vars(self.loaded.given) if self.loaded.given else {}
         for cls in classes_of(names).values():
-            # A message class compiles its methods on first use. Do that once for all forks.
+            # A message class compiles its methods on the first call, even if the arguments are missing.
             with suppress(TypeError):
                 getattr(cls, "__message_restore__", cls)()
-        gc.collect()
-        gc.freeze()
-        channel.sendall(wire.to_line({}))
 
 
 _given = Given()
@@ -84,7 +90,10 @@ def load(channel: socket.socket) -> NoReturn:
 
 
 def _compiled_program(channel: socket.socket) -> tuple[list[Section | CodeType], Sequence[Section]]:
-    """Receive a program's sections and modules. No reference to a reference solution's source is kept."""
+    """Receive and compile a program's sections (notebook cells, or a main file) and its other modules.
+
+    A section may be a reference solution. Its source is dropped on return, so that no node can find it.
+    """
     program = Bundle.from_encoded(_read_request(channel))
     sections = precompiled(program.sections)
     if program.modules:

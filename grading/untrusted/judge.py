@@ -1,10 +1,13 @@
-"""The judge, which runs a lab's checks on a student's programs and returns the verdicts.
+"""The judge, which runs a lab's checks on a student's program and returns a ``Verdict`` for each::
+
+    with judging(lab, "sandbox") as judge:
+        verdicts = judge.verdicts(bundle, check_names, seed=lambda check: "1", budget="hidden")
+
+Here, `bundle` is the program's source code. A verdict has a status, a message for the student (``what``), and
+``causes``, which classify a failure for the instructor.
 
 Every check produces a verdict, however the program behaves. If the program cannot be loaded, its checks fail
 with the load error. A check that exceeds its time limit fails without affecting the other checks.
-
-A *bundle* is a program's source code. A *budget* names how much testing each check does. A verdict's *causes*
-classify a failure for the instructor, and its ``what`` is the message for the student.
 """
 
 from __future__ import annotations
@@ -55,9 +58,13 @@ class LabJudge:
         self._meter = Meter(limits)
 
     def verdicts(self, bundle: Bundle, names: Collection[str], seed: Seed, budget: str) -> list[Verdict]:
-        """Run the checks listed in `names`, and return their verdicts in the order that the lab defines."""
+        """Run the checks listed in `names`, and return their verdicts in the order that the lab defines.
+
+        `budget`, such as "small" or "hidden", selects how much testing each check does.
+        """
         if self._host is None:
             program = TrustedProgram(bundle)
+            # The checks must use the same classes as the program, which has loaded the lab's code again.
             checks = _select_checks(self._lab.checks_over(program.given), names)
             verdicts = (run_check(check, program, seed=seed(check), budget=budget) for check in checks)
             return [_with_load_problems(verdict, program, bundle) for verdict in verdicts]
@@ -94,7 +101,8 @@ class LabJudge:
             return Verdict(check, "failed", self._meter.exceeded, causes=self._time_limit_causes())
         if verdict.counterexample and verdict.counterexample.is_unit_test:
             detailed = _run(program, check, seed, budget, records_state=True)
-            return detailed if detailed.what == verdict.what else verdict
+            fails_the_same_way = detailed.what == verdict.what
+            return detailed if fails_the_same_way else verdict
         return verdict
 
     def _not_graded(self, check: Check) -> Verdict:
@@ -143,7 +151,7 @@ def _select_checks(checks: Iterable[Check], names: Collection[str]) -> list[Chec
 def _run(program: RemoteProgram, check: Check, seed: str, budget: str, *, records_state: bool) -> Verdict:
     """Run a check once, add the causes that the nodes' processes report, and release the nodes."""
     program.records_state = records_state
-    program.has_ended_process = False
+    program.has_ended_process = False  # it becomes true if a node's process exits during the check
     try:
         with on_one_core(program.process_ids()):
             verdict = run_check(check, program, seed=seed, budget=budget)

@@ -20,7 +20,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
-from grading.untrusted.sandbox import forbidding, sandboxed
+from grading.untrusted.sandbox import open_seccomp_filter, sandboxed
 from grading.untrusted.sandbox_advice import ON_WINDOWS
 from labkit.notebook.course.lab import CourseError
 
@@ -78,7 +78,7 @@ def launch(
     with ExitStack() as files:
         output = files.enter_context((scratch / "output").open("wb"))
         if in_sandbox:
-            seccomp_filter = files.enter_context(forbidding()).fileno()
+            seccomp_filter = files.enter_context(open_seccomp_filter()).fileno()
             argv = sandboxed(argv, scratch, seccomp_filter)
             sockets = [*sockets, seccomp_filter]
         process = subprocess.Popen(

@@ -1,10 +1,14 @@
-"""Delta encoding for saved logs. Here, a *log* is any long tuple in a node's storage.
+"""Send only the new entries when a student's node saves a log, which here means any long tuple.
 
-A node reports each action to the judge, the process that runs the checks, as an *effect*: a tuple such as
+A node reports each action to the judge, the process that runs the checks, as an *effect*, such as
 ``("save", fields)``. It saves its whole log after each append, so sending every save in full would take
-quadratic time. The effect ``("append", fields, prefix_lengths)`` is a save in which a log holds only its new
-entries. `prefix_lengths` gives the number of entries that come from each log's previous value. The judge
-takes those from its own copy.
+quadratic time. The node therefore sends ``("append", fields, prefix_lengths)``:
+
+>>> old_log = ("old",) * 20
+>>> compressed({"log": (*old_log, "new")}, logs={"log": old_log})
+['append', [['log', ('new',)]], [['log', 20]]]
+
+In ``expanded``, the judge takes the first 20 entries from its own copy of the log.
 """
 
 from __future__ import annotations
@@ -17,7 +21,7 @@ from grading.untrusted.wire import LINE_BYTES_MAX
 from labkit.nodes.node import LOG_MIN, Effect
 
 Logs = dict[str, tuple[Any, ...]]
-"""The last value that one incarnation of a node has sent for each log. Both sides keep such a table."""
+"""The last value of each log that a node has sent since it started. Both sides keep such a table."""
 AppendEffect = tuple[Literal["append"], dict[str, Any], dict[str, Any]]
 """An append as the judge receives it. Its prefix lengths are not validated yet."""
 

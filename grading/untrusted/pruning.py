@@ -1,11 +1,16 @@
 """Dead code elimination: remove the statements that a student's exercise answers do not depend on.
 
-Every node's process loads the program again. Without pruning, a cell that imports a chart library or assigns
-the result of a slow experiment to a variable would run hundreds of times.
+Every node's process loads the program again, so a slow experiment in a notebook would run hundreds of times
+during grading. ``pruned`` starts from the *roots*, such as answers and classes, which are always kept, and
+keeps whatever they need. Every other statement becomes ``pass``::
 
-A ``Bundle`` is a program's source: its ``sections`` (notebook cells, or a main file), the student's other
-``modules``, and its ``bases``, the programs of earlier labs that it builds on. A ``Uses`` is a top-level
-statement with the global names that it defines (``made``) and that it reads when it runs (``needed``).
+    TIMEOUT = 50                # kept, because Client reads it
+    latencies = measure()       # removed, unless the call changes something that is needed
+    class Client(Node):         # a root
+        timeout = TIMEOUT
+
+Each top-level statement is wrapped in a ``Uses``, which has the global names that the statement defines
+(``made``) and those that it reads when it runs (``needed``).
 """
 
 from __future__ import annotations
@@ -30,9 +35,10 @@ ANNOTATION_READERS = frozenset(
 
 
 def pruned(bundle: Bundle) -> Bundle:
-    """Return the bundle without unused imports, variables and helper functions. Line numbers are kept.
+    """Return a program's source without unused imports, variables and functions. Line numbers are kept.
 
-    The files of a program that has several are not pruned, because each may use any name of another.
+    This prunes the bundle's ``sections`` (notebook cells, or a main file) and its ``bases`` (the programs of
+    earlier labs). A main file with further ``modules`` is not pruned, because they may use any of its names.
     """
     bases = tuple((lab_id, pruned(base)) for lab_id, base in bundle.bases)
     bundle = replace(bundle, bases=bases)
@@ -43,6 +49,7 @@ def pruned(bundle: Bundle) -> Bundle:
     cells = [_candidates(section, choice) for section, choice in zip(bundle.sections, choices, strict=True)]
     program = list(chain.from_iterable(cells))
     liveness = _StatementLiveness(program)
+    # Add the names that live statements read, until no further statement becomes live.
     needed_names = closure(program, _root_names(program, bundle.modules), liveness.is_live)
     if needed_names & DYNAMIC_LOOKUPS:
         return bundle
@@ -94,14 +101,15 @@ def _root_names(program: list[Uses], modules: Collection[Section]) -> set[str]:
 def _candidates(section: Section, choices: Mapping[int, Choice]) -> list[Uses]:
     """Return the statements that the node's process would either run or report as skipped.
 
-    `choices` has the loader's exceptions to its default, by the index of the statement.
+    The loader runs only some types of statements by default. `choices` overrides that, by statement index.
     """
     cell = parsed(section.source)
     loaded_by_default = {id(use) for use in cell.kept}
     candidates = []
     for index, use in enumerate(cell.every):
         if index in choices:
-            is_candidate = bool(choices[index].run or choices[index].reason)
+            choice = choices[index]
+            is_candidate = bool(choice.run or choice.reason)  # a reason for skipping it is reported
         else:
             is_candidate = id(use) in loaded_by_default
         if is_candidate:

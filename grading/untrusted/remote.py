@@ -1,13 +1,19 @@
-"""Proxies for programs and nodes whose code runs in other processes.
+"""Proxies that let a check drive a student's nodes, whose code runs in other processes.
 
-``RemoteProgram`` and ``RemoteHandle`` have the same interfaces as their local counterparts, but trust
-nothing: ``wire`` validates every reply. A node that dies or sends an invalid reply is treated like a handler
-that raised. The judge (this process) never loads a student's classes; it builds stubs with the same fields.
-Nodes are forked from a *zygote*, a process that has compiled the program.
+This code runs in the *judge*, the trusted process that runs the checks. A check gives a node an event, and
+gets back its *effects*, the actions that the node's handler took. Each effect starts with its kind::
 
-A ``RemoteNode`` is one such process. A ``RemoteHandle`` is a node as a check sees it, and takes another
-process for each *incarnation*, the time from a start to the next crash. It answers each event with *effects*:
-tuples such as ``("send", peer, message)``, which start with their kind. ``PROTOCOL.md`` lists the requests.
+    handle = program.handle("Server", "n1", peers=["n2"], system=["n1", "n2"], seed="1")
+    handle.start(storage={}, life=0, now_us=0)
+    handle.deliver("n2", Ping(), now_us=50)  # returns [("send", "n2", Pong())]
+
+- ``RemoteProgram`` owns a pool of processes. It forks them from a *zygote*, which has compiled the program.
+- ``RemoteNode`` is the connection to one of these processes.
+- ``RemoteHandle`` is a node as a check sees it. It takes another process for each *incarnation*, the time
+  from a start to the next simulated crash, so that a crash loses the node's memory.
+
+Nothing is trusted: ``wire`` validates every reply, and a node that dies or sends an invalid reply is treated
+like a handler that raised. ``PROTOCOL.md`` lists the requests and replies.
 """
 
 from __future__ import annotations
@@ -21,9 +27,10 @@ from typing import Any
 
 from grading.untrusted import state_codec, wire
 from grading.untrusted.channel import HostFailed, Pipe, ProcessGone, Template, Zygote
-from grading.untrusted.codec import CACHE_BYTES_MAX, Codec
+from grading.untrusted.codec import Codec
 from grading.untrusted.limits import ENDED, NOT_LOADED, LimitExceeded, Meter
 from grading.untrusted.log_deltas import Logs, expanded
+from grading.untrusted.reply_cache import UNCACHEABLE_KINDS, ReplyCaches
 from labkit.judging.evidence import Cause
 from labkit.judging.inspector import INSPECTED
 from labkit.loading.bundle import Bundle
@@ -43,13 +50,6 @@ OPEN_MAX = 32
 
 _NOT_REUSABLE = b"\x92\xa4used\xc0"
 """The msgpack encoding of ``["used", None]``, the reply of a process that must not be reused."""
-_UNCACHEABLE_KINDS = frozenset({"append", "fact", "ok", "fail", "info"})
-"""Kinds of effects whose handling depends on earlier events. Replies that contain them are not cached."""
-_CACHE_ENTRY_BYTES = 100
-"""The assumed overhead of a cached reply."""
-
-ReplyCache = dict[bytes, tuple[Effect, ...]]
-"""Maps an encoded reply to its validated effects."""
 
 
 class RemoteProgram:
@@ -63,37 +63,47 @@ class RemoteProgram:
         self.meter = meter or Meter()
         self.records_state = True
         """Whether step-by-step checks (``node_harness``) record a node's attributes for counterexamples."""
+        self.has_ended_process = False
+        """Whether a node's process has exited instead of replying. ``judge.py`` reads and resets this."""
+        self.reply_caches = ReplyCaches()
         self._zygote = Zygote(host, bundle)
-        # The two dicts of processes serve as ordered sets.
-        self._open_nodes: dict[RemoteNode, None] = {}
-        self._used_nodes: dict[RemoteNode, None] = {}  # the processes that have run code during this check
+        self._open_nodes: dict[RemoteNode, None] = {}  # the pool, as an ordered set
+
+        # The state of the current check, which ``reset`` clears.
+        self._used_nodes: dict[RemoteNode, None] = {}  # the processes that have run code
         self._function_node: RemoteNode | None = None  # the process that serves ``call``
         self._causes: dict[Cause, str] = {}
-        self._replies: dict[frozenset[str], ReplyCache] = {}
-        self._cached_bytes = 0
         self._lost_zygotes = 0
-        self.has_ended_process = False  # whether a node's process has exited instead of replying
 
-        # Ask a first process for the program's classes and load errors. That reply needs no classes.
-        self.codec = Codec({})
+        self.codec = Codec({})  # enough for the first reply, which describes the classes
+        student_classes, self.problems = self._ask_for_contents(given)
+        self.classes: Mapping[str, type] = {**student_classes, **given}
+        self.codec = Codec(self.classes)
+
+    def _ask_for_contents(self, given: Mapping[str, type]) -> tuple[dict[str, type], list[str]]:
+        """Load the program in a first process. Return its classes, and messages about what did not load.
+
+        The classes are stand-ins, with the same fields as the student's but none of their code.
+        """
         try:
             node = self.node("")
             reply = node.ask(["contents"], None)
             contents = wire.from_line(node.read(reply, "contents", "loading"))
             classes = wire.read_classes(contents.get("classes"), given)
             omissions = map(Omission, wire.read_texts(contents.get("omissions", [])))
-            self.problems = [*omissions, *wire.read_texts(contents.get("problems"))]
+            return classes, [*omissions, *wire.read_texts(contents.get("problems"))]
         except (NodeFailed, ProgramError, ValueError, AttributeError) as error:
             self.close()
             reason = str(error) if isinstance(error, ProgramError) else f"it {error}"
             raise ProgramError(f"{NOT_LOADED}: {reason}") from error
-        self.classes: Mapping[str, type] = {**classes, **given}
-        self.codec = Codec(self.classes)
 
     def handle(
         self, role: str, id: NodeId, peers: Iterable[NodeId], system: Iterable[NodeId], seed: str
     ) -> RemoteHandle:
-        """Return a handle on a node that has not started yet. The node only learns a hash of `seed`."""
+        """Return a handle on a node of the class `role`, which has not started yet.
+
+        `system` has the ids of all nodes. The node only learns a hash of `seed`.
+        """
         identity = {
             "role": role,
             "id": id,
@@ -103,7 +113,7 @@ class RemoteProgram:
         }
         return RemoteHandle(self, identity)
 
-    def call(self, function: str, *given: Any) -> Any:
+    def call(self, function: str, *arguments: Any) -> Any:
         """Call one of the program's top-level functions. Raises Unwritten or ProgramError."""
         if self._function_node is None:
             self._function_node = self.node("")
@@ -111,7 +121,7 @@ class RemoteProgram:
         self._used_nodes[node] = None
         node.owner = weakref.ref(self)
         try:
-            reply = node.ask(["call", function, given], None)
+            reply = node.ask(["call", function, arguments], None)
             return self.codec.checked_view(node.read(reply, "result", function))
         except (NodeFailed, ValueError) as error:
             self._function_node = None
@@ -143,7 +153,7 @@ class RemoteProgram:
             return node, str(failed)
 
     def causes(self, *, has_failed: bool) -> dict[Cause, str]:
-        """Return the misuse of Python that the nodes' processes have observed during this check."""
+        """Collect possible causes of failure in this check, such as shared state or use of the wall clock."""
         # One process that has run a node is enough to analyze the source code.
         analyst = next((node for node in self._used_nodes if node is not self._function_node), None)
         for node in list(self._used_nodes):
@@ -154,13 +164,15 @@ class RemoteProgram:
         with suppress(NodeFailed, ProgramError, TypeError, ValueError):  # the verdict stands without them
             reply = node.ask(["causes", has_failed], None)
             for cause, text in node.read(reply, "causes", "the program"):
-                if Cause(cause) in INSPECTED:
+                if Cause(cause) in INSPECTED:  # a node may not report the other kinds
                     self._causes.setdefault(Cause(cause), wire.read_text(text))
 
-    def rest(self, incarnations: Iterable[RemoteNode]) -> None:
+    def mark_idle(self, incarnations: Iterable[RemoteNode]) -> None:
         """Mark a finished run's processes as idle, so that a later run can reuse them."""
         for node in incarnations:
-            node.owner = _nobody
+            node.owner = _no_owner
+
+    rest = mark_idle  # its name in earlier releases
 
     def node(self, slot: str) -> RemoteNode:
         """Fork a new node process. `slot` is the node's id for error messages, or ""."""
@@ -177,25 +189,13 @@ class RemoteProgram:
         self._open_nodes.pop(node, None)
         self._used_nodes.pop(node, None)
 
-    def replies(self, system: frozenset[str]) -> ReplyCache:
-        """Return the cache for the cluster with these node ids, on which a reply's validity depends."""
-        return self._replies.setdefault(system, {})
-
-    def count_cached(self, reply: bytes) -> None:
-        """Add the size of a newly cached reply to the total, and clear the reply caches if they are full."""
-        self._cached_bytes += len(reply) + _CACHE_ENTRY_BYTES
-        if self._cached_bytes > CACHE_BYTES_MAX:
-            self._cached_bytes = 0
-            for cache in self._replies.values():
-                cache.clear()
-
     def reset(self) -> None:
         """Release all nodes. Called between checks."""
         if self._function_node is not None:
             self._function_node.close()
         for node in list(self._open_nodes)[OPEN_MAX:]:
             node.close()
-        self.rest(self._open_nodes)
+        self.mark_idle(self._open_nodes)
         self._function_node = None
         self._lost_zygotes = 0
         self._used_nodes = {}
@@ -228,8 +228,8 @@ class RemoteProgram:
         return channel
 
 
-def _nobody() -> None:
-    """The owner of an idle process."""
+def _no_owner() -> None:
+    """Return None, like a dead weak reference. This is the ``owner`` of an idle process."""
 
 
 class NodeFailed(Exception):
@@ -245,7 +245,7 @@ class RemoteNode:
         self._channel = channel
         self.pid = channel.pid
         self._failure = ""  # why the process can no longer be asked, or "" while it can
-        self.owner: Callable[[], object] = _nobody
+        self.owner: Callable[[], object] = _no_owner
         """A weak reference to the process's user. The process is idle when that no longer exists."""
 
     def ask(self, request: list[Any], now_us: int | None) -> bytes:
@@ -275,11 +275,11 @@ class RemoteNode:
         match self._program.codec.unpack(reply):
             case (kind, content) if kind == wanted:
                 return content
-            case ("unwritten", text):
+            case ("unwritten", text):  # the student has not answered an exercise
                 raise Unwritten(wire.read_text(text))
             case ("error", text):
                 raise ProgramError(wire.read_text(text))
-            case ("late", text):
+            case ("late", text):  # the code exceeded its CPU time limit
                 raise self._program.meter.exceed(f"{caller} does not return: {wire.read_text(text)}")
         raise self._fail("sent a reply of the wrong kind")
 
@@ -290,6 +290,7 @@ class RemoteNode:
         self._program.forget(self)
 
     def _fail(self, text: str) -> NodeFailed:
+        """Close the connection, and return the exception to raise."""
         self._failure = text
         self.close()
         return NodeFailed(text)
@@ -308,12 +309,12 @@ class RemoteHandle:
         self._identity = [fixed[name] for name in ("role", "id", "peers", "system", "seed")]
         self._node: RemoteNode  # the process of the current incarnation
         self._incarnations: list[RemoteNode] = []  # one process per incarnation, never reused within a run
-        self._invoked: set[int] = set()
+        self._invoked: set[int] = set()  # the ids of the client operations that this node was given
         system = frozenset(fixed["system"])
         self._expected = wire.Expected(program.classes, system, self._invoked, program.codec.checked)
-        self._replies = program.replies(system)
-        self._facts: dict[Any, Any] = {}
-        self._logs: Logs = {}
+        self._replies = program.reply_caches.for_cluster(system)
+        self._facts: dict[Any, Any] = {}  # the (key, value) claims that it has made for invariant checking
+        self._logs: Logs = {}  # its saved logs, of which an "append" effect has only the new entries
 
     def start(self, storage: Mapping[str, Any], life: int, now_us: int | None) -> list[Effect]:
         """Start incarnation number `life`, with the contents of the node's stable storage."""
@@ -326,7 +327,7 @@ class RemoteHandle:
         self._node.owner = weakref.ref(self)
         self._logs = {}
         self._incarnations.append(self._node)
-        if isinstance(reply, str):
+        if isinstance(reply, str):  # the reason why there is no reply
             return [("error", f"{self._id} {reply}")]
         return self._read_effects(reply, "on_start")
 
@@ -354,7 +355,7 @@ class RemoteHandle:
 
     def close(self) -> None:
         # After a reset, another handle may have taken some of the processes.
-        self._program.rest(node for node in self._incarnations if node.owner() is self)
+        self._program.mark_idle(node for node in self._incarnations if node.owner() is self)
         self._incarnations = []
 
     def _handle_event(self, request: list[Any], now_us: int | None, handler: str) -> list[Effect]:
@@ -378,27 +379,22 @@ class RemoteHandle:
         except (NodeFailed, ValueError) as failed:
             return [("error", f"{self._id} {failed}")]
 
-        if _UNCACHEABLE_KINDS.isdisjoint(kinds):
-            self._program.count_cached(reply)
+        if UNCACHEABLE_KINDS.isdisjoint(kinds):
+            self._program.reply_caches.make_room_for(reply)
             self._replies[reply] = tuple(effects)
-        if "fact" not in kinds:
-            return effects
+        return self._record_facts(effects) if "fact" in kinds else effects
 
+    def _record_facts(self, effects: list[Effect]) -> list[Effect]:
+        """Record the new facts, and return `effects` without the known ones, which a restart can repeat."""
         new_effects = []
         for effect in effects:
             if effect[0] == "fact":
                 _, key, value = effect
-                if not self._record_fact(key, value):
+                if key in self._facts and self._facts[key] == value:
                     continue
+                self._facts[key] = value
             new_effects.append(effect)
         return new_effects
-
-    def _record_fact(self, key: Any, value: Any) -> bool:
-        """Record a fact for invariant checking. Return False for a duplicate, which a restart can cause."""
-        if key in self._facts and self._facts[key] == value:
-            return False
-        self._facts[key] = value
-        return True
 
     def _look(self, request: str) -> dict[str, Any]:
         """Ask for a view of the node's state, as named values. It is empty if the process has failed."""

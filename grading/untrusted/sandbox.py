@@ -31,6 +31,7 @@ ROOT = Path(__file__).resolve().parents[2]
 KIT = ("labkit", "datasets", "grading/__init__.py", "grading/released_paths.py", "grading/untrusted")
 """The paths under ``ROOT`` that the sandbox can read: the data sets and the code that ``host.py`` imports."""
 HOST = Path(__file__).with_name("host.py")
+"""The script that runs inside the sandbox, and forks the submission's processes."""
 
 SYSTEM = ("/usr", "/bin", "/lib", "/lib64", "/etc/ld.so.cache")
 DEVICES = ("/dev/null", "/dev/zero", "/dev/urandom")
@@ -60,10 +61,14 @@ def lacking() -> str:
 
 def _error_of(argv: Sequence[str]) -> str:
     """Run `argv` in a sandbox, without the user's environment. Return its error, or "" if it succeeds."""
-    with forbidding() as rules:
-        command = sandboxed(argv, Path("/tmp/labkit"), rules.fileno())
+    with open_seccomp_filter() as filter_file:
+        command = sandboxed(argv, Path("/tmp/labkit"), filter_file.fileno())
         result = subprocess.run(
-            command, env={"LANG": "C.UTF-8"}, pass_fds=[rules.fileno()], capture_output=True, check=False
+            command,
+            env={"LANG": "C.UTF-8"},
+            pass_fds=[filter_file.fileno()],
+            capture_output=True,
+            check=False,
         )
     if result.returncode == 0:
         return ""
@@ -95,7 +100,7 @@ def hiding(*paths: Path) -> Iterator[None]:
 def sandboxed(argv: Sequence[str], folder: Path, rules: int) -> list[str]:
     """Return the bwrap command that runs `argv` in an empty `folder`.
 
-    `rules` is the descriptor of the seccomp filter file from ``forbidding``.
+    `rules` is the descriptor of the file from ``open_seccomp_filter``.
     """
     command = [shutil.which("bwrap") or "bwrap", "--die-with-parent", "--new-session", "--disable-userns"]
     command += ["--cap-drop", "ALL"]
@@ -129,9 +134,13 @@ def _library_folders() -> list[Path]:
     return [folder for folder in folders if folder != user_site or folder.resolve() == ROOT]
 
 
-def forbidding() -> IO[bytes]:
+def open_seccomp_filter() -> IO[bytes]:
     """Return an open file containing the seccomp filter that blocks the ``FORBIDDEN`` system calls."""
     file = tempfile.TemporaryFile()  # noqa: SIM115  the caller closes it
     file.write(filter_for(FORBIDDEN))
     file.seek(0)
     return file
+
+
+# Released names.
+forbidding = open_seccomp_filter

@@ -1,8 +1,15 @@
 """Stand-ins for a submission's message and Enum classes, because the judge must not load the real ones.
 
-The judge is the trusted process that runs the checks. A node describes its classes to it as JSON. The judge
-validates the description and builds classes without code, whose instances compare, print and measure like the
-originals. The *known* classes are those that the lab provides, which need no stand-in. See ``PROTOCOL.md``.
+The judge is the trusted process that runs the checks. The student's process describes its classes as JSON
+(``write_classes``). The judge validates the description and builds classes without any of the student's code
+(``read_classes``), whose instances compare, print and measure like the originals:
+
+>>> Role = Enum("Role", ["LEADER"])
+>>> stand_ins = read_classes(write_classes({"Role": Role}), known={})
+>>> stand_ins["Role"].LEADER
+<Role.LEADER: 1>
+
+The `known` classes are those that the lab provides, which need no stand-in.
 """
 
 from __future__ import annotations
@@ -27,12 +34,21 @@ _INVALID = "described a class in an invalid form"
 
 
 def write_classes(classes: Mapping[str, type]) -> dict[str, list[Any]]:
-    """Describe each class as [kind, its fields or members, further details]."""
+    """Describe each class, by name, in one of two forms.
+
+    - ``["enum", members, {"name": ..., "mixin": ...}]``, where the mixin is a key of ``MIXINS`` or "".
+    - ``["message", field names, {"name": ..., "bases": ..., "uncompared": ...}]``, where the last entry
+      lists the fields that ``==`` ignores.
+    """
     return {name: _description(cls) for name, cls in classes.items() if is_sendable(cls)}
 
 
 def describe_member(member: Enum) -> list[Any]:
-    """Describe an Enum member as [key, value, name, repr, str]. An unusual value is replaced by the name."""
+    """Describe an Enum member as [key, value, name, repr, str].
+
+    The key identifies it: its name, or its value for a combination of flags such as ``READ | WRITE``.
+    An unusual value, such as a tuple, is replaced by the name.
+    """
     name = member._name_
     value = member._value_
     # Call the built-in type's method, because the learner's class may override it.
@@ -88,10 +104,12 @@ class _StandInEnum(Enum, metaclass=StandInEnumType):
     """The ``repr`` and the ``str`` of the original member."""
 
     def __repr__(self) -> str:
-        return self._texts[0]
+        original_repr, _ = self._texts
+        return original_repr
 
     def __str__(self) -> str:
-        return self._texts[1]
+        _, original_str = self._texts
+        return original_str
 
 
 def read_classes(raw: Any, known: Mapping[str, type]) -> dict[str, type]:
@@ -120,7 +138,7 @@ def add_member(cls: Any, description: Any) -> Enum:
     if isinstance(value, int) and value.bit_length() > INT_BITS_MAX:
         raise ValueError(_INVALID)
 
-    # A combination of flags has no name of its own. Its key is its value.
+    # Enum has no public way to add a member, so use its tables: by name, or by value for combined flags.
     members = cls._member_map_ if isinstance(key, str) else cls._value2member_map_
     if key not in members:
         member = _new_member(cls, key, value)
@@ -193,6 +211,7 @@ def _message_class(names: list[Any], details: Mapping[str, Any], known: Mapping[
         inherited = []
 
     new_fields = names[len(inherited) :]
+    # The codec validates every value that it decodes, so the new fields need no type check of their own.
     body: dict[str, Any] = {"__module__": __name__, "__annotations__": dict.fromkeys(new_fields, Validated)}
     uncompared = {*details.get("uncompared", ())}
     if inherited or uncompared:  # a field needs a default if an inherited field has one

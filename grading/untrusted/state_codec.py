@@ -1,10 +1,11 @@
-"""Send a node's snapshot (``labkit.state``) from the sandbox to the judge, as tagged plain data.
+"""Encode a snapshot of a student's node, so that it can leave the sandbox and appear in a failure report.
 
-A *snapshot* is a copy of a node's attributes, with the node's declaration of how to display them. The judge,
-the process that runs the checks, only displays it, so it replaces a malformed or oversized one with an empty
-one.
+A *snapshot* is a copy of the node's attributes, with its *declaration* of which fields to display and how.
+Only immutable values (*plain data*) can be sent, so ``{"n1": [7]}`` travels as
+``("dict", "n1", ("list", 7))``. No grade depends on a snapshot, so the receiver replaces a malformed or
+oversized one with an empty one.
 
-A scalar is sent as it is. Other values become tuples that start with a tag::
+Scalars and messages are sent as they are. Other values become tuples that start with a tag::
 
     ("list", item, ...)                  and likewise "tuple", "set" and "frozenset"
     ("dict", key, value, ...)
@@ -28,6 +29,8 @@ VALUES_MAX = 100_000
 """The maximum number of values in a snapshot."""
 TEXT_MAX = 2_000
 """The maximum length of a value that is sent as text."""
+_NESTING_MAX = DEPTH_MAX + 2
+"""A snapshot already has placeholders for the values below ``DEPTH_MAX``. The margin leaves room for them."""
 _DECLARATION_KEY = ""
 TOO_LARGE = ("text", "(too large to show)")
 
@@ -45,7 +48,7 @@ class _Budget:
     def spend(self, depth: int) -> None:
         """Count one value at this nesting depth. Raises _TooLarge."""
         self.remaining -= 1
-        if self.remaining < 0 or depth > DEPTH_MAX + 2:
+        if self.remaining < 0 or depth > _NESTING_MAX:
             raise _TooLarge
 
 
@@ -61,7 +64,8 @@ def encoded(state: Snapshot) -> dict[str, Any]:
             values[name] = _encoded(value, budget, 0)
         except _TooLarge:
             values[name] = TOO_LARGE
-            budget.remaining = remaining_before // 2  # the attempt took time, too
+            # Leave some budget for the other attributes, but only half, to bound the total work.
+            budget.remaining = remaining_before // 2
 
     fields = tuple(tuple(field) for field in display.fields.values())
     values[_DECLARATION_KEY] = (private, fields, display.leads)
@@ -86,7 +90,7 @@ def _encoded(value: Any, budget: _Budget, depth: int) -> Any:
     for kind in (list, tuple, set, frozenset):
         if isinstance(value, kind):
             return kind.__name__, *encode_all(value)
-    is_plain_data = view(value) is value
+    is_plain_data = view(value) is value  # ``view`` converts anything else
     return value if is_plain_data else ("text", readable(value, TEXT_MAX))
 
 
@@ -95,11 +99,11 @@ def decoded(values: Mapping[str, Any]) -> Snapshot:
     budget = _Budget()
     declaration = Show()
     try:
-        private, fields, leads = values[_DECLARATION_KEY]
+        private, fields, is_leader = values[_DECLARATION_KEY]
         for raw_field in islice(fields, FIELDS_MAX):
             field = Field(*raw_field)
             declaration.add(field._replace(facts=tuple(field.facts)))
-        declaration.leads(leads)
+        declaration.leads(is_leader)
 
         attributes = {_name(name): _decoded(value, budget, 0) for name, value in values.items() if name}
         private_names = frozenset(map(_name, private))

@@ -1,11 +1,15 @@
-"""The wire format between the judge and a node, and the judge's validation of replies.
+"""The wire format between a student's node and the judge, and the judge's validation of replies.
 
-The judge is the process that runs the checks. A reply must have exactly the expected types and structure, and
-stay within the size limits. It may contain only plain data, and refer only to known nodes and operations.
-Anything else raises ValueError. An *effect* is an action of a node's handler, such as sending a message or
-setting a timer. See ``PROTOCOL.md``.
+The *judge* is the trusted process that runs the checks. A node answers each event with its *effects*, the
+actions that its handler took. The ``read_`` functions validate such untrusted input, or raise ValueError:
 
-The ``read_`` functions also accept the JSON form of effects, which the ``write_`` functions produce.
+>>> expected = Expected(classes={}, system={"n1", "n2"}, invoked={7})
+>>> read_effects([["ok", 7, "done"]], expected)  # client operation 7 has succeeded
+[('ok', 7, 'done')]
+
+A reply must have exactly the expected structure, stay within the size limits, and refer only to known nodes
+and operations. Its values must be *plain data*: scalars, Enum members, and tuples, frozensets and messages
+of those. They come decoded from msgpack (``codec.py``), or in the JSON form of ``wire_json.py``.
 """
 
 from __future__ import annotations
@@ -17,17 +21,27 @@ from dataclasses import dataclass
 from typing import Any, NoReturn
 
 from grading.untrusted.stand_ins import printable, read_classes, write_classes
+from grading.untrusted.wire_json import read_operation, write_effect, write_operation, write_pairs
 from labkit.nodes.classes import CLASSES_MAX, FIELDS_MAX, NAME_MAX
-from labkit.nodes.history import Operation
-from labkit.nodes.message import decode, encode
+from labkit.nodes.message import decode
 from labkit.nodes.message_class import Message
 from labkit.nodes.node import TIMER_MS_MAX, Effect
 from labkit.nodes.plain import BYTES_MAX
 
-__all__ = ["CLASSES_MAX", "NAME_MAX", "read_classes", "write_classes"]  # released from this module
+# Names that are defined elsewhere, and can also be imported from here.
+__all__ = [
+    "CLASSES_MAX",
+    "NAME_MAX",
+    "read_classes",
+    "read_operation",
+    "write_classes",
+    "write_effect",
+    "write_operation",
+    "write_pairs",
+]
 
 LINE_BYTES_MAX = 2 * BYTES_MAX
-"""The limit for a reply. It has room for anything whose ``size_estimate`` is within the kit's limit."""
+"""The size limit for a reply. It is twice labkit's limit for one handler, which uses estimated sizes."""
 TEXT_MAX = 4_000
 """The number of characters after which a text, such as an error message, is truncated."""
 TEXTS_MAX = 50
@@ -37,7 +51,7 @@ READ_BYTES = 1 << 14
 HEADER = struct.Struct("<IIq")
 """The header of each request and reply: body size, sequence number, and the node's clock in microseconds."""
 NO_TIME = -(1 << 63)
-"""The clock in a header if the run is untimed."""
+"""The clock in a header if the check only orders events, and does not simulate time."""
 
 # Commands for the fork server (``host.py``). Each is sent with a socket, and acknowledged with a pid.
 FORK = b"f"
@@ -86,41 +100,6 @@ def encodable(text: str) -> str:
     The extra character makes ``read_text`` append an ellipsis.
     """
     return text[: TEXT_MAX + 1].encode(errors="backslashreplace").decode()
-
-
-def write_effect(effect: Effect) -> list[Any]:
-    """Encode an effect as a list of JSON values."""
-    match effect:
-        case "send", peer, message:
-            return ["send", peer, encode(message)]
-        case "save", fields:
-            return ["save", write_pairs(fields)]
-        case "set_timer", name, min_delay_us, max_delay_us:
-            return ["set_timer", encode(name), min_delay_us, max_delay_us]
-        case "ok", operation_id, result:
-            return ["ok", operation_id, encode(result)]
-        case "fail" | "info" | "print" | "error" | "unwritten", _:  # an operation's id, or a text
-            return list(effect)
-    kind, *arguments = effect
-    return [kind, *map(encode, arguments)]
-
-
-def write_pairs(values: Mapping[str, Any]) -> list[list[Any]]:
-    """Encode a mapping of plain values as a JSON list of [name, value] pairs, in order."""
-    return [[name, encode(value)] for name, value in values.items()]
-
-
-def read_operation(raw: list[Any], classes: Mapping[str, type]) -> Operation:
-    """Decode an operation that the judge invokes."""
-    operation_id, client, process, function, key, value = raw
-    return Operation(operation_id, client, process, function, decode(key, classes), decode(value, classes))
-
-
-def write_operation(operation: Operation) -> list[Any]:
-    """Encode the fields of an operation that a client needs."""
-    key = encode(operation.key)
-    value = encode(operation.value)
-    return [operation.id, operation.client, operation.process, operation.f, key, value]
 
 
 # -- validation, on the judge's side ----------------------------------------------------------
@@ -214,20 +193,22 @@ def _read_effect(raw: Any, expected: Expected, read_value: Callable[[Any], Any])
             return "set_timer", read_value(name), min_delay_us, max_delay_us
         case "cancel_timer", name:
             return "cancel_timer", read_value(name)
-        case "fact", key, claim:
+        case "fact", key, claim:  # input for invariant checking
             return "fact", read_value(key), read_value(claim)
         case "save", fields:
             return "save", read_pairs(fields, expected.classes, read_value)
-        case "append", fields, prefix_lengths:  # see log_deltas
+        case "append", fields, prefix_lengths:  # a save with only the new entries of a log (``log_deltas``)
             saved = read_pairs(fields, expected.classes, read_value)
             return "append", saved, read_pairs(prefix_lengths, {}, read_value)
+        # A client operation has succeeded ("ok"), has failed, or has an unknown outcome ("info").
         case "ok", operation, result:
             return "ok", _read_operation_id(operation, expected), read_value(result)
         case ("fail" | "info") as kind, operation if type(kind) is str:
             return kind, _read_operation_id(operation, expected)
+        # The handler has printed, has raised, or has reached an exercise without an answer ("unwritten").
         case ("print" | "error" | "unwritten") as kind, text if type(kind) is str:
             return kind, read_text(text)
-        case ["sync"]:
+        case ["sync"]:  # flush earlier saves to disk
             return ("sync",)
     return None
 

@@ -1,0 +1,61 @@
+"""Check that values from an untrusted process are plain data, and are not nested too deeply.
+
+*Plain data* is immutable: scalars, Enum members, and tuples, frozensets and messages of plain data.
+``codec.Codec`` calls this on what msgpack has decoded. It runs for every event, so it uses no helpers.
+"""
+
+from __future__ import annotations
+
+import gc
+import math
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from labkit.nodes.plain import DECODED_NESTING_MAX
+
+ALWAYS_VALID = frozenset({type(None), bool, int, str, bytes})
+"""The types whose values need no validation. A float does, because it may be infinite or NaN."""
+_TUPLE_OR_ALWAYS_VALID = ALWAYS_VALID | {tuple}
+
+
+def validated_depth(
+    values: Sequence[Any], known_depths: Mapping[int, int], level: int, allows_infinity: bool = False
+) -> int:
+    """Return the deepest nesting level that is reached from `values`, which are themselves at `level`.
+
+    >>> validated_depth(["a", (1, (2.5,))], known_depths={}, level=0)
+    2
+
+    The codec validates each message, set and Enum member when it builds it. `known_depths` has their depths,
+    by ``id``. Raises ValueError if a value is not plain data, or is nested too deeply.
+    """
+    deepest = 0
+    # Each round validates one level, then continues with the items of that level's tuples.
+    while not ALWAYS_VALID.issuperset(map(type, values)):
+        needs_inspection = not _TUPLE_OR_ALWAYS_VALID.issuperset(map(type, values))
+        if needs_inspection:
+            tuples = []
+            for value in values:
+                kind = type(value)
+                if kind in ALWAYS_VALID:
+                    continue
+                if kind is tuple:
+                    tuples.append(value)
+                elif known_depth := known_depths.get(id(value)):
+                    if level + known_depth > deepest:
+                        deepest = level + known_depth
+                elif kind is not float or math.isnan(value) or (math.isinf(value) and not allows_infinity):
+                    raise ValueError(f"a {kind.__name__} is not plain data")
+            if not tuples:
+                break
+            values = tuples
+
+        # This collects the items of all tuples, and drops the scalars, without a loop in Python.
+        values = gc.get_referents(*values)
+        level += 1
+
+    if level > deepest:
+        deepest = level
+    if deepest > DECODED_NESTING_MAX:
+        raise ValueError("a value is nested too deeply")
+    return deepest
