@@ -1,4 +1,8 @@
-"""The commands used before and after grading: init, handout, release, marks, feedback, overview, sample."""
+"""The ``labkit-grader`` subcommands that an instructor uses before and after grading.
+
+``add_to`` declares them, and each runs the function of its name: ``labkit-grader init`` runs ``_init``, which
+returns the exit status. The main parser supplies ``arguments.root``, the folder of the complete course.
+"""
 
 from __future__ import annotations
 
@@ -153,6 +157,7 @@ def _release(arguments: argparse.Namespace) -> int:
 
 
 def _marks(arguments: argparse.Namespace) -> int:
+    """Prepare grading by hand: give each marker a folder with their students' work and CSV mark sheets."""
     lab = open_lab(arguments.lab, arguments.root)
     settings = read_settings(arguments.root, file=arguments.settings)
     items = _items_to_mark(settings, lab.id, arguments.item)
@@ -160,7 +165,7 @@ def _marks(arguments: argparse.Namespace) -> int:
     roster = _read_roster(arguments)
 
     if not arguments.marker_column:
-        markers = arguments.markers or ["marks"]
+        markers = arguments.markers or ["marks"]  # by default, a single folder with this name
         assigned = {}
     elif roster:
         markers = arguments.markers

@@ -1,7 +1,10 @@
 """Write each student's HTML feedback page: failed checks, counterexamples and replay instructions.
 
-A ``Record`` is the result of grading one student's submission for one lab. A check's status is "unwritten" if
-its exercise has no answer, and "waits" if it needs another exercise that has none.
+The ``feedback`` and ``overview`` commands call ``write_pages``. Its input is a ``Record`` per student and
+lab: the graded questions, each with the results of its checks. A page summarizes each question, as in "1 of 4
+checks failed", and shows each failure's *counterexample*, the steps that led to it.
+
+A check's status is "unwritten" if its exercise has no answer, and "waits" if it needs another that has none.
 """
 
 from __future__ import annotations
@@ -24,7 +27,7 @@ from grading.teaching.pages import data_url, render
 from labkit.figures.assets import stylesheet
 from labkit.figures.failure import failure_html
 from labkit.nodes.atomic_file import open_atomic
-from labkit.nodes.counterexample_summary import SHOWN
+from labkit.nodes.counterexample_summary import SHOWN as STEPS_SHOWN
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.display.report import name_of
@@ -35,10 +38,9 @@ STEPS_MAX = 60
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A check that did not pass. `diagram` and `file` are data URLs, and `replicas` is escaped HTML.
+    """A check that did not pass, as shown on the feedback page.
 
-    Pages use `check`, `file` and `views`, the counterexample as escaped HTML. The other fields remain for
-    compatibility with earlier releases.
+    The fields without a description are unused, and remain for compatibility with earlier releases.
     """
 
     check: CheckResult
@@ -47,8 +49,10 @@ class Failure:
     diagram: str = ""
     alt: str = ""
     file: str = ""
+    """The counterexample as a data URL, for the student to download and replay."""
     replicas: str = ""
     views: str = ""
+    """The counterexample as escaped HTML."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,7 +94,8 @@ def write_archive(records: Sequence[Record], pages: dict[str, Path], path: Path)
     with open_atomic(path) as file, zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED) as archive:
         for record in records:
             source = pages[record["student"]]
-            archive.write(source, record.get("origin", {}).get("return_as") or source.name)
+            name_for_upload = record.get("origin", {}).get("return_as")
+            archive.write(source, name_for_upload or source.name)
 
 
 def page(records: Sequence[Record], name: str = "", title: str = "") -> str:
@@ -205,13 +210,14 @@ def _status_text(checks: Sequence[CheckResult], failed: Sequence[CheckResult]) -
 
 
 def failures_of(checks: Sequence[CheckResult]) -> Iterator[Failure]:
-    """Yield a Failure for each of these checks."""
+    """Yield a Failure for each check, or just one if they share a message and have no advice ("look_at")."""
     messages = {check["what"] for check in checks}
     if len(messages) == 1 and not any("look_at" in check for check in checks):
         checks = checks[:1]  # one cause, such as a load error, has stopped them all
     for check in checks:
         example = counterexample_of(check)
-        yield Failure(check, file=file_of(check), views=failure_html(example, SHOWN) if example else "")
+        views = failure_html(example, STEPS_SHOWN) if example else ""
+        yield Failure(check, file=file_of(check), views=views)
 
 
 def file_of(check: CheckResult) -> str:

@@ -1,7 +1,12 @@
 """Work out what an update would change in the labs that a handout already has.
 
-A *handout* is the copy of the course that students get. Its ``Record`` has the digests, computed by ``mark``,
-of the file versions that updates have written. A file with any other digest was edited in the handout.
+A *handout* is the copy of the course that students get. The ``handout`` command prints the changes, and uses
+them to detect conflicts::
+
+    changed labs/09_raft/given.py (edited in the handout)
+
+The handout's ``Record`` has the digests of all file versions that updates have written (``known``), and of
+the latest ones (``delivered``). A file with any other digest was edited in the handout.
 """
 
 from __future__ import annotations
@@ -15,7 +20,8 @@ from typing import Literal
 from grading.teaching.handout_pages import page_fingerprint
 from grading.teaching.handout_settings import NOTE_ID
 from grading.teaching.withheld_hints import PLACEHOLDER
-from labkit.command.update.cells import cell_digest, mark
+from labkit.command.update.cells import cell_digest
+from labkit.command.update.cells import mark as digest_of
 from labkit.command.update.folder import learners_files
 from labkit.command.update.notes import lab_of_notes
 from labkit.command.update.record import WHOLE_FILE, Record, read_record
@@ -79,13 +85,16 @@ def lab_ids(course: Path) -> set[str]:
 
 
 def fingerprint(name: str, content: bytes) -> str:
-    """Return a digest that is the same for a file of the course and for its copy in any handout."""
+    """Return a digest that is the same for a file of the course and for its copy in any handout.
+
+    Their bytes can differ, because a handout adapts pages and notebooks to its labs and settings.
+    """
     if name.endswith(".ipynb"):
-        return mark(" ".join(released_cells(content).values()))
+        return digest_of(" ".join(released_cells(content).values()))
     content = content.replace(b"\r\n", b"\n")
     if name.endswith(".md"):
         return page_fingerprint(content.decode(errors="surrogateescape"))
-    return mark(content)
+    return digest_of(content)
 
 
 def released_cells(content: bytes) -> Mapping[str, str]:
@@ -95,7 +104,7 @@ def released_cells(content: bytes) -> Mapping[str, str]:
         digests = read_stamp(notebook).cells  # the digests that were stored in the notebook
         if not digests:
             digests = {cell["id"]: cell_digest("".join(cell["source"])) for cell in notebook["cells"]}
-        # The notes about settings come from course.toml, so they do not tell one source from another.
+        # Skip the cells that a handout adds to announce a setting, such as "this notebook is optional".
         return {cell_id: digest for cell_id, digest in digests.items() if NOTE_ID not in cell_id}
     except DAMAGED_JSON:
         return {}
@@ -117,7 +126,7 @@ def _change(name: str, old: bytes, new: bytes, record: Record) -> FileChange | N
         return None
     if _is_edited(name, old, record):
         # An update leaves an edited file alone unless the course has a new version of it.
-        keeps_edits = record.delivered.get(name) == mark(new)
+        keeps_edits = record.delivered.get(name) == digest_of(new)
         return None if keeps_edits else FileChange(name, "changed", is_edited=True)
     if fingerprint(name, old) == fingerprint(name, new):
         return None
@@ -140,7 +149,7 @@ def _is_edited(name: str, content: bytes, record: Record) -> bool:
     if name.endswith(".ipynb") or not record.known:
         return False
     written_digests = record.known.get(name, {}).get(WHOLE_FILE, ())
-    current_digests = {mark(content), mark(content.replace(b"\r\n", b"\n"))}
+    current_digests = {digest_of(content), digest_of(content.replace(b"\r\n", b"\n"))}
     return current_digests.isdisjoint(written_digests)
 
 

@@ -26,7 +26,10 @@ NEEDS_FILE = "needs.toml"
 
 
 def absent_background(labs: Mapping[str, CourseLab], released: Collection[str]) -> Iterator[str]:
-    """Yield a notice for each prerequisite that is not among `labs`, except for labs already `released`."""
+    """Yield a notice for each lab that assumes knowledge from a lab outside `labs`.
+
+    The labs in `released` were handed out earlier, and get no further notice.
+    """
     for lab_id in sorted(labs.keys() - released):
         for alternatives in read_listing(labs[lab_id].lab.folder).choices:
             if labs.keys().isdisjoint(alternatives):
@@ -40,7 +43,7 @@ def absent_background(labs: Mapping[str, CourseLab], released: Collection[str]) 
 def require_solvable(
     folder: Path, labs: Mapping[str, CourseLab], adaptation: Adaptation, released: Collection[str]
 ) -> None:
-    """Raise CourseError if the handout in `folder` would have unmet needs.
+    """Raise CourseError if required work needs optional exercises whose solutions are not `released`.
 
     For an existing handout, the error is a HandoutConflict, so that a hub starts with its current labs.
     """
@@ -61,7 +64,10 @@ def require_solvable(
 def unmet_needs(
     labs: Mapping[str, CourseLab], adaptation: Adaptation, released: Collection[str]
 ) -> dict[str, list[str]]:
-    """Map each optional notebook to the required ones that need its answers, unless those are `released`."""
+    """Map each optional notebook to the required ones that need its answers, as in {"04a": ["04b"]}.
+
+    Exercises whose solutions are `released` do not count.
+    """
     optional: dict[str, list[str]] = {}
     for lab_id, lab in labs.items():
         optional |= {name: questions_in(lab, name) for name in adaptation.weights(lab_id).optional}

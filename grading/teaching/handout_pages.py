@@ -1,6 +1,8 @@
 """Adapt the course map and the glossary to a handout: its title, and only the labs that it has.
 
 A *handout* is the copy of the course that students get. The *course map* is the page that lists the labs.
+If a handout lacks lab 09, the map loses its entries for that lab, and a link such as ``[Raft](09_raft/)`` in
+running text becomes ``Raft``.
 """
 
 from __future__ import annotations
@@ -10,7 +12,7 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 
 from grading.authoring.course_map import write_map
-from labkit.command.update.cells import mark
+from labkit.command.update.cells import mark as digest_of
 from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.settings import read_course_settings
 
@@ -57,19 +59,22 @@ def adapt_pages(root: Path, stage: Path) -> None:
         if title and page.name == MAP:
             text = _with_title(text, title)
         if text != original:
-            origin = f"<!-- Adapted from {page_fingerprint(original)} to {mark(text)}. -->"
+            origin = f"<!-- Adapted from {page_fingerprint(original)} to {digest_of(text)}. -->"
             page.write_text(f"{text}\n{origin}\n", encoding="utf-8")
 
 
 def page_fingerprint(text: str) -> str:
-    """Return a digest that is the same for a page of the course and for its unedited copy in any handout."""
+    """Return a digest that is the same for a page of the course and for its unedited copy in any handout.
+
+    An update compares these, so that a page does not count as changed just because more labs are released.
+    """
     adapted = ORIGIN.fullmatch(text)
-    if adapted and mark(adapted["text"]) == adapted["digest"]:
+    if adapted and digest_of(adapted["text"]) == adapted["digest"]:
         return adapted["fingerprint"]
 
     # Ignore the ways in which the pages of older handouts differ: a notice, and missing links.
     without_notice = text.replace(f"{PARTIAL_TEXT}\n\n", "")
-    return mark(LINK_TO_LAB.sub(r"\g<label>", without_notice))
+    return digest_of(LINK_TO_LAB.sub(r"\g<label>", without_notice))
 
 
 def link_warnings(stage: Path) -> Iterator[str]:
@@ -116,7 +121,10 @@ def _offers_absent_lab(line: str, page: Path) -> bool:
 
 
 def _glossary(lines: list[str], page: Path, labs: Collection[str]) -> Iterator[str]:
-    """Drop the absent labs' identifiers. Keep every definition, because other labs use the terms too."""
+    """Drop the table rows that start with an absent lab's number, and the dead links in the last column.
+
+    A row of the form ``| term | definition | links |`` always stays, because other labs use the term too.
+    """
     for line in lines:
         first_column = LAB_COLUMN.match(line)
         if first_column and first_column["lab"] not in labs:

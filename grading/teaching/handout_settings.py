@@ -1,8 +1,12 @@
 """Write the course's title, optional notebooks and points into a handout, the copy that students get.
 
-These settings are an ``Adaptation``, which has ``Weights`` for each adapted lab, and a *scale*, the factor
-for the lab's points. They go into a file for the kit, and into notes in the notebooks. `root` is the
-instructor's course, `folder` is the handout, and `stage` is a temporary folder with its next version.
+The instructor sets these in ``course.toml``. ``apply`` writes them to a JSON file that labkit reads, and
+inserts a note such as "4.2 is worth 3 points." into the notebooks.
+
+The settings arrive as an ``Adaptation``. For each lab that it changes, it has ``Weights`` (the optional
+notebooks, and points by question) and a *scale*, by which all of the lab's points are multiplied.
+
+`root` is the instructor's course, `folder` the handout, and `stage` a temporary folder with its next version.
 """
 
 from __future__ import annotations
@@ -51,7 +55,7 @@ def stored_adaptation(root: Path, folder: Path) -> Adaptation:
         ) from error
 
 
-def kept_notice(stored: Adaptation) -> Iterator[str]:
+def reuse_notice(stored: Adaptation) -> Iterator[str]:
     """Tell the instructor if the settings come from the handout, because grading will not find them there."""
     if stored:
         yield (
@@ -91,7 +95,10 @@ def _write_settings_file(root: Path, stage: Path, adaptation: Adaptation) -> Non
 
 
 def store(stage: Path, folder: Path) -> Iterator[str]:
-    """Write the settings to an existing handout. An update would keep a damaged file as an edit."""
+    """Copy the settings file to an existing handout, and yield a message if it has changed.
+
+    The general update cannot do this: it would mistake a damaged file for an edit, and preserve it.
+    """
     staged = _read_settings_file(stage)
     if staged == _read_settings_file(folder):
         return
@@ -125,32 +132,32 @@ def report(labs: Mapping[str, CourseLab], adaptation: Adaptation) -> Iterator[st
 def _notebooks(lab: CourseLab, weights: Weights, scale: float) -> Iterator[tuple[str, str]]:
     """Yield (file name, JSON) for a lab's notebooks, with the points for nbgrader and a note per setting."""
     points = weights.question_points(lab)
-    for name, part in zip(lab.cells_by_notebook, lab.parts, strict=True):
-        notes = list(_points_notes(lab, part, weights, scale))
+    for name, notebook in zip(lab.cells_by_notebook, lab.parts, strict=True):
+        notes = list(_points_notes(lab, notebook, weights, scale))
         if name in weights.optional:
             text = "this notebook is optional, and is not graded."
-            notes.append(_SettingNote(short_name(name), text, next_cell=part.cells[1]))
+            notes.append(_SettingNote(short_name(name), text, next_cell=notebook.cells[1]))
 
-        cells = list(part.cells)
+        cells = list(notebook.cells)
         cell_ids = dict(lab.ids)
         for note in notes:
             cell = SourceCell("markdown", "", f"# {NOTE_PREFIX}{note.text}", note.next_cell.line)
             cells.insert(cells.index(note.next_cell), cell)
             cell_ids[cell] = f"text-{lab.id}{NOTE_ID}{note.id_suffix}"
-        yield name, notebook_text(replace(part, cells=tuple(cells)), cell_ids, points)
+        yield name, notebook_text(replace(notebook, cells=tuple(cells)), cell_ids, points)
 
 
-def _points_notes(lab: CourseLab, part: Part, weights: Weights, scale: float) -> Iterator[_SettingNote]:
-    """Yield a note for each reweighted question of the notebook whose source is `part`."""
-    for question, check in part.of_kind("check").items():
+def _points_notes(lab: CourseLab, notebook: Part, weights: Weights, scale: float) -> Iterator[_SettingNote]:
+    """Yield a note for each question of a notebook whose points the instructor has changed."""
+    for question, check_cell in notebook.of_kind("check").items():
         if question not in weights.points:
             continue
         text = f"{question} is worth {_points_text(weights.points[question] * scale)}"
         if lab.project:
             text += f", and the project {weights.maximum(lab, scale):g}. This replaces the points in the text"
-        elif question in part.exercises and not weights.points[question]:
+        elif question in notebook.exercises and not weights.points[question]:
             text += ", but later checks may still need your answer"
-        next_cell = check if lab.project else part.exercises.get(question, check)
+        next_cell = check_cell if lab.project else notebook.exercises.get(question, check_cell)
         _lab_number, _, question_number = question.partition(".")
         yield _SettingNote(question_number, f"{text}.", next_cell)
 

@@ -2,7 +2,9 @@
 
 The *handout*, in `folder`, is the copy of the course that students get, and `stage` holds its next version.
 Its *source* is the clone or installed package that wrote it. The instructor may have edited the labs there,
-so an update from any other source could undo those edits.
+so an update from any other source could undo those edits. For example, an instructor rewords an exercise in
+their clone, and an assistant later runs ``handout`` from an unmodified package. ``require_no_conflict`` stops
+that second command.
 """
 
 from __future__ import annotations
@@ -19,15 +21,16 @@ from urllib.request import url2pathname
 from grading.teaching.handout_changes import FileChange, fingerprint, released_cells
 from grading.teaching.withheld_hints import PLACEHOLDER
 from labkit.command.update import files
-from labkit.command.update.cells import mark
+from labkit.command.update.cells import mark as digest_of
 from labkit.command.update.history import read_history
 from labkit.command.update.record import is_newer, read_record
 from labkit.notebook.course.lab import HINTS_FILE, CourseError, is_in_package
 
 SOURCE_FILE = Path(".labkit", "source.json")
 PUBLISHED = Path(__file__).with_name("published_files.txt")
-"""The fingerprints of the course's files in the versions whose handouts record no source."""
+"""Early releases recorded no source. This lists the digests of their files, to recognize unedited ones."""
 PUBLISHED_DIGITS = 8
+"""The length to which those digests are shortened."""
 CLONE = "a clone"
 _USE_SAME_SOURCE = "To keep the labs, run the command from the clone or package that wrote the handout."
 
@@ -46,13 +49,13 @@ class Source:
 
 
 PACKAGE_FILE = Source("a package installed from a wheel or archive", "")
-"""Every version of such a file has another name, so the name does not identify the source."""
+"""All wheels and archives count as this one source, because their file names change with every version."""
 
 
 def source_of(root: Path) -> Source:
     """Identify the course in `root`. A clone differs from its installed package, which lacks later edits."""
     if not is_in_package(root):
-        return Source(CLONE, mark(str(root.resolve())))
+        return Source(CLONE, digest_of(str(root.resolve())))
 
     # The installer records where a package came from in this file (PEP 610).
     origin = json.loads(metadata.distribution("labkit").read_text("direct_url.json") or "{}")
@@ -60,10 +63,10 @@ def source_of(root: Path) -> Source:
     path = Path(url2pathname(url.path))
     is_from_git = "vcs_info" in origin
     if url.scheme == "file" and (is_from_git or (path / ".git").exists()):
-        return Source("a package installed from a clone", mark(f"installed from {path.resolve()}"))
+        return Source("a package installed from a clone", digest_of(f"installed from {path.resolve()}"))
     if is_from_git:
         repository = re.sub(r"(\.git)?/*$", "", url.path)
-        return Source("a package installed from a Git URL", mark(f"{url.hostname}{repository}"))
+        return Source("a package installed from a Git URL", digest_of(f"{url.hostname}{repository}"))
     return PACKAGE_FILE
 
 
@@ -115,6 +118,7 @@ def _require_no_edits(folder: Path, source: Source, changes: Sequence[FileChange
 
 
 def _require_published_files(folder: Path, replaced: Sequence[FileChange]) -> None:
+    """Refuse to replace a file that no early release had in this form, since it may be customised."""
     customised = _unpublished(folder, replaced)
     if customised:
         problem = "has no record of its source, and has files that may have been customised"
@@ -126,6 +130,7 @@ def _require_published_files(folder: Path, replaced: Sequence[FileChange]) -> No
 
 
 def _require_known_cells(stage: Path, folder: Path, replaced: Sequence[FileChange]) -> None:
+    """Refuse to replace a notebook with a cell that no version of this package's labs ever had."""
     customised = [change for change in replaced if _has_foreign_cells(change.name, stage, folder)]
     if customised:
         problem = "came from another source: it has text that this package's labs never had"

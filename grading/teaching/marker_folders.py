@@ -1,8 +1,14 @@
-"""Fill each marker's folder with the pages that go with their sheets. All links are relative.
+"""Write the HTML pages for each *marker*, a person who grades part of a lab by hand.
 
-A *marker* is a person who grades an *item*, such as a design document, by hand, and enters the marks in a
-*sheet*, a CSV file with a row per student. An *oral sheet* is an HTML page for an oral check. A ``Record`` is
-the result of grading one submission.
+The ``marks`` command gives each marker a folder. All its links are relative, so that it can be sent to them::
+
+    marks/lab24-Ann/
+        24-design-Ann.csv   the *mark sheet* for the *item* "design", with a row per student (``marking.py``)
+        index.html          the work of these students (``write_pages``)
+        rubric.html
+        oral/               their *oral sheets*, the pages for an oral check (``copy_oral_sheets``)
+
+A ``Record`` is the result of grading one submission automatically.
 """
 
 from __future__ import annotations
@@ -38,7 +44,7 @@ AUDIENCES = ("student", "examiner")
 ORAL_SHEET = re.compile(r"(?P<owner>.+?)(?:\.attempt-(?P<attempt>\d+))?\.html")
 
 Listing = dict[Path, dict[str, str]]
-"""The students on each sheet, with the names that it gives them. A path is below the marks folder."""
+"""{a mark sheet's path, relative to ``marks/``: {student id: the student's name on that sheet}}"""
 
 
 class _OralIndexRow(NamedTuple):
@@ -50,7 +56,7 @@ class _OralIndexRow(NamedTuple):
 
 
 def read_listing(settings: Settings, lab: str, records: Sequence[Record]) -> Listing:
-    """Return who is on each of a lab's sheets. Raises CourseError if one of them cannot be read."""
+    """Return who is on each of a lab's mark sheets. Raises CourseError if one of them cannot be read."""
     sheets = Sheets.read(settings.marks_folder)
     item_ids = {item.id for item in settings.items(lab)}
     for sheet, reason in sheets.unread.items():
@@ -109,8 +115,9 @@ def write_pages(
             body = markdown(without_heading)
             _write(folder / RUBRIC, render("rubric.html", title=title, body=body))
 
+    # A mark sheet outside the markers' folders has no index.html, so it gets a page next to it.
     for sheet, students in listing.items():
-        if not lab_of_folder(sheet):  # it is in the folder of its item, and not in a marker's
+        if not lab_of_folder(sheet):
             page = (settings.marks_folder / sheet).with_suffix(PAGE_SUFFIX)
             write_page(page, {sheet: students}, is_index=False)
 
@@ -133,7 +140,7 @@ def copy_oral_sheets(settings: Settings, lab: str, grades: Path) -> Iterator[str
         return
 
     source = grades / ORAL / lab
-    owners = _sheet_owners(records)
+    owners = _oral_sheet_owners(records)
     attempts_by_owner = _oral_attempts(source)
     for folder in folders:
         rows = []
@@ -165,7 +172,10 @@ def _write_oral_folder(source: Path, target: Path, lab: str, rows: Sequence[_Ora
 
 
 def _for_marker(record: Record) -> Record:
-    """Keep the flags that the student sees, and those about marks. The others can name other students."""
+    """Copy a record with only the warnings ("flags") that the student sees, and those about marks.
+
+    The other warnings can name other students.
+    """
     titles = tuple(f"{item['title']}: " for item in record.get("items", {}).values())
     flags_about_marks = [flag for flag in record["flags"] if flag.startswith(titles)]
     shown = record.copy()
@@ -181,7 +191,7 @@ def _students_on(sheets: Listing) -> dict[str, str]:
     return {student: name for students in sheets.values() for student, name in students.items()}
 
 
-def _sheet_owners(records: Sequence[Record]) -> dict[str, str]:
+def _oral_sheet_owners(records: Sequence[Record]) -> dict[str, str]:
     """Map each student to the *owner* of their oral sheets: the first member of their group.
 
     The sheets' files are named after the owner.
@@ -189,7 +199,7 @@ def _sheet_owners(records: Sequence[Record]) -> dict[str, str]:
     first_members: dict[tuple[str, ...], str] = {}
     owners = {}
     for record in sorted(records, key=lambda record: record["student"]):
-        group = *authors_of(record), record.get("digest", "")
+        group = *authors_of(record), record.get("digest", "")  # the same authors and the same submission
         owners[record["student"]] = first_members.setdefault(group, record["student"])
     return owners
 

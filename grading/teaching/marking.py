@@ -1,8 +1,14 @@
 """Assign students to markers, and write each marker's blank mark sheets.
 
-A *marker* is a person who grades an *item*, such as a design document, by hand. A *sheet* is a CSV file with
-a row per student, for one item. Each marker has a folder of sheets, and a ``Listing`` has the students on
-each sheet. A ``Record`` is the result of grading one submission, and the *roster* is the class list.
+A *marker* is a person who grades an *item*, such as a design document, by hand. For example,
+``labkit-grader marks grades --lab 24 --markers Ann Ben`` calls ``add_sheets``, which divides the class
+between two *sheets*, each with a row per student::
+
+    marks/lab24-Ann/24-design-Ann.csv
+    marks/lab24-Ben/24-design-Ben.csv
+
+A column of the *roster*, the class list, can also assign the markers. The students come from the grading
+results, which have a ``Record`` per submission. A ``Listing`` maps each existing sheet to its students.
 """
 
 from __future__ import annotations
@@ -87,8 +93,8 @@ def add_sheets(
 ) -> Iterator[str]:
     """Put the students who are on no sheet of an item on a new one, and yield status messages.
 
-    A student goes to the marker who already has their group, or else to the one in `assigned`. The others are
-    divided among `markers`. An existing sheet is never changed.
+    A student goes to the marker who already has their group, or else to ``assigned[student]``. The others are
+    divided among `markers`. `names` has the students' display names. An existing sheet is never changed.
     """
     markers = [unicodedata.normalize("NFC", marker) for marker in markers]
     require_file_names(markers)
@@ -153,7 +159,7 @@ def _marker_folders_of(sheets: Listing) -> dict[Path, str]:
 def _reassignment_warnings(
     item: Item, sheets: Listing, assigned: Mapping[str, str], legacy: Mapping[str, str]
 ) -> Iterator[str]:
-    """Yield a warning for each student who is on a sheet, but on none of the marker in the roster."""
+    """Yield a warning for each student whom the roster assigns to one marker, but who is with another."""
     folders = _marker_folders_of(sheets)
     for student, marker in assigned.items():
         current_sheets = [sheet for sheet in folders if student in sheets[sheet]]

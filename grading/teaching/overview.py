@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, TypedDict
 from urllib.parse import quote
 
 import pandas as pd
@@ -19,8 +19,8 @@ from grading.lms.export import match_class
 from grading.lms.roster import Roster
 from grading.teaching.feedback import display_names, lab_title
 from grading.teaching.pages import data_url, render
+from labkit.figures import vega
 from labkit.figures.theme import NODE_COLOURS
-from labkit.figures.vega import enable
 
 PAGES = "overview_pages"
 """The folder, next to overview.html, that holds the feedback pages linked from the overview."""
@@ -28,6 +28,42 @@ CHECKS_SHOWN = 10
 BINS = 10
 NOT_ATTEMPTED = ("unwritten", "waits")
 """The statuses of a check whose exercise has no answer, or needs another exercise that has none."""
+
+
+class _ChartImage(TypedDict):
+    url: str  # an SVG image, as a data URL
+    alt: str
+
+
+class _OverviewRow(TypedDict):
+    """One student in a lab's table."""
+
+    name: str
+    id: str
+    link: str  # to the feedback page, or ""
+    score: float | None  # None if there is no grade
+    lateness: str  # as in "3 days late; extension"
+    penalty: float
+    manual_changes: str  # the instructor's overrides and adjustment, as in "1.2 set, +3"
+    marks: dict[str, str]  # the mark for each item that is graded by hand
+    flags: Sequence[str]
+
+
+class _OverviewSection(TypedDict):
+    """What the template ``overview.html`` shows for one lab."""
+
+    id: str
+    title: str
+    started: int  # the number of students who have started; the next three describe only them
+    late: int
+    median: float | None
+    mean: float | None
+    maximum: float  # the points that the lab is worth
+    marked_items: Mapping[str, object]  # the items that are graded by hand, by name
+    charts: list[_ChartImage]
+    not_started: list[tuple[str, str]]  # (name, reason)
+    flagged: int  # the number of submissions with flags
+    students: list[_OverviewRow]
 
 
 def scores_frame(records: Sequence[Record]) -> pd.DataFrame:
@@ -77,8 +113,7 @@ def _lab_section(
     roster: Roster | None,
     names: Mapping[str, str],
     linked: Collection[str],
-) -> dict[str, Any]:
-    """Return the template's values for one lab. The statistics cover the students who have started."""
+) -> _OverviewSection:
     records = [record for record in all_records if record["assignment"] == assignment]
     scores = scores_frame(records).query("started")
     charts = []
@@ -103,8 +138,7 @@ def _lab_section(
     }
 
 
-def _student_row(record: Record, name: str, linked: Collection[str]) -> dict[str, Any]:
-    """Return one student's row for the overview table."""
+def _student_row(record: Record, name: str, linked: Collection[str]) -> _OverviewRow:
     overrides = record.get("overrides", {})
     manual_changes = [f"{question} set" for question, override in overrides.items() if "points" in override]
     if "adjustment" in record:
@@ -161,9 +195,9 @@ def _without_submission(
     return [name for student, name in names.items() if student not in submitted]
 
 
-def _distribution(scores: pd.DataFrame) -> dict[str, str]:
+def _distribution(scores: pd.DataFrame) -> _ChartImage:
     """Draw a ten-bin histogram of the scores. Full marks and extra credit fall in the last bin."""
-    altair = enable()
+    altair = vega.enable()  # the altair module, with the course's theme
     width = scores.max_score.max() / BINS
     # The small addition keeps a rounding error from moving a score on a boundary into the lower bin.
     tenths = (scores.score / width + 1e-9).astype(int).clip(upper=BINS - 1)
@@ -183,7 +217,7 @@ def _distribution(scores: pd.DataFrame) -> dict[str, str]:
     return _image(chart, f"Students by score: {', '.join(bars)}.")
 
 
-def _most_failed(checks: pd.DataFrame) -> list[dict[str, str]]:
+def _most_failed(checks: pd.DataFrame) -> list[_ChartImage]:
     """Chart only the most-failed check per question, because one mistake often fails several checks."""
     failed = checks[checks.status != "passed"].groupby(["question", "check"]).student.nunique()
     if failed.empty:
@@ -192,7 +226,7 @@ def _most_failed(checks: pd.DataFrame) -> list[dict[str, str]]:
     frame = frame.drop_duplicates("question").head(CHECKS_SHOWN)
     frame = frame.assign(label=frame.question + " " + frame.check)
 
-    altair = enable()
+    altair = vega.enable()
     title = "Checks that the most students fail"
     heading = altair.Title(title, subtitle="One check per question; unwritten answers are not counted")
     # Leave extra room for the labels: the browser's font may be wider than the one used to lay out the SVG.
@@ -207,10 +241,11 @@ def _most_failed(checks: pd.DataFrame) -> list[dict[str, str]]:
 
 
 def _count_axis(highest: int) -> Any:
-    return enable().Axis(format="d", tickCount=min(highest, 6))
+    altair = vega.enable()
+    return altair.Axis(format="d", tickCount=min(highest, 6))
 
 
-def _image(chart: Any, alt: str) -> dict[str, str]:
+def _image(chart: Any, alt: str) -> _ChartImage:
     import vl_convert
 
     svg = vl_convert.vegalite_to_svg(chart.to_dict())

@@ -1,4 +1,9 @@
-"""Generate a synthetic class in Canvas's download format, for trying out the grading commands."""
+"""Generate a synthetic class, on which an instructor can try out the grading commands.
+
+``labkit-grader sample DIR`` calls ``write_sample``. It writes the settings, a gradebook and an archive of
+submissions, the last two as the learning management system Canvas exports them. The students' answers are the
+reference solutions, mixed with the wrong answers that a lab keeps for testing its checks.
+"""
 
 from __future__ import annotations
 
@@ -80,7 +85,7 @@ def _write_class(lab: CourseLab, folder: Path, students: int) -> None:
     numbers = range(1, students + 1)
     project = sample_project.project_beside(lab)
     settings = SETTINGS.format(lab=lab.id, due=DUE, extension=DUE + timedelta(days=3))
-    columns = {f"Lab {lab.id} (77)": sum(lab.points.values())}
+    columns = {f"Lab {lab.id} (77)": sum(lab.points.values())}  # Canvas appends the assignment's id
     if project:
         settings += sample_project.SETTINGS
         columns |= sample_project.COLUMNS

@@ -1,8 +1,13 @@
 """Remove withheld hints from a handout, save the hint policy, and check that no file leaks a hint.
 
-A *handout* is the copy of the course that the instructor gives to students. It is updated from `stage`, a
-temporary folder. The policy gives each lab a *level*, which says which hints of each exercise are withheld.
-From the weakest to the strictest, the ``LEVELS`` are "none", "last" and "all".
+A *handout* is the copy of the course that students get. The instructor's policy gives each lab a *level*,
+which says which hints of each exercise to withhold: "none", "last" or "all". With "last", an exercise's entry
+in the lab's hints file becomes::
+
+    ["first hint", "second hint", "Your instructor has withheld this hint."]
+
+The ``handout`` command calls ``withhold`` on `stage`, a temporary copy of the course. It then updates the
+handout in `folder` from there, and calls ``require_absent``.
 """
 
 from __future__ import annotations
