@@ -1,7 +1,12 @@
-"""Describe a step of an ``Excerpt`` for the report: its effects, its state changes, and its faults.
+"""Describe a step (handler call) for a failure report: its effects, its state changes, and its faults.
 
-An excerpt holds the few steps (handler calls) that explain a failed run. Its *subject values* are the values
-that the failure is about. *Entries* occur only if the program runs on a replicated log that the lab supplies.
+``formatted_step`` is called for each step of an ``Excerpt``, the few steps that explain a failed run. Faults
+become notes beside the step, such as:
+
+    LATE DUPLICATE (sent in step 12); LOST: its Ack to n1
+
+Some labs supply a replicated log. There, a step may also *apply entries* of that log, and the log's internal
+work (its *background*) is only counted.
 """
 
 from __future__ import annotations
@@ -33,7 +38,7 @@ NOTE_VALUE_MAX = 40
 def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
     """Describe one of the excerpt's steps."""
     return replace(
-        described(step, _changes(step, excerpt), partial(_is_wanted, step, excerpt)),
+        described(step, _changes(step, excerpt), partial(_has_priority, step, excerpt)),
         note="; ".join(_notes(step, excerpt)),
         printed=printed_by(step.intended),
         leaders_before=step.leaders_before,
@@ -44,7 +49,10 @@ def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
 def described(
     step: RunStep, state: StateChanges | None, is_wanted: Callable[[EffectLine], bool] = lambda _: False
 ) -> FormattedStep:
-    """Describe a step's input, effects and time, and add these changes of its `state`."""
+    """Describe a step's input, effects and time, together with these changes of its `state`.
+
+    If there are too many effects to show, those for which `is_wanted` is true are preferred.
+    """
     effects = own_effects(step.input, step.effects)
     application = BRIEF.effect(step.input) if step.input.kind == "apply" else ""
     if step.is_background and step.snapshot:
@@ -57,18 +65,20 @@ def described(
     return replace(formatted, results=results, at_ms=step.at_ms, number=step.number)
 
 
-def _is_wanted(step: RunStep, excerpt: Excerpt, line: EffectLine) -> bool:
-    """Prefer an entry that changes the state, a reply, a delivered message, or a stall's timer."""
-    if line.kind == "apply":
+def _has_priority(step: RunStep, excerpt: Excerpt, line: EffectLine) -> bool:
+    """Whether to prefer this effect, if the step has too many to show."""
+    if line.kind == "apply":  # prefer the entries that changed the state
         return any(line.text == BRIEF.application([applied.entry]) for applied in step.main_entries)
-    if line.kind == "set_timer":
+    if line.kind == "set_timer":  # a timer may explain a lack of progress
         postpones_timeout = step.input.kind == "deliver" and not step.timeouts
         return not excerpt.is_unsafe and (step.is_restart or postpones_timeout)
-    return step.event.peer in line.peers or any(shown.message_id in line.ids for shown in excerpt.steps)
+    is_reply = step.event.peer in line.peers
+    is_delivered_in_excerpt = any(shown.message_id in line.ids for shown in excerpt.steps)
+    return is_reply or is_delivered_in_excerpt
 
 
 def _changes(step: RunStep, excerpt: Excerpt) -> StateChanges | None:
-    """List the changes that involve a subject value first, and those of tick counters last."""
+    """List a step's changes: first those of values that the failure is about, and mere counters last."""
     if not step.has_state:
         return None
     if not step.previous:
@@ -81,12 +91,15 @@ def _changes(step: RunStep, excerpt: Excerpt) -> StateChanges | None:
 
     def relevance(change: Change) -> tuple[bool, bool]:
         path, _, _ = change
-        return attribute_of(path) not in subject_attributes, path in excerpt.counters
+        return attribute_of(path) not in subject_attributes, path in excerpt.tick_counters
 
     state = state_changes(
         step.state_before, step.state, subjects.values, is_private_to_client, received=step.call.message
     )
-    gone = [(brief(value), "", f"is gone from {step.node}") for value in excerpt.dropped_by(step)]
+    # A change is (path, old text, new text). A value that the node lost is announced in the same form.
+    gone = [
+        (brief(value), "", f"is gone from {step.node}") for value in excerpt.failure.moves.dropped_by(step)
+    ]
     return state._replace(listed=(*gone, *sorted(state.listed, key=relevance)))
 
 
@@ -94,7 +107,7 @@ def _notes(step: RunStep, excerpt: Excerpt) -> Iterator[str]:
     if step in excerpt.cycle:
         yield f"CYCLE {excerpt.cycle.index(step) + 1} of {len(excerpt.cycle)}"
     yield from timing_notes(step)
-    yield from _losses(step)
+    yield from _loss_notes(step)
     if skipped := skipped_note(step.skipped):
         yield skipped
     elif step.is_restart and all(effect.kind != "set_timer" for effect in step.effects):
@@ -104,7 +117,7 @@ def _notes(step: RunStep, excerpt: Excerpt) -> Iterator[str]:
 def timing_notes(step: RunStep, limit: int = ENTRY_NOTES_SHOWN) -> Iterator[str]:
     """Say whether a step's message, or one that led to its entries, was a duplicate or late."""
     if not step.applied:
-        if timing := _timing(step):
+        if timing := _timing_note(step):
             yield timing
         return
 
@@ -115,7 +128,7 @@ def timing_notes(step: RunStep, limit: int = ENTRY_NOTES_SHOWN) -> Iterator[str]
         yield f"({counted(others, 'such note')} not shown)"
 
 
-def _timing(delivery: RunStep) -> str:
+def _timing_note(delivery: RunStep) -> str:
     if delivery.is_late and delivery.cause:
         fault = "LATE DUPLICATE" if delivery.is_duplicate else "LATE"
         return f"{fault} (sent in step {delivery.cause.number})"
@@ -126,7 +139,7 @@ def _entry_note(applied: Applied, *, is_alone: bool) -> str:
     """Say whether an entry came late or twice. Name the entry, unless it is the only one of its step."""
     parts = []
     arrival = applied.submitted
-    if arrival and (timing := _timing(arrival)):
+    if arrival and (timing := _timing_note(arrival)):
         parts.append(f"submitted on a message from {arrival.event.peer}: {timing}")
     if applied.earlier:
         parts.append(
@@ -138,7 +151,7 @@ def _entry_note(applied: Applied, *, is_alone: bool) -> str:
     return f"{brief(applied.entry, NOTE_VALUE_MAX)} {text}"
 
 
-def _losses(step: RunStep) -> Iterator[str]:
+def _loss_notes(step: RunStep) -> Iterator[str]:
     """Yield notes on the step's lost messages, grouped by their class."""
     receivers: dict[str, list[str]] = {}
     for drop in {drop.id: drop for drop in step.lost}.values():  # a duplicated message may be lost twice

@@ -1,7 +1,11 @@
-"""Format the faults of a failed simulation, with timestamps, for the failure report.
+"""List the faults of a failed simulation for its report. ``fault_lines`` returns lines such as:
 
-A fault's *row* is its index in the trace. An *interception* is a rule that drops or delays selected messages.
-A *direct* cut is a partition that a scenario made through ``run.network``, so the trace has no event for it.
+    30 ms: crash of n3 with disk loss, until 40 ms
+    55 ms: partition n2 | n1 n3, until 90 ms
+
+Each fault is an ``Injected`` record, whose ``row`` is the index of its event in the trace. The exception is a
+*direct cut*: a partition that a scenario made through ``run.network``, for which the trace has no event.
+An *interception* is a rule that drops or delays selected messages.
 """
 
 from __future__ import annotations
@@ -12,7 +16,8 @@ from itertools import chain, islice
 
 from labkit.diagnosis.excerpt import Excerpt
 from labkit.nodes.facts import STORM
-from labkit.nodes.formatting import brief, cut
+from labkit.nodes.formatting import brief
+from labkit.nodes.formatting import cut as truncate
 from labkit.nodes.network_change import Ends, NetworkChange
 from labkit.nodes.trace import ID, KIND, NODE, TIME, Event
 from labkit.runs.fault_names import fault_counts
@@ -51,10 +56,10 @@ def fault_lines(run: ScriptedSimulation, excerpt: Excerpt) -> list[str]:
     for group in sorted(groups[:listed_count], key=lambda group: group[0].row):
         first = group[0]
         if first in direct_cuts:
-            text = _described_direct(run, first, direct_cuts[first])
+            text = _describe_direct_cut(run, first, direct_cuts[first])
         else:
-            text = _described(run, group)
-        lines.append(f"{milliseconds(first.time_us)}: {cut(text, DESCRIPTION_MAX)}")
+            text = _describe_group(run, group)
+        lines.append(f"{milliseconds(first.time_us)}: {truncate(text, DESCRIPTION_MAX)}")
 
     if unlisted := groups[listed_count:]:
         lines.append(_unlisted_line(chain.from_iterable(unlisted)))
@@ -83,13 +88,13 @@ def _nearest_first(
     def distance(group: list[Injected]) -> tuple[bool, bool, int]:
         first = group[0]
         if first in direct_cuts:
-            is_elsewhere = not any(shown_nodes.issuperset(link) for link in direct_cuts[first])
+            is_on_other_nodes = not any(shown_nodes.issuperset(link) for link in direct_cuts[first])
         else:
-            is_elsewhere = all(run.trace[fault.row].node not in shown_nodes for fault in group)
-        is_hidden = first.kind in MESSAGE_FAULTS and excerpt.step_at(first.row) not in excerpt.steps
+            is_on_other_nodes = all(run.trace[fault.row].node not in shown_nodes for fault in group)
+        is_in_unshown_step = first.kind in MESSAGE_FAULTS and excerpt.step_at(first.row) not in excerpt.steps
         is_repair = first.kind == "clock" and run.trace[first.row].data.action == "normal clock"
         rows_away = min(abs(first.row - row) for row in shown_rows)
-        return is_hidden or is_repair, is_elsewhere, rows_away
+        return is_in_unshown_step or is_repair, is_on_other_nodes, rows_away
 
     return sorted(groups, key=distance)
 
@@ -112,7 +117,7 @@ def _until(end_us: int | None) -> str:
     return "" if end_us is None else f", until {milliseconds(end_us)}"
 
 
-def _described(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
+def _describe_group(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
     first = group[0]
     if first.kind in MESSAGE_FAULTS:
         return _message_fault(run, group)
@@ -148,17 +153,17 @@ def _node_fault(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
 def _network_fault(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
     kind = group[0].kind
     row = group[0].row
-    text = cut(", ".join(run.trace[fault.row].data for fault in group), NETWORK_CHANGE_MAX)
+    text = truncate(", ".join(run.trace[fault.row].data for fault in group), NETWORK_CHANGE_MAX)
     if kind == "clock":
         return text
     if kind == INTERCEPTION:
-        return text + _affected(run.rules_at[row]) + _until(_lift_time(run, row))
+        return text + _intercepted_messages(run.rules_at[row]) + _until(_lift_time(run, row))
     if kind == "partition":
         text = f"partition {text}"
     return text + _until(_heal_time(run, group))
 
 
-def _affected(rule: Rule) -> str:
+def _intercepted_messages(rule: Rule) -> str:
     """Name the classes of the messages that a rule has selected."""
     counts = Counter(type(message).__name__ for _, _, message in rule.messages)
     named = [Text(f"{count} {name}") for name, count in counts.items()]
@@ -174,17 +179,17 @@ def _direct_cuts(run: ScriptedSimulation) -> Iterator[tuple[Injected, frozenset[
         before = cuts
 
 
-def _described_direct(run: ScriptedSimulation, fault: Injected, links: frozenset[Ends]) -> str:
+def _describe_direct_cut(run: ScriptedSimulation, fault: Injected, links: frozenset[Ends]) -> str:
     healed = (time for time, cuts in run.cuts_at.items() if time > fault.time_us and links.isdisjoint(cuts))
     end_us = next(healed, None)
-    text = cut(", ".join(_cuts(links)), NETWORK_CHANGE_MAX)
+    text = truncate(", ".join(_describe_links(links)), NETWORK_CHANGE_MAX)
     return f"partition {text}{_until(end_us)}"
 
 
-def _cuts(links: Iterable[Ends]) -> Iterator[str]:
+def _describe_links(links: Iterable[Ends]) -> Iterator[str]:
     """Describe cut links briefly, starting with the node that has lost the most links in both directions.
 
-    >>> list(_cuts([("n1", "n2"), ("n2", "n1"), ("n2", "n3"), ("n3", "n2"), ("n1", "n3")]))
+    >>> list(_describe_links([("n1", "n2"), ("n2", "n1"), ("n2", "n3"), ("n3", "n2"), ("n1", "n3")]))
     ['n2 | n1 n3', 'n1 ✗ n3']
     """
     links = set(links)
@@ -219,6 +224,7 @@ def _heal_time(run: ScriptedSimulation, group: Sequence[Injected]) -> int | None
     for row, event in _network_changes(run, min(rows)):
         if row in rows:
             remaining.append(event.data)
+        # ``after`` returns the part of a fault that outlasts this change, or None if it is fully healed.
         after_change = (fault.after(event.data) for fault in remaining)
         remaining = [fault for fault in after_change if fault is not None]
         if not remaining and row > max(rows):
@@ -236,15 +242,15 @@ def _outage(run: ScriptedSimulation, fault: Injected) -> str:
 
     if event.kind in ("crash", "pause"):
         circumstances = DAMAGE.get(run.fault_details.get(fault.row, ""), "")
-    else:
-        circumstances = f" while handling {_input(event)}"
+    else:  # the node crashed inside a handler, and `event` is that handler's input
+        circumstances = f" while handling {_describe_input(event)}"
     if recovery_us is not None:
         return circumstances + _until(recovery_us)
-    is_cut_short = run.violation and run.violation.rule == STORM  # the report omits the rest of a storm
-    return circumstances if is_cut_short else f"{circumstances}, permanently"
+    is_storm = run.violation and run.violation.rule == STORM  # the report omits the rest of a storm
+    return circumstances if is_storm else f"{circumstances}, permanently"
 
 
-def _input(event: Event) -> str:
+def _describe_input(event: Event) -> str:
     if event.kind == "deliver":
         return type(event.data).__name__
     return "an operation" if event.kind == "invoke" else f"a {event.kind}"

@@ -3,6 +3,10 @@
 A *given log* is a replicated log that the lab supplies. The student's code *submits* entries to it, and each
 replica of the same *group* later *applies* them. The log's own messages, timers and state are its
 *background*. They would bury the student's part of the run, so a report hides them.
+
+For example, a follower receives one of the log's messages, applies a Put, and acknowledges the message.
+After ``hide_given_log``, that step's input is the Put, its cause is the step that submitted the Put, and the
+acknowledgement is only counted.
 """
 
 from __future__ import annotations
@@ -72,6 +76,7 @@ class _Entries:
         """Record the entries that `step` submits, and link those that it applies to their submissions."""
         group, last_index = self._background.position(step.node, self._storage[step.node])
         submitted = [effect.data for effect in step.effects if effect.kind == "submit"]
+        # The step has appended these entries, so they are the last ones in the log.
         first_index = last_index - len(submitted) + 1
         for index, entry in enumerate(submitted, first_index):
             self._submitters[group, index, entry] = step
@@ -93,6 +98,7 @@ class _Entries:
         yield from repeat(bool(step.before) and step.keeps_state)
 
     def _link_application(self, step: RunStep, group: str, application: Event, keeps_state: bool) -> None:
+        """Add an entry to ``step.applied``, and make its submission the cause of `step`."""
         (entry,) = application.data
         index = application.id
         if not keeps_state:  # the retry of a rejected entry is no repetition

@@ -1,7 +1,12 @@
-"""Find the inputs that keep arriving at a server, and change nothing there. They may explain a stall.
+"""Find the inputs that keep arriving at a server, and change nothing there.
 
-An *input* is a message, a timer or an applied log entry, and a *step* is the handler call for it. To show why
-an input is ignored, a report quotes the last *conditions* (the tests of ``if`` statements) in its handler.
+``stall`` reports them if a run stops making progress. To show why an input is ignored, it quotes the last
+*conditions* (the tests of ``if`` statements) that the handler evaluated:
+
+    n1 receives Request('b') from c1: no effect (12 times, last in step 40)
+      locks.py, line 18: `request.key not in self.locks` was false
+
+An *input* is a message, a timer or an applied log entry, and a *step* is the handler call for it.
 """
 
 from __future__ import annotations
@@ -12,7 +17,7 @@ from dataclasses import dataclass
 from functools import cached_property, partial
 from typing import Any
 
-from labkit.diagnosis.conditions import Condition
+from labkit.diagnosis.condition_tracer import Condition
 from labkit.diagnosis.run_step import RunStep
 from labkit.nodes.wording import NO_EFFECT, Wording
 from labkit.state.text import cut, readable
@@ -24,7 +29,7 @@ REPEATS_MIN = 3
 CONDITION_MAX = 110
 """The number of characters that are quoted of a condition."""
 STATELESS_EFFECTS = ("apply", "send", "set_timer", "cancel_timer")
-SHORT = Wording(message=partial(readable, limit=80), value=partial(readable, limit=40))
+SHORT_WORDING = Wording(message=partial(readable, limit=80), value=partial(readable, limit=40))
 
 
 @dataclass(frozen=True)
@@ -38,7 +43,7 @@ class Ignored:
     @cached_property
     def accepted(self) -> RunStep | None:
         """The latest step in which an input of the same kind had more effect, on any server."""
-        return _accepted(self.all_steps, self.last)
+        return _last_accepted(self.all_steps, self.last)
 
     @property
     def last(self) -> RunStep:
@@ -47,7 +52,7 @@ class Ignored:
 
     @property
     def numbers(self) -> list[int]:
-        """The steps whose conditions are needed."""
+        """The numbers of the steps that must be traced for ``last_conditions``."""
         return [step.number for step in (self.last, self.accepted) if step]
 
     @property
@@ -56,10 +61,11 @@ class Ignored:
         return bool(_sent_classes(self.last))
 
     def last_conditions(self, evaluated: Evaluated) -> list[Condition]:
-        """Return the last condition of the `last` step, after one that may tell more.
+        """Return up to two conditions that show why the input was ignored in the ``last`` step.
 
-        The very last one is often in a helper, such as the one that sends a reply. So the other is the last
-        one that had the opposite outcome in the `accepted` step or, without one, the second to last.
+        The handler's final condition is always included, but it is often in a helper, such as one that sends
+        a reply. So it is preceded by the latest condition that went the other way in the ``accepted`` step.
+        If none did, the second to last condition takes that place.
         """
         latest: dict[tuple[str, int], Condition] = {}  # in a loop, only the last outcome counts
         for condition in reversed(_conditions(self.last, evaluated)):
@@ -78,7 +84,7 @@ class Ignored:
         count = f"{len(self.steps):,} times, last in step {self.last.number}"
         if is_backup:
             count += f"; {self.last.node} does not lead its group"
-        lines = [f"{SHORT.sentence(self.last.input)}: {self.result} ({count})"]
+        lines = [f"{SHORT_WORDING.sentence(self.last.input)}: {self.result} ({count})"]
         for file, line, text, is_true, _ in self.last_conditions(evaluated):
             value = "true" if is_true else "false"
             lines.append(f"  {file}, line {line}: `{cut(text, CONDITION_MAX)}` was {value}")
@@ -98,7 +104,8 @@ def ignored_in(steps: Sequence[RunStep], since_us: int) -> list[Ignored]:
     ]
 
 
-def _accepted(steps: Sequence[RunStep], ignoring: RunStep) -> RunStep | None:
+def _last_accepted(steps: Sequence[RunStep], ignoring: RunStep) -> RunStep | None:
+    """Return the latest step with the same kind of input as `ignoring` that changed or sent more."""
     for step in reversed(steps):
         if step.input.kind == ignoring.input.kind and step.trigger == ignoring.trigger:
             sends_more = not set(_sent_classes(step)) <= set(_sent_classes(ignoring))
@@ -122,7 +129,7 @@ def _sent_classes(step: RunStep) -> list[str]:
 
 
 def changes_nothing(step: RunStep) -> bool:
-    """Whether a step handles one input, and at most sends messages, sets timers or counts a tick."""
+    """Whether a step handles one input, and at most sends messages, sets timers or counts timeouts."""
     if step.is_background or step.crashes:
         return False
     if step.input.kind == "start" or len(step.applied) > 1:

@@ -19,12 +19,15 @@ SHARED_MIN = 3
 
 
 def key_steps(symptom: RunStep | None, suspicion: Suspicion, others: Sequence[RunStep]) -> list[RunStep]:
-    """Return the key steps, most relevant first. A stall has no `symptom`. `others` fill the free places."""
+    """Return the key steps, most relevant first.
+
+    A run that merely stopped making progress has no `symptom`. `others` fill any places that remain.
+    """
     chosen = [symptom] if symptom else []
 
     def is_informative(step: RunStep) -> bool:
-        """Skip ticks, and steps that repeat a chosen one on another replica."""
-        return not step.only_counts and not any(map(step.is_replica_of, chosen))
+        """Skip timers that only update counters, and steps that repeat a chosen one on another replica."""
+        return not step.is_tick and not any(map(step.is_replica_of, chosen))
 
     def add(steps: Iterable[RunStep], count: int) -> None:
         room = KEY_STEPS_MAX - len(chosen)
@@ -33,6 +36,7 @@ def key_steps(symptom: RunStep | None, suspicion: Suspicion, others: Sequence[Ru
 
     suspicious = suspicion.ranked(chosen)
     if symptom:
+        # Alternate between the signs of three particular bugs and the general ranking.
         first_lost_append = islice(filter(_loses_appended_text, suspicion.steps), 1)
         add(first_lost_append, 1)
         add(suspicious, 1)
@@ -52,6 +56,7 @@ def _loses_appended_text(step: RunStep) -> bool:
 
 
 def _is_reverted(change: Change) -> bool:
+    """True for "a;b;c;" to "a;b;" or to "a;b;d;". False for an append, or for an unrelated string."""
     if type(change.old) is not str or type(change.new) is not str:
         return False
     begins_alike = change.new.startswith(change.old[:SHARED_MIN])

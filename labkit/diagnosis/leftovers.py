@@ -1,7 +1,12 @@
-"""Find what a stalled run has left over: entries that stay in a table from which others were removed.
+"""Find the unfinished work that is left in the servers' state when a run stops making progress.
 
-A *table* is a dict, set or list in a server's state, or an attribute that is None when it is not in use.
-Tables at the same path count as one, on all servers and under all keys of an enclosing dict.
+Suppose that entries usually leave ``self.locks`` within 10 ms, but one has been there for 800 ms. That is a
+*leftover*, which ``stall`` may report:
+
+    n1: locks['b'] = 'c1', since step 9
+
+Entries live in *tables*. A table is a dict, set or list, or an attribute that is None when it is not in use.
+Tables at the same path share their statistics: n1's ``shards[1].locks`` and n2's ``shards[7].locks`` are one.
 """
 
 from __future__ import annotations
@@ -19,6 +24,7 @@ from labkit.state.text import VALUE_MAX, ordered, readable
 from labkit.state.values import MISSING, Instance, Text, entries, is_unchanged, public
 
 DEPTH_MAX = 5
+"""Containers that are nested more deeply are not searched."""
 ENTRIES_MAX = 200
 """A larger table holds data, not unfinished work."""
 STALE_FACTOR = 4
@@ -27,7 +33,10 @@ SHOWN_MAX = 110
 """The number of characters that are shown of a value."""
 
 Table = tuple[str, ...]
-"""Identifies a table by the node's class and the attribute names that lead to it, with "" for each key."""
+"""Identifies a table by the node's class and the attribute names that lead to it, with "" for each key.
+
+``self.shards[7].locks`` in class Server is ``("Server", "shards", "", "locks")``.
+"""
 
 
 class Entry(NamedTuple):
@@ -71,7 +80,7 @@ class Leftover(NamedTuple):
     added: RunStep
     changed: RunStep
     is_unusual: bool = False
-    """Whether the program has emptied such a table before, and has removed a good part of all its entries."""
+    """Whether the program has emptied such a table, and has removed at least a third of its entries."""
 
     @property
     def node(self) -> NodeId:
@@ -96,8 +105,11 @@ class _Tables:
 
     def __init__(self) -> None:
         self._held: dict[NodeId, dict[Any, Leftover]] = defaultdict(dict)
+        """Each server's current entries, by ``Entry.identity``. Any of them may end up as a leftover."""
         self._lifetimes_us: dict[Table, list[int]] = defaultdict(list)
+        """How long each removed entry had stayed."""
         self._emptied: set[Table] = set()
+        """The tables from which a server has ever removed its last entry."""
 
     def update(self, step: RunStep) -> None:
         """Record the entries that `step` adds, changes and removes."""
@@ -143,6 +155,7 @@ class _Tables:
 
 
 def _object_entries(fields: Mapping[str, Any], table: Table, prefix: str) -> Iterator[Entry]:
+    """Yield the entries in an object's public `fields`. Their names begin with `prefix`."""
     for field, value in public(fields).items():
         path = (*table, field)
         is_container = isinstance(value, dict | set | list) and not isinstance(value, Instance)
@@ -161,9 +174,9 @@ def _nested_entries(value: Any, table: Table, name: str) -> Iterator[Entry]:
     """Yield the entries of a container or an object, and of those that are nested in it."""
     if len(table) > DEPTH_MAX or not isinstance(value, dict | set | list) or len(value) > ENTRIES_MAX:
         return
-    if isinstance(value, Instance):
-        is_from_given_code = bool(value.private)
-        if not is_from_given_code:
+    if isinstance(value, Instance):  # the snapshot of an object, which is a dict of its fields
+        is_supplied_by_lab = bool(value.private)
+        if not is_supplied_by_lab:
             yield from _object_entries(value, table, f"{name}.")
         return
     yield from _direct_entries(value, table, name)

@@ -1,4 +1,8 @@
-"""``RunStep``: a handler call in a timed run, with its causal links and the node's state.
+"""``RunStep``: a handler call in a simulation, with its causal links and the node's state.
+
+``step_recorder`` builds the steps, and the rest of this package reads them. Suppose that n1 sends a Ping in
+step 4, and n2 handles it in step 7. Then step 4 is the ``cause`` of step 7, which is one of its
+``deliveries``. The Ping is step 7's ``event``, and n2's reply is among its ``effects``.
 
 Some labs supply a replicated log, the *given log*, on which the student builds a protocol: it *submits*
 entries, and every replica of the group *applies* them. The log's own messages, timers and state are its
@@ -24,7 +28,7 @@ from labkit.state.values import fields_of
 
 State = Mapping[str, Any]
 """A node's attributes, by name."""
-ENVELOPE_PARTS_MAX = 4
+SEARCHED_FIELDS_MAX = 4
 """How many of a value's first fields are searched for nested messages."""
 
 
@@ -66,14 +70,18 @@ class RunStep:
     lost: list[Event] = field(default_factory=list)
     """The drop events of the messages that were sent in this step and never arrived."""
     is_duplicate: bool = False
-    only_counts: bool = False
+    """Whether the step's message has been delivered before."""
+    is_tick: bool = False
     """Whether this is a *tick*: a periodic timer that does nothing but change numbers."""
     cut: int | None = None
     """If the node crashed in this step, the number of effects that took place."""
     leaders_before: tuple[NodeId, ...] = ()
     leaders_after: tuple[NodeId, ...] = ()
+    """The running nodes that call themselves leader, before and after the step."""
     has_state: bool = False
+    """Whether node states were recorded in this run."""
     is_late: bool = False
+    """Whether the step's message took much longer than most."""
     skipped: Sequence[Event] = ()
     """The effects that a crash prevented."""
 
@@ -96,7 +104,7 @@ class RunStep:
 
     @property
     def trigger(self) -> str:
-        """The kind of the step's input, without its values."""
+        """The kind of the step's input without its values, such as "Ping" or "(timer election)"."""
         if self.input.kind == "apply":
             return f"(apply {shape_of(self.main_entries[-1].entry)})"
         return kind_of(self.input)
@@ -108,7 +116,7 @@ class RunStep:
 
     @property
     def arrivals(self) -> list[RunStep]:
-        """The steps in which the input reached its group: this one, or those that submitted its entries."""
+        """The steps in which the input first arrived: this one or, for log entries, their submissions."""
         if not self.applied:
             return [self]
         return [applied.submitted for applied in self.main_entries if applied.submitted]
@@ -183,13 +191,13 @@ class RunStep:
 
     @property
     def is_restart(self) -> bool:
-        """Whether this step restarts the node after a crash."""
+        """Whether this step restarts the node after a crash. The id of a ``start`` event counts boots."""
         return self.event.kind == "start" and self.event.id > 1
 
     @property
     def changes_state(self) -> bool:
         """Whether this step changed an attribute or wrote to stable storage. Counting ticks is no change."""
-        if self.only_counts:
+        if self.is_tick:
             return False
         return not self.keeps_state or any(effect.kind == "save" for effect in self.effects)
 
@@ -198,6 +206,11 @@ class RunStep:
         """The names of the attributes that this step changed."""
         before = self.before
         return frozenset(name for name in changed_keys(before, self.after) if name in self.after)
+
+    def sets_timer(self, name: Any) -> bool:
+        """Whether this step sets the timer called `name`."""
+        settings = (effect.data for effect in self.effects if effect.kind == "set_timer")
+        return any(timer == name for timer, *_delays in settings)
 
     def is_replica_of(self, other: RunStep) -> bool:
         """Whether this is the `other` step, or applies the same submitted entries with the same changes."""
@@ -222,6 +235,7 @@ class RunStep:
             if step is self or _is_notable(step):
                 yield step
 
+            # Skip back to the node's last change of state: the steps since then cannot have affected it.
             previous = step.previous
             while previous and previous not in seen and not _begins_new_state(previous):
                 seen.add(previous)
@@ -261,7 +275,7 @@ def interleaved(lists: Iterable[Iterable[RunStep]]) -> Iterator[RunStep]:
 
 
 def shape_of(value: Any) -> str:
-    """Name the kind of a message or a log entry. An envelope is named together with its content.
+    """Name the kind of a message or a log entry. Messages inside it are named too, as in "Forward Put".
 
     >>> shape_of(("commit", 7))
     'commit'
@@ -272,7 +286,7 @@ def shape_of(value: Any) -> str:
     else:
         parts = list(value) if isinstance(value, tuple) else [value]
         name = _tag(value)
-    contents = [type(part).__name__ for part in parts[:ENVELOPE_PARTS_MAX] if is_message(part)]
+    contents = [type(part).__name__ for part in parts[:SEARCHED_FIELDS_MAX] if is_message(part)]
     return " ".join([name, *contents])
 
 

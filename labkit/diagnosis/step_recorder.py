@@ -1,9 +1,15 @@
-"""Record the steps of a timed run, with their causal links and the node's state after each step.
+"""Record the steps (handler calls) of a simulation, with their causal links and the node's state.
 
-A *step* is one handler call, and a *handle* is the object through which a runtime calls a node's handlers.
-A *given log* is a replicated log that the lab supplies (see ``given_log``).
+A trace has a run's events, but not the nodes' attributes. To get those, run a ``Watched`` program:
 
-Runs are deterministic, so states are recorded only when a failed run is repeated.
+    watched = Watched(program, with_states=True)
+    run = ScriptedSimulation(watched, system).run(1_000)
+    steps = steps_of(run.trace, watched)
+
+Runs are deterministic, so checks record states only when they repeat a failed run.
+
+A *handle* is the object through which a runtime calls a node's handlers. A *given log* is a replicated log
+that the lab supplies (see ``given_log``).
 """
 
 from __future__ import annotations
@@ -89,9 +95,13 @@ class _Recorder:
     def _record_entry(self, report: object) -> None:
         """Take a snapshot inside a handler, when a given log reports that it has applied an entry."""
         watched = self._watched
-        if watched.with_states and hasattr(report, ATTRIBUTE):
+        if not watched.with_states:
+            return
+        is_from_given_log = hasattr(report, ATTRIBUTE)
+        if is_from_given_log:
             state = snapshot_of(self._handle, watched.final.get(self._node))
-            watched.entry_states.setdefault(len(watched.calls), []).append(state)
+            current_call = len(watched.calls)
+            watched.entry_states.setdefault(current_call, []).append(state)
 
     def _record(self, handler: Callable[..., list[Effect]], *arguments: Any) -> list[Effect]:
         token = report_observer.set(self._record_entry)
@@ -119,7 +129,7 @@ def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
         step.has_state = watched.with_states
     annotate(steps, trace)
     for step in steps:
-        step.only_counts = _only_counts(step)
+        step.is_tick = _is_tick(step)
     _add_leaders(steps, trace)
     return steps
 
@@ -132,7 +142,9 @@ def linked_steps(trace: Trace, count: int | None = None) -> list[RunStep]:
     steps = []
     for number, call in enumerate(calls, 1):
         effects = [event for event in call.effects if event.kind in EFFECTS and event.kind != "print"]
-        step = RunStep(number, call.row, call.event, [], unknown_state, effects=effects, cut=call.cut)
+        step = RunStep(
+            number, call.row, call.event, intended=[], state=unknown_state, effects=effects, cut=call.cut
+        )
         links.add(step)
         steps.append(step)
     for drop in trace.of_kind("drop"):
@@ -188,13 +200,11 @@ def _mark_late(steps: list[RunStep]) -> None:
         step.is_late = delay_us > limit_us
 
 
-def _only_counts(step: RunStep) -> bool:
+def _is_tick(step: RunStep) -> bool:
     """Whether the step is a tick: a timer that sets itself again, and otherwise only changes numbers."""
     if step.event.kind != "timer" or step.crashes or len(step.effects) != 1:
         return False
-    (effect,) = step.effects
-    sets_itself = effect.kind == "set_timer" and effect.data[0] == step.event.data
-    return sets_itself and step.changes_only_numbers
+    return step.sets_timer(step.event.data) and step.changes_only_numbers
 
 
 def _add_leaders(steps: list[RunStep], trace: Trace) -> None:

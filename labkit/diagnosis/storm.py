@@ -1,8 +1,10 @@
-"""Find the cycle of a message storm in its trace, and the step at which that cycle began.
+"""Find the cycle of a *message storm*: a run in which messages keep causing further messages.
 
-Each step has at most one *cause*: the step that sent its message or set its timer. A storm is a chain of
-causes in which a few kinds of step keep recurring. The end of the run shows only the symptom, so a report
-describes the first round of the cycle instead.
+Suppose that a follower rejects an Append, and the leader at once sends the same Append again, until the run
+exceeds its limit on events. ``storm_in`` then returns the first *round* of that cycle: the two steps (handler
+calls) for the Append and its rejection. A report shows those, since the bug is near the storm's beginning.
+
+The search follows *chains of causes*. A step's cause is the step that sent its message or set its timer.
 """
 
 from __future__ import annotations
@@ -50,7 +52,7 @@ class Storm(NamedTuple):
             f"began at step {first.number}, at {first.time_us / 1000:,.0f} ms, and such steps "
             f"are {self.share:.0%} of all later ones:"
         )
-        steps = [replace(step.call, cut=None) for step in self.round]
+        steps = [replace(step.call, cut=None) for step in self.round]  # without any crash in the handler
         nodes = tuple(dict.fromkeys(step.node for step in steps))
         return replace(violation, what="\n".join([summary, *map(str, steps)]), about=nodes)
 
@@ -58,6 +60,7 @@ class Storm(NamedTuple):
 def storm_in(trace: Trace) -> Storm | None:
     """Return the cycle that dominates the end of `trace`, or None if no chain of causes repeats itself."""
     steps = linked_steps(trace)
+    # Each of the last steps votes for the kinds of step that recur among its causes.
     votes = Counter(kinds for kinds in map(_recurring_kinds, steps[-LAST_STEPS:]) if kinds)
     if not votes:
         return None
@@ -75,6 +78,7 @@ def storm_in(trace: Trace) -> Storm | None:
 
 def _longest_chain(steps: Sequence[RunStep], kinds: frozenset[_StepKind]) -> list[RunStep]:
     """Return the longest chain of causes that has only these `kinds` and reaches the end of the run."""
+    # The length of the chain that ends at each step. A step without a cause looks up None.
     lengths: dict[RunStep | None, int] = {None: 0}
     for step in steps:
         lengths[step] = lengths[step.cause] + 1 if _kind(step) in kinds else 0

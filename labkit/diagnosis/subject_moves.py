@@ -1,17 +1,18 @@
 """Follow the values that a failure is about through the steps (handler calls) of a run.
 
-Such a *subject value* may be a lost write, for example (see ``subjects``). It *moves* when it enters or
-leaves a server's attribute, or when a client submits or receives it.
+Such a *subject value* *moves* when it enters or leaves a server's attribute, or when a client submits or
+receives it. A lost write may have three moves: c1 submits it, n1 adds it to ``self.log``, and n1 restarts
+without it. A failure report shows those steps.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import islice
+from itertools import chain, islice
 
 from labkit.diagnosis.run_step import RunStep, interleaved
-from labkit.diagnosis.subjects import NOTHING, Subjects
+from labkit.diagnosis.subjects import NO_VALUES, Subjects
 from labkit.nodes.trace import Event
 from labkit.runs.scripted import ScriptedSimulation
 
@@ -35,24 +36,21 @@ class SubjectMoves:
         self._all_steps = all_steps
         self._servers = servers
         self._subjects = subjects
-        self.steps = self._find_moves()
+        self.steps: list[RunStep] = []
+        if subjects.values:
+            values_by_step = self._find_moves()
+            rare_values = _rare_values(values_by_step.values())
+            subjects.restrict_to(rare_values)
+            self.steps = [step for step, values in values_by_step.items() if values & rare_values]
 
-    def _find_moves(self) -> list[RunStep]:
-        if not self._subjects.values:
-            return []
-
+    def _find_moves(self) -> dict[RunStep, frozenset[object]]:
+        """Map each step that moves subject values to those values."""
         has_states = any(step.after for step in self._all_steps)
-        moved_values = {}
-        move_counts = Counter[object]()
+        values_by_step = {}
         for step in self._all_steps:
             if values := self._moved_by(step, has_states):
-                moved_values[step] = values
-                move_counts.update(values)
-
-        limit = FREQUENT_FACTOR * min(move_counts.values(), default=0)
-        rare_values = {value for value, count in move_counts.items() if count <= limit}
-        self._subjects.keep(rare_values)
-        return [step for step, values in moved_values.items() if values & rare_values]
+                values_by_step[step] = values
+        return values_by_step
 
     def _moved_by(self, step: RunStep, has_states: bool) -> frozenset[object]:
         """Return the values that `step` moves. If no states were recorded, messages count instead."""
@@ -60,18 +58,18 @@ class SubjectMoves:
             kinds = CLIENT_EVENTS if has_states else CLIENT_EVENTS + MESSAGE_EVENTS
             return self.carried_by(event for event in (step.event, *step.effects) if event.kind in kinds)
         if step.keeps_state:
-            return NOTHING
+            return NO_VALUES
 
         before = self._subjects.held_in(step.before)
         after = self._subjects.held_in(step.after)
-        moved = NOTHING
+        moved = NO_VALUES
         for attribute in before | after:
-            moved |= before.get(attribute, NOTHING) ^ after.get(attribute, NOTHING)
+            moved |= before.get(attribute, NO_VALUES) ^ after.get(attribute, NO_VALUES)
         return moved
 
     def carried_by(self, events: Iterable[Event]) -> frozenset[object]:
         """Return the subject values that occur in the data of `events`."""
-        return NOTHING.union(*(self._subjects.within(event.data) for event in events))
+        return NO_VALUES.union(*(self._subjects.within(event.data) for event in events))
 
     def dropped_by(self, step: RunStep) -> list[object]:
         """Return the subject values that a server held before this step, and no longer holds."""
@@ -79,10 +77,11 @@ class SubjectMoves:
             return []
 
         subjects = self._subjects
-        before = NOTHING.union(*subjects.held_in(step.before).values())
-        after = NOTHING.union(*subjects.held_in(step.after).values())
+        before = NO_VALUES.union(*subjects.held_in(step.before).values())
+        after = NO_VALUES.union(*subjects.held_in(step.after).values())
         dropped = before - after
         if dropped and not step.is_restart:
+            # A value that is in storage at the end was only moved there, as into a snapshot.
             final_storage = tuple(self._run.storage(step.node).items())
             dropped -= subjects.within(final_storage)
         return [value for value in subjects.values if value in dropped]
@@ -104,10 +103,10 @@ class SubjectMoves:
         server_moves = [step for step in moves if step.node in self._servers]
         drops = list(filter(self.dropped_by, server_moves))
 
-        yield from drops[-1:]
-        yield from server_moves[:1]
+        yield from drops[-1:]  # where a value last disappeared from a server
+        yield from server_moves[:1]  # where one first reached a server
         yield from self._crashes_among(server_moves)
-        yield from self._losses()[-1:]
+        yield from self._losses()[-1:]  # where the network last lost one
         if last_fault:
             after_fault = [step for step in server_moves if step.number > last_fault.number]
             yield from after_fault[:1]
@@ -116,6 +115,7 @@ class SubjectMoves:
         if last_move.node not in self._servers and last_move.cause:
             yield last_move.cause  # the step that gave the value to a client
 
+        # All other moves, from both ends of the run.
         yield from interleaved([reversed(server_moves), server_moves, drops])
         yield from reversed(moves)
 
@@ -144,3 +144,10 @@ class SubjectMoves:
 
     def _loses_message_to_named_node(self, step: RunStep) -> bool:
         return any(drop.node in self._subjects.nodes for drop in step.lost)
+
+
+def _rare_values(moves: Iterable[frozenset[object]]) -> set[object]:
+    """Return the values that occur in few enough `moves` to point to the failure."""
+    counts = Counter(chain.from_iterable(moves))
+    limit = FREQUENT_FACTOR * min(counts.values(), default=0)
+    return {value for value, count in counts.items() if count <= limit}

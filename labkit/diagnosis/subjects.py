@@ -1,6 +1,11 @@
 """Identify a failure's *subjects*: the nodes, operations and values (such as keys) that it is about.
 
-To choose which steps to show, a failure report looks for these values in messages and node states.
+To choose which steps to show, a failure report looks for these values in messages and node states. For the
+failure message "n2 lost 'c1-3'":
+
+    subjects.nodes                                        # ["n2"]
+    subjects.values                                       # ["c1-3"]
+    subjects.held_in({"log": ["c1-3"], "role": "leader"}) # {"log": {"c1-3"}}
 """
 
 from __future__ import annotations
@@ -17,22 +22,19 @@ from labkit.nodes.history import Operation
 from labkit.nodes.message import is_message
 from labkit.runs.runtime import Runtime
 from labkit.state.conflicts import Mark
-from labkit.state.text import readable
 
-NOTHING: frozenset[Any] = frozenset()
+NO_VALUES: frozenset[Any] = frozenset()
 """The result of a search that finds no value."""
 COLLECTIONS = (dict, list, tuple, set, frozenset)
 WORD_MAX = 16
 """Strings up to this length match only as whole words, so that "c1-1" does not match "c1-12"."""
-STORED_MAX = 400
-"""A value under a key is compared by a text of at most this length."""
 SUBSTRING_MIN = 3
 """A shorter string is not searched for inside other strings."""
 SAMPLED_ROWS = 2_000
 """How much of a trace is read to guess which message fields hold request numbers."""
-NEVER_MATCHES = "(?!)"
 
-_SearchCache = dict[int, tuple[Any, frozenset[Any]]]
+
+SearchCache = dict[int, tuple[Any, frozenset[Any]]]
 """Maps ``id(value)`` to the value and the result of searching it. Holding the value keeps its id unique."""
 
 
@@ -44,39 +46,39 @@ class Subjects:
     """
 
     def __init__(self, run: Runtime, violation: Violation) -> None:
-        self.what = violation.what
-        """The failure message."""
+        self.failure_message = violation.what
         self.is_safety = violation.safety
+        """Whether something wrong happened, as opposed to a lack of progress."""
         self.nodes = _subject_nodes(violation, run.trace.nodes)
         self.marked_rows = [mark.row for mark in violation.marks]
         """The trace indexes at which the conflicting values were set, where known."""
         self.operations = [subject for subject in violation.about if isinstance(subject, Operation)]
         self.values = _subject_values(violation, run.trace.nodes)
 
-        self._wanted = frozenset(self.values)
+        self._value_set = frozenset(self.values)
         strings = [value for value in self.values if isinstance(value, str)]
         self._word_patterns = {word: naming([word]) for word in strings if len(word) >= SUBSTRING_MIN}
         self._request_counters = _request_counters(run)
-        self._cache: _SearchCache = {}
+        self._cache: SearchCache = {}
 
-    def keep(self, values: Iterable[Any]) -> None:
+    def restrict_to(self, values: Iterable[Any]) -> None:
         """Restrict the subject values to `values`."""
-        self._wanted = frozenset(values)
-        self.values = [value for value in self.values if value in self._wanted]
+        self._value_set = frozenset(values)
+        self.values = [value for value in self.values if value in self._value_set]
         self._word_patterns = {
-            word: pattern for word, pattern in self._word_patterns.items() if word in self._wanted
+            word: pattern for word, pattern in self._word_patterns.items() if word in self._value_set
         }
         self._cache.clear()
 
     def within(self, value: Any) -> frozenset[Any]:
         """Return the subject values that occur anywhere in `value`."""
         kind = type(value)
-        if not self._wanted or kind in (bool, float):
-            return NOTHING
+        if not self._value_set or kind in (bool, float):
+            return NO_VALUES
         if kind is str:
             return self._within_string(value)
         if kind in (int, bytes):
-            return self._wanted.intersection((value,))
+            return self._value_set.intersection((value,))
 
         if id(value) not in self._cache:
             self._cache[id(value)] = value, self._search(value)
@@ -92,7 +94,7 @@ class Subjects:
         return {name: values for name, values in matches if values}
 
     def _within_string(self, text: str) -> frozenset[str]:
-        if text in self._wanted:
+        if text in self._value_set:
             return frozenset((text,))
         matches = []
         for word, whole_word in self._word_patterns.items():
@@ -105,9 +107,9 @@ class Subjects:
             return frozenset((value,))
         parts = self._parts_of(value)
         has_only_integers = set(map(type, parts)) <= {int}
-        if has_only_integers:
-            return self._wanted.intersection(parts)
-        return NOTHING.union(*map(self.within, parts))
+        if has_only_integers:  # a shortcut with the same result
+            return self._value_set.intersection(parts)
+        return NO_VALUES.union(*map(self.within, parts))
 
     def _is_subject_tuple(self, value: tuple[Any, ...]) -> bool:
         """Compare by equality, because `value` may be unhashable."""
@@ -132,11 +134,12 @@ def _subject_nodes(violation: Violation, nodes: Collection[str]) -> list[str]:
 
 
 def _subject_values(violation: Violation, nodes: Collection[str]) -> list[Any]:
+    """Return the subjects other than nodes, operations and ``Mark``s, which point into a node's state."""
     subjects = [subject for subject in violation.about if not isinstance(subject, Mark)]
     if subjects:
         values = [subject for subject in subjects if not isinstance(subject, Operation)]
     else:
-        values = _quoted(violation.what)
+        values = quoted_values(violation.what)
     return [value for value in values if value not in nodes and value is not None]
 
 
@@ -150,51 +153,6 @@ def _mentioned_nodes(nodes: Iterable[str], message: str) -> list[str]:
     return [node for _, node in sorted(occurrences)]
 
 
-class Mentions:
-    """Finds the keys and values of the failing operations, and the strings that the failure message quotes.
-
-    Unlike ``Subjects.within``, this also looks inside longer strings, such as the result of several appends,
-    and it notices when the value that is stored under a key changes.
-    """
-
-    def __init__(self, subjects: Subjects) -> None:
-        arguments = [(operation.key, operation.value) for operation in subjects.operations]
-        values = (*arguments, *subjects.values, *_quoted(subjects.what))
-        self._words = frozenset(strings_in(values)) - {""}
-
-        longest_first = sorted(self._words, key=lambda word: (-len(word), word))
-        any_word = "|".join(map(re.escape, longest_first)) or NEVER_MATCHES
-        # Match whole words only. Anything may follow a word that ends in a separator, such as "a;".
-        self._pattern = re.compile(rf"(?<!\w)({any_word})(?:(?<=\W)|(?!\w))")
-        self._cache: _SearchCache = {}
-
-    def within(self, value: Any) -> frozenset[Any]:
-        """Return the mentions in `value`, as words, or as (key, the value under that key)."""
-        if not isinstance(value, (str, *COLLECTIONS)) and not is_message(value):
-            return NOTHING
-        if id(value) not in self._cache:
-            self._cache[id(value)] = value, self._search(value)
-        _, mentions = self._cache[id(value)]
-        return mentions
-
-    def _search(self, value: Any) -> frozenset[Any]:
-        if isinstance(value, str):
-            return frozenset(self._pattern.findall(value))
-        if isinstance(value, dict):
-            stored = {(key, readable(value[key], STORED_MAX)) for key in self._words if key in value}
-            return NOTHING.union(stored, *map(self.within, value), *map(self.within, value.values()))
-        if is_message(value):
-            value = [getattr(value, name) for name in value.__message_fields__]
-        elif self._is_key_and_value(value):
-            key, item = value
-            return frozenset([(key, readable(item, STORED_MAX))])
-        return NOTHING.union(*map(self.within, value))
-
-    def _is_key_and_value(self, value: Any) -> bool:
-        is_pair = type(value) is tuple and len(value) == 2
-        return is_pair and type(value[0]) is str and value[0] in self._words
-
-
 def strings_in(value: Any) -> Iterator[str]:
     """Yield the strings in nested tuples."""
     if type(value) is str:
@@ -204,7 +162,7 @@ def strings_in(value: Any) -> Iterator[str]:
             yield from strings_in(part)
 
 
-def _quoted(message: str) -> list[Any]:
+def quoted_values(message: str) -> list[Any]:
     """Return the strings and tuples that a failure message quotes."""
     values: list[Any] = []
     for name in names_in(message):

@@ -1,7 +1,11 @@
-"""Summarize the state in a failed simulation: where its subject values are, and how a storm began.
+"""Summarize the nodes' state for the report of a failed simulation.
 
-An ``Excerpt`` selects the steps. Its *subject values* are the values that the failure is about, such as a
-key.
+``whereabouts`` locates the *subject values*, which the failure is about, such as a lost write:
+
+    'c1-3': in the memory of n1, n2, in the storage of no node
+
+``storm_state_lines`` shows the state at the start of a *message storm*, an endless cycle of messages. Both
+take an ``Excerpt``, which holds the steps (handler calls) that the report shows.
 """
 
 from __future__ import annotations
@@ -31,8 +35,8 @@ STORM_STATE_COLUMNS = 100
 
 
 def whereabouts(run: ScriptedSimulation, excerpt: Excerpt, states: dict[str, Snapshot]) -> str:
-    """Say which servers hold the subject values at the end of the run. Return "" if none of them moved."""
-    if not excerpt.moves:
+    """Say which servers hold the subject values at the end of the run, or "" if no step had one."""
+    if not excerpt.failure.moves.steps:
         return ""
     subjects = excerpt.subjects
     servers = [node for node in run.trace.nodes if node in excerpt.servers and node in states]
@@ -77,7 +81,7 @@ def _assignments(state: State, peers: Sequence[str], excerpt: Excerpt) -> list[s
 def _by_relevance(state: State, excerpt: Excerpt) -> list[str]:
     """Order attribute names: those with a subject value, then those that the excerpt changes, then others.
 
-    Tick counters come last.
+    Counters that periodic timers update come last.
     """
     names = list(excerpt.subjects.held_in(state))
     for step in excerpt.ranked:
@@ -86,7 +90,7 @@ def _by_relevance(state: State, excerpt: Excerpt) -> list[str]:
     names.extend(state)
 
     def is_tick_counter(name: str) -> bool:
-        return name in excerpt.counters and type(state.get(name)) is int
+        return name in excerpt.tick_counters and type(state.get(name)) is int
 
     return sorted(dict.fromkeys(names), key=is_tick_counter)
 

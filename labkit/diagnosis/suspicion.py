@@ -1,9 +1,11 @@
-"""Rank the steps of a failed run by how likely they are to be its cause.
+"""Rank the steps (handler calls) of a failed run by how likely they are to be its cause.
 
-The ranking knows nothing about the protocol. Steps have the same *form* if they handle the same kind of
-event, change the same attributes, and have the same kinds of effect. A frequent form, such as a heartbeat, is
-routine. A rare form is a change of state that matters, such as a view change or a state transfer. A *suspect*
-is a server that the failure names, or that handled one of the operations involved.
+The ranking knows nothing about the protocol. It assumes that rare steps matter: among 900 heartbeats and one
+view change, a report should show the view change. To count them, it groups steps by their ``Form``: the kind
+of input, the attributes changed and the kinds of effect.
+
+A step also gains from each of the signs listed below, such as running on a *suspect*: a server that the
+failure names, or that handled one of the operations involved.
 """
 
 from __future__ import annotations
@@ -15,8 +17,9 @@ from collections.abc import Iterator, Sequence
 from itertools import accumulate
 from typing import NamedTuple
 
+from labkit.diagnosis.mentions import Mentions
 from labkit.diagnosis.run_step import RunStep, interleaved, kind_of
-from labkit.diagnosis.subjects import Mentions, Subjects
+from labkit.diagnosis.subjects import Subjects
 
 # A step's score is the sum of the weights that apply, minus the logarithm of its form's frequency.
 # ``python -m grading.authoring.excerpt_quality`` measures the effect of changing them.
@@ -72,7 +75,7 @@ class Suspicion:
         self._suspects = suspects or servers
         self._horizon = horizon
         self._mentions = Mentions(subjects)
-        self._failure_words = frozenset(re.findall(r"\w+", subjects.what))
+        self._failure_words = frozenset(re.findall(r"\w+", subjects.failure_message))
         self._forms = {step: _form(step) for step in self.steps}
         self._form_counts = Counter(self._forms.values())
         self._last_changes = self._find_last_changes()
@@ -81,8 +84,11 @@ class Suspicion:
         self._recency = self._find_recency()
 
     def ranked(self, chosen: Sequence[RunStep]) -> Iterator[RunStep]:
-        """Yield steps that are unlike those in `chosen`, most suspicious first. `chosen` may grow."""
-        scores = _spread({step: self._score(step) for step in self.steps})
+        """Yield the most suspicious steps first, with a penalty for resembling those in `chosen`.
+
+        The caller appends the steps that it accepts to `chosen`, which is read again before each yield.
+        """
+        scores = _spread_along_messages({step: self._score(step) for step in self.steps})
         candidates = self._best_of_each_form(scores)
         while candidates:
             forms = [self._forms[step] for step in chosen if step in self._forms]
@@ -94,18 +100,28 @@ class Suspicion:
             yield best
 
     def final_loop(self) -> Iterator[RunStep]:
-        """Yield the steps that repeat in the last quarter of the run, and the timers that stopped before."""
-        start_us = self._horizon.time_us * 3 // 4
-        tail = [step for step in self.steps if step.time_us >= start_us and self._closeness(step) > 0]
-        timeouts = [step for step in tail if step.input.kind == "timer" and step.node in self._suspects]
-        return interleaved([self._retries(tail), self._stopped_timers(start_us), self._repeated(timeouts)])
+        """Show what a run without progress did in its last quarter: its retries, and its timers.
 
-    def _retries(self, tail: Sequence[RunStep]) -> list[RunStep]:
-        """Return a step of each form that repeats in `tail`. Routine began early, so it comes last."""
-        counts = Counter(self._forms[step] for step in tail)
+        This includes the timers that stopped firing before that.
+        """
+        start_us = self._horizon.time_us * 3 // 4
+        final_steps = [step for step in self.steps if step.time_us >= start_us and self._closeness(step) > 0]
+        timeouts = [
+            step for step in final_steps if step.input.kind == "timer" and step.node in self._suspects
+        ]
+        return interleaved(
+            [self._retries(final_steps), self._stopped_timers(start_us), self._latest_by_frequency(timeouts)]
+        )
+
+    def _retries(self, final_steps: Sequence[RunStep]) -> list[RunStep]:
+        """Return a step of each form that repeats in `final_steps`.
+
+        A form that first appeared late comes first, because one that began early is probably routine.
+        """
+        counts = Counter(self._forms[step] for step in final_steps)
         first_seen = {self._forms[step]: step.number for step in reversed(self.steps)}
         # For each form, keep the latest of the steps that are closest to a suspect.
-        examples = {self._forms[step]: step for step in sorted(tail, key=self._closeness)}
+        examples = {self._forms[step]: step for step in sorted(final_steps, key=self._closeness)}
         newest_first = sorted(examples, key=lambda form: -first_seen[form])
         return [examples[form] for form in newest_first if counts[form] > 1]
 
@@ -118,7 +134,7 @@ class Suspicion:
         closest_by_timer = {self._forms[step].trigger: step for step in sorted(idle, key=self._closeness)}
         return list(closest_by_timer.values())
 
-    def _repeated(self, steps: Sequence[RunStep]) -> list[RunStep]:
+    def _latest_by_frequency(self, steps: Sequence[RunStep]) -> list[RunStep]:
         """Return the last step for each node and trigger, most frequent first."""
         latest = {self._node_and_trigger(step): step for step in steps}
         return [latest[source] for source, _ in Counter(map(self._node_and_trigger, steps)).most_common()]
@@ -138,7 +154,7 @@ class Suspicion:
 
     def _score(self, step: RunStep) -> float:
         form = self._forms[step]
-        rules = [
+        signs = [
             (CHANGES_SUBJECT, self._changes_subject(step)),
             (CARRIES_SUBJECT, bool(self._mentions.within(step.input.data))),
             (NAMED_MESSAGE, bool(self._failure_words & {form.trigger, *form.effects})),
@@ -146,10 +162,10 @@ class Suspicion:
             (LAST_SAVE, step in self._last_saves),
             (LAST_RECEIPT, step in self._last_receipts),
             (UNTIMELY, self._is_untimely(step) and bool(form.changed or form.effects)),
-            (NOT_IDEMPOTENT, _is_repeated(step) and bool(form.changed)),
+            (NOT_IDEMPOTENT, _is_duplicate(step) and bool(form.changed)),
             (INTERRUPTED, step.crashes or step.is_restart),
         ]
-        score = self._closeness(step) + sum(weight for weight, applies in rules if applies)
+        score = self._closeness(step) + sum(weight for weight, applies in signs if applies)
         return score + RECENT * self._recency[step] - math.log(self._form_counts[form])
 
     def _closeness(self, step: RunStep) -> float:
@@ -172,7 +188,11 @@ class Suspicion:
         return any(arrival.is_duplicate or arrival.is_late for arrival in step.arrivals)
 
     def _find_recency(self) -> dict[RunStep, float]:
-        """Place each step between 0 and 1, on a scale on which routine steps take up almost no room."""
+        """Say how late in the run each step is, from about 0 to 1.
+
+        All steps of one form together advance the scale as much as one unique step does. So a view change
+        still counts as recent after hundreds of heartbeats.
+        """
         totals = list(accumulate(1 / self._form_counts[form] for form in self._forms.values()))
         return {step: total / totals[-1] for step, total in zip(self.steps, totals, strict=True)}
 
@@ -206,7 +226,7 @@ def _may_be_cause(step: RunStep) -> bool:
     return not (step.is_first_boot or step.is_background or step.only_submits)
 
 
-def _spread(scores: dict[RunStep, float]) -> dict[RunStep, float]:
+def _spread_along_messages(scores: dict[RunStep, float]) -> dict[RunStep, float]:
     """Raise the scores at both ends of a message, so that a transfer is shown with its delivery."""
     spread = {}
     for step, score in scores.items():
@@ -227,7 +247,7 @@ def _form(step: RunStep) -> Form:
     )
 
 
-def _is_repeated(step: RunStep) -> bool:
+def _is_duplicate(step: RunStep) -> bool:
     """Whether the step handles a message, or applies a log entry, for the second time."""
     is_duplicate = any(arrival.is_duplicate for arrival in step.arrivals)
     return is_duplicate or any(applied.earlier for applied in step.main_entries)

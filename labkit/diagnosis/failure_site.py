@@ -1,0 +1,137 @@
+"""Locate a failure in its run: which operations, servers and steps (handler calls) it involves.
+
+``Excerpt`` starts from these facts when it chooses the steps for a report. Suppose that a check complains
+that client c1's put never returned, and that the request reached only server n1. Then that put is the
+failing operation, n1 is the suspect, and the symptom is the last step in which n1 worked on the put.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cached_property
+from itertools import chain
+
+from labkit.diagnosis.fault_steps import FaultSteps
+from labkit.diagnosis.operation_paths import ends_operation, operation_path, server_steps
+from labkit.diagnosis.run_step import RunStep, in_order, step_at_row
+from labkit.diagnosis.subject_moves import SubjectMoves
+from labkit.diagnosis.subjects import Subjects
+from labkit.nodes.history import Operation
+from labkit.runs.scripted import ScriptedSimulation
+
+UNKNOWN_OUTCOME = "info"
+"""The outcome of an operation whose client never learned the result. The name comes from Jepsen."""
+
+
+class FailureSite:
+    """Where a failure appears among a run's `steps`. `subjects` says what the failure is about."""
+
+    def __init__(self, run: ScriptedSimulation, steps: Sequence[RunStep], subjects: Subjects) -> None:
+        self.run = run
+        self.steps = steps
+        self.subjects = subjects
+        self.servers = _analyzed_nodes(run, steps)
+        self.moves = SubjectMoves(run, steps, self.servers, subjects)
+        """The steps in which a node gains or loses a value that the failure is about."""
+        self.faults = FaultSteps(run, steps, self.moves)
+        """The steps that a crash, a partition or a message fault affected directly."""
+
+    @property
+    def violating_step(self) -> RunStep | None:
+        """The step that violated an invariant, or None if the failure was found only after the run."""
+        violation = self.run.violation
+        return step_at_row(self.steps, violation.at) if violation else None
+
+    @property
+    def is_unsafe(self) -> bool:
+        """Whether a safety property failed, as opposed to a lack of progress."""
+        return bool(self.violating_step or self.subjects.is_safety)
+
+    def conflicting_steps(self) -> list[RunStep]:
+        """Return the step that violated an invariant, and the steps that set the conflicting values."""
+        violation = self.run.violation
+        rows = [violation.at, violation.earlier] if violation else []
+        rows += self.subjects.marked_rows
+        return [step_at_row(self.steps, row) for row in rows if row is not None]
+
+    @cached_property
+    def operations(self) -> list[Operation]:
+        """The operations that the failure names or, if there is no other clue, a stalled one."""
+        if self.subjects.operations:
+            return self.subjects.operations
+        if self.run.violation or self.moves.steps:
+            return []
+        return self._stalled_operations()[:1]
+
+    def _stalled_operations(self) -> list[Operation]:
+        """Return each client's last operation, if it got no result.
+
+        If the failure names clients, only their operations are considered.
+        """
+        latest = {operation.client: operation for operation in self.run.history}
+        clients = [node for node in self.subjects.nodes if node in latest] or list(latest)
+        return [latest[client] for client in clients if latest[client].outcome == UNKNOWN_OUTCOME]
+
+    @cached_property
+    def operation_paths(self) -> list[list[RunStep]]:
+        """For each failing operation, the steps in which servers (or else its client) worked on it."""
+        paths = (operation_path(operation, self.steps) for operation in self.operations)
+        return [server_steps(path, self.servers) or path for path in paths if path]
+
+    @cached_property
+    def symptom(self) -> RunStep:
+        """The last step that shows the failure or, if there is none, the last change of state."""
+        if self.violating_step:
+            return self.violating_step
+        last_steps = [path[-1] for path in self.operation_paths] + self.moves.steps[-1:]
+        if last_steps:
+            return in_order(last_steps)[-1]
+
+        changes = [step for step in self.steps if step.changes_state and step.node in self.servers]
+        on_named_nodes = [step for step in changes if step.node in self.subjects.nodes]
+        candidates = on_named_nodes or changes or self.steps
+        return candidates[-1]
+
+    def has_stalled(self) -> bool:
+        """Whether the failure is about an operation without a result, or the servers stopped changing."""
+        if self.is_unsafe:
+            return False
+        if self.operations:
+            return any(operation.outcome != "ok" for operation in self.operations)
+
+        changes = (step for step in self.steps if not (step.keeps_state or step.is_tick))
+        last_change_us = max((step.time_us for step in changes if step.node in self.servers), default=0)
+        last_quarter_us = self.run.now_us * 3 // 4
+        return last_change_us < last_quarter_us
+
+    def last_possible_cause(self) -> RunStep:
+        """Return the last step that can have contributed to the failure.
+
+        A wrong result may depend on an operation that overlaps with it, and that ends much later.
+        """
+        if self.violating_step:
+            return self.violating_step
+        return_times = [operation.returned for operation in self.operations if operation.returned is not None]
+        if not return_times or not self.subjects.is_safety:
+            return self.steps[-1]
+
+        last_return = max(return_times)
+        overlapping = {operation.id for operation in self.run.history if operation.invoked < last_return}
+        endings = (step for step in reversed(self.steps) if ends_operation(step, overlapping))
+        return next(endings, self.steps[-1])
+
+    def suspects(self) -> frozenset[str]:
+        """Return the servers that the failure names, and those that worked on the operations involved."""
+        named = self.servers.intersection(self.subjects.nodes)
+        involved = self.conflicting_steps()
+        if self.subjects.operations or not named:
+            involved.extend(chain.from_iterable(self.operation_paths))
+        return named | self.servers.intersection(step.node for step in involved)
+
+
+def _analyzed_nodes(run: ScriptedSimulation, steps: Sequence[RunStep]) -> frozenset[str]:
+    """Return the servers. If they did nothing but boot, the clients count as servers too."""
+    servers = frozenset(run.system.node_ids)
+    if all(step.is_first_boot for step in steps if step.node in servers):
+        return frozenset(run.trace.nodes)
+    return servers

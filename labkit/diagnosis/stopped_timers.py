@@ -1,0 +1,43 @@
+"""Report the missing timers that may explain why a run stopped making progress.
+
+A common bug is a periodic timer whose handler returns early, without setting the timer again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import chain
+
+from labkit.diagnosis.run_step import RunStep
+from labkit.diagnosis.stall_context import StallContext
+from labkit.runs.scripted import ScriptedSimulation
+from labkit.state.text import VALUE_MAX, readable
+
+
+def missing_timer_lines(run: ScriptedSimulation, stall: StallContext) -> Iterator[str]:
+    """Name the timers that stopped at one server but still run at another, then the suspects with none."""
+    pending = {node: run.timers(node) for node in stall.active_servers}
+    running_somewhere = set(chain.from_iterable(pending.values()))
+    for step in _last_timeouts(stall.steps):
+        timer = step.input.data
+        is_stopped = step.node in pending and timer not in pending[step.node]
+        if is_stopped and timer in running_somewhere and _stops_periodic_timer(step):
+            name = readable(timer, VALUE_MAX)
+            yield f"{step.node} did not set {name} again when it fired in step {step.number}"
+    if idle := sorted(node for node in stall.suspects if not pending[node]):
+        yield f"is set at {', '.join(idle)}"  # this continues the report's label, "no timer"
+
+
+def _last_timeouts(steps: Sequence[RunStep]) -> list[RunStep]:
+    """Return the last firing of each of the student's timers at each node."""
+    timeouts = (step for step in steps if step.input.kind == "timer" and not step.is_background)
+    last_firings = {(step.node, step.input.data): step for step in timeouts}
+    return list(last_firings.values())
+
+
+def _stops_periodic_timer(timeout: RunStep) -> bool:
+    """Whether a timer that was set at boot, or by its own last firing, is not set again when it fires."""
+    timer = timeout.input.data
+    setter = timeout.cause
+    is_periodic = setter is not None and (setter.input.kind == "start" or setter.input.data == timer)
+    return is_periodic and not timeout.sets_timer(timer)
