@@ -2,6 +2,9 @@
 
 Each step (an event with its effects) has a column, and each node has a horizontal *lane*. The *window* is the
 range of steps that are drawn. Horizontal positions are step indexes, and may lie between two columns.
+
+This module builds a ``Scene``: a ``Moment`` for each step, an ``Arrow`` for each message, and a ``Span`` for
+each outage or period as leader. The base class ``Picture`` draws it as SVG.
 """
 
 from __future__ import annotations
@@ -22,7 +25,7 @@ COLUMNS = 12
 MAX_LANES = 9
 EVENT_MARKS = {"timer": "t", "invoke": "i", "crash": "C", "save": "s", "error": "E"}
 EVENT_MARKS |= {"ok": "o", "fail": "x", "info": "u"}
-"""The letter that ``Moment.marks`` uses for each kind of event."""
+"""The code of the marker that is drawn for each kind of event. "info" is an operation's unknown outcome."""
 NO_LANE = -1
 NO_MOMENT = -1
 HALF_COLUMN = 0.5

@@ -1,7 +1,11 @@
-"""Deterministic replay: re-execute a run to capture node states, reach a branch point or try edited code.
+"""Deterministic replay for the debugger. A finished run is executed again for three purposes:
 
-A ``Timeline`` holds a run's *steps*, each of which is one event with its effects. A ``Stepper`` executes them
-again from a ``Setup``, which has the program and its settings. A *judge* tests the run's final state.
+- ``record`` captures the node's state after each *step* (an event with its effects), which a trace lacks.
+- ``stepper_at`` recreates the live nodes at one step, so that the user can continue differently from there.
+- ``rerun`` gives the same events to edited code, and finds the first step that behaves differently.
+
+A ``Timeline`` holds the steps, and a ``Stepper`` executes them from a ``Setup``: the program and its
+settings. A *judge* is a check's test of the final state.
 """
 
 from __future__ import annotations
@@ -11,7 +15,8 @@ from dataclasses import replace
 from statistics import median_low
 from typing import Any, NamedTuple
 
-from labkit.debugger.stepper import ScheduledCall, Setup, Stepper
+from labkit.debugger.run_setup import ScheduledCall, Setup
+from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import (
     DebuggerError,
     Step,
@@ -59,7 +64,7 @@ def record(source: Any, judge: Judge | None = None, violation: Violation | None 
         setup = None
         if isinstance(source, Runtime):
             setup = _setup_of(source, steps, judge)
-            steps, note = _with_states(source, setup, steps)
+            steps, note = _add_states(source, setup, steps)
             if note:  # the run is not reproducible, so nobody can branch off it
                 setup = None
         else:
@@ -109,13 +114,13 @@ def _scheduled_calls(run: Runtime, steps: list[Step]) -> dict[NodeId, tuple[Sche
     return {node: tuple(schedule) for node, schedule in schedules.items()}
 
 
-def _with_states(run: Runtime, setup: Setup, steps: list[Step]) -> tuple[list[Step], str]:
+def _add_states(run: Runtime, setup: Setup, steps: list[Step]) -> tuple[list[Step], str]:
     """Re-execute the steps to capture node states. Also return a note if the run is not reproducible."""
     stepper = Stepper(setup)
     sends = numbered_sends(steps)
     for index, step in enumerate(steps):
         states_before = dict(stepper.states)
-        replayed = stepper.follow(step, sends)
+        replayed = stepper.replay(step, sends)
         if replayed is None or _outputs(replayed) != _outputs(step):
             note = f"{NOT_REPEATABLE.format(step.number)} From there on, attributes are unknown."
             return steps[:index] + with_logged_states(steps[index:], states_before), note
@@ -137,7 +142,10 @@ def _with_states(run: Runtime, setup: Setup, steps: list[Step]) -> tuple[list[St
 
 
 def _without_class_changes(attributes: Mapping[str, Any]) -> dict[str, Any]:
-    """Leave out the changes to a class's containers, which a single snapshot does not have."""
+    """Leave out the ``LastChange`` records, which describe changes to class-level containers.
+
+    They come from comparing consecutive snapshots, so the one snapshot of the original run has none.
+    """
     return {name: value for name, value in attributes.items() if not isinstance(value, LastChange)}
 
 
@@ -158,21 +166,21 @@ def stepper_at(timeline: Timeline, setup: Setup, index: int) -> Stepper:
     """
     stepper = Stepper(setup)
     steps = timeline.steps[: index + 1]
-    stepper.records_state = False
     sends = numbered_sends(steps)
     advice = " Use rerun() to run this schedule on the current code, and branch from there."
     with without_collection():
         for step in steps:
-            replayed = stepper.follow(step, sends)
+            replayed = stepper.replay(step, sends, with_state=False)
             if replayed is None or _outputs(replayed) != _outputs(step):
                 raise DebuggerError(NOT_REPEATABLE.format(step.number) + advice)
-    stepper.records_state = True
+
+    # Edited code may have the same effects but another state, so compare the states too.
     for node in timeline.nodes:
         recorded = timeline.state(node, index)
         stepper.states[node] = recorded
         if recorded.status == "not started":
             raise DebuggerError(f"{node} has not booted yet; go forward until all nodes have")
-        if not _is_same_state(stepper.capture(node).attributes, recorded.attributes):
+        if not _is_same_state(stepper.update_state(node).attributes, recorded.attributes):
             raise DebuggerError(f"The code of {node} has changed since this run.{advice}")
     return stepper
 
@@ -217,7 +225,7 @@ def rerun(timeline: Timeline, setup: Setup) -> tuple[Timeline, Difference | None
     skipped = 0
     with without_collection():
         for old in timeline.steps:
-            new = stepper.follow(old, sends)
+            new = stepper.replay(old, sends)
             if new is None:
                 skipped += 1
                 continue

@@ -2,6 +2,10 @@
 
 A *step* is one event with its effects, and a *position* is a step's index. A *what-if action*, such as
 dropping a message, starts a *branch*: an alternative continuation from the current step.
+
+    session.goto(12).drop(7).run()  # what if message #7 had been lost after step 12?
+    session.verdict                 # "No invariant is violated on this branch."
+    session.original()              # back at step 12 of the recorded run
 """
 
 from __future__ import annotations
@@ -15,7 +19,8 @@ from labkit.debugger import recording
 from labkit.debugger.branching import Action, perform, possible_actions, timer_argument
 from labkit.debugger.cursor import Cursor, Lines
 from labkit.debugger.recording import Difference
-from labkit.debugger.stepper import Setup, Stepper
+from labkit.debugger.run_setup import Setup
+from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import DebuggerError
 from labkit.debugger.timeline import Timeline
 from labkit.nodes.formatting import cut

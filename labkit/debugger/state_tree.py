@@ -1,7 +1,8 @@
 """Show a node's attributes or storage in the debugger widget, as a tree of values that the user can expand.
 
-The browser gets the tree as a flat list of rows. A value's *path* is the name of its attribute or saved
-field, followed by the keys that lead to it. A *link* is the number of a callback that a click invokes.
+The browser gets the tree as a flat list of rows. Each value is identified by its *path*. For example,
+``self.votes = {"n2": True}`` has a row for the path ``("votes",)`` and, once that is expanded, an indented
+row for ``("votes", "n2")``.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from labkit.debugger.cursor import Cursor
+from labkit.debugger.view_data import CallbackId, TreeRow
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import counted
 from labkit.state.declaration import LOG
@@ -58,21 +60,24 @@ class TreeMemory:
 
 
 class StateTree:
-    """A node's attributes or storage at the cursor's step. `add_link` registers a callback."""
+    """A node's attributes or storage at the cursor's step.
+
+    `register_callback` takes the function that a click should call, and returns an id for the browser.
+    """
 
     def __init__(
         self,
         cursor: Cursor,
         node: NodeId,
         memory: TreeMemory,
-        add_link: Callable[[Callable[[], object]], int],
+        register_callback: Callable[[Callable[[], object]], CallbackId],
         *,
         is_storage: bool,
     ) -> None:
         self._cursor = cursor
         self._node = node
         self._memory = memory
-        self._add_link = add_link
+        self._register_callback = register_callback
         self._is_storage = is_storage
         self._changed_paths = self._find_changed_paths()
 
@@ -88,13 +93,13 @@ class StateTree:
                 paths.add(change.path[:length])
         return paths
 
-    def rows(self, path: Path, label: str, value: Any) -> Iterator[dict[str, Any]]:
+    def rows(self, path: Path, label: str, value: Any) -> Iterator[TreeRow]:
         """Yield the row for `value`. If that row is expanded, also yield rows for the nested values."""
         key = _RowKey(self._node, self._is_storage, path)
-        is_open = key in self._memory.expanded
+        is_expanded = key in self._memory.expanded
         has_parts = _has_parts(value)
         short_text = self._memory.text_of(value)
-        parts = list(parts_of(value).items()) if is_open and has_parts else []
+        parts = list(parts_of(value).items()) if is_expanded and has_parts else []
 
         can_expand = has_parts or "…" in short_text
         toggle = partial(self._memory.toggle, key)
@@ -103,11 +108,11 @@ class StateTree:
             "key": f"{self._node} {self._is_storage} {path!r}",
             "name": label,
             "depth": len(path) - 1,
-            "value": _expanded_text(value, len(parts)) if is_open else short_text,
+            "value": _expanded_text(value, len(parts)) if is_expanded else short_text,
             "isChanged": path in self._changed_paths,
-            "isOpen": is_open,
-            "toggle": self._add_link(toggle) if can_expand else None,
-            "history": self._add_link(go_to_last_change),
+            "isOpen": is_expanded,
+            "toggle": self._register_callback(toggle) if can_expand else None,
+            "history": self._register_callback(go_to_last_change),
         }
 
         for part_key, part in parts[-MAX_ENTRIES:]:

@@ -1,30 +1,36 @@
-"""A runtime that executes one step at a time, either replayed from a recording or chosen by the user.
+"""The debugger's runtime, which executes one *step* (an event with its effects) at a time.
 
-Nodes are deterministic, so giving them the recorded events at the recorded times recreates their states.
-A *step* is one event with its effects. Edited code may send other messages than the recorded ones, so each
-recorded message is paired with its *counterpart* in the new run.
+There are three ways to choose the next step:
+
+    stepper.replay(recorded_step, sends)  # repeat a step of a recording
+    stepper.take("crash", "n1")           # do what the user asks
+    stepper.take_next()                   # do whatever is due next
+
+Nodes are deterministic, so replaying the recorded events at the recorded times recreates their states.
+
+The base class ``Runtime`` keeps a ``Member`` record for each node in ``_members``, applies the effects of
+handlers, checks the invariants, and logs events to ``_rows``. This class adds the network and the clock.
 """
 
 from __future__ import annotations
 
 import io
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager, redirect_stdout
-from dataclasses import dataclass, field
+from contextlib import redirect_stdout
 from operator import itemgetter
-from typing import Any, NamedTuple
+from typing import Any
 
+from labkit.debugger.run_setup import Setup as Setup
 from labkit.debugger.steps import NodeState, Numbering, Step
+from labkit.debugger.translation import EventTranslator
 from labkit.nodes import network_change
 from labkit.nodes.events import Kind
-from labkit.nodes.message import NodeId, decode, encode
+from labkit.nodes.message import NodeId
 from labkit.nodes.node_state import snapshot_of
-from labkit.nodes.program import Program
-from labkit.nodes.system import Call, System
+from labkit.nodes.system import Call
 from labkit.nodes.trace import Event, event_of
-from labkit.runs.explorer import Judge
 from labkit.runs.network import Stream
-from labkit.runs.runtime import Derive, Ends, Member, Runtime
+from labkit.runs.runtime import Ends, Member, Runtime
 
 DEFAULT_DELAY_US = 1_000
 """The latency of a link that the recorded run never used."""
@@ -33,64 +39,37 @@ RANDOM_BITS = 53
 MILLION = 1_000_000
 
 
-class ScheduledCall(NamedTuple):
-    """A client's operation, and the earliest time at which it is invoked."""
-
-    call: Call
-    earliest_us: int
-
-
-@dataclass(frozen=True)
-class Setup:
-    """The program and invariants of a run, and the settings that are needed to continue it.
-
-    ``calls`` maps each client to its operations, and ``delays_us`` maps each link to its latency.
-    ``derive`` has the functions that derive facts for the invariants, and ``judge`` tests the final state.
-    ``unchecked`` is a warning that some of the original check's assertions cannot be evaluated. It is shown
-    after the user changes the schedule (a branch) or edits the code (a rerun).
-    ``is_hidden`` marks a run from one of the grader's hidden checks. In that case, the warning applies to the
-    original run too.
-    """
-
-    program: Program
-    system: System
-    seed: object = 0
-    derive: tuple[Derive, ...] = ()
-    judge: Judge | None = None
-    is_timed: bool = True
-    calls: Mapping[NodeId, tuple[ScheduledCall, ...]] = field(default_factory=dict)
-    delays_us: Mapping[Ends, int] = field(default_factory=dict)
-    unchecked: str = ""
-    is_hidden: bool = False
-
-
 class Stepper(Runtime):
-    """Executes `setup` step by step from boot. ``in_flight`` maps message numbers to ``send`` events."""
+    """Executes the program in `setup` step by step, from before its nodes boot."""
 
     def __init__(self, setup: Setup) -> None:
         super().__init__(
             setup.program, setup.system, seed=setup.seed, derive=setup.derive, events_max=UNLIMITED_EVENTS
         )
         self.setup = setup
-        self.records_state = True
-        self.now_us = 0 if setup.is_timed else None
-        self.in_flight: dict[int, Event] = {}
-        self.messages: dict[int, Event] = {}
-        self.states = {node: NodeState() for node in self._members}
-        self.step_rows: list[int] = []
-        """The index in ``trace`` at which each step begins."""
-        self._time_us = 0  # orders the pending events, even if the nodes have no clock
-        self._arrival_us: dict[int, int] = {}  # by message number
-        self._free_at_us: dict[NodeId, int] = {}  # when each client may invoke its next operation
-        self._cuts: frozenset[Ends] = frozenset()
-        self._cuts_shown = self._cuts  # the cuts after the latest step that was taken
-        self._counterparts: dict[int, int] = {}  # a recorded message's number -> its number in this run
+        self._translator = EventTranslator(setup.program)
+
+        # The steps so far
+        self.states = {node: NodeState() for node in self._members}  # each node's latest snapshot
+        self.step_rows: list[int] = []  # the index in ``trace`` at which each step begins
         self._numbering = Numbering()
-        self._is_replaying = False
-        self._latest_step: Step
+
+        # The clock
+        self.now_us = 0 if setup.is_timed else None  # None if the nodes have no clock
+        self._time_us = 0  # orders the pending events, even without a clock
+        self._free_at_us: dict[NodeId, int] = {}  # when each client may invoke its next operation
+
+        # The network. The keys are message numbers.
+        self.messages: dict[int, Event] = {}  # every ``send`` event so far
+        self.in_flight: dict[int, Event] = {}  # those that are neither delivered nor lost yet
+        self._arrival_us: dict[int, int] = {}
+        self._cuts: frozenset[Ends] = frozenset()  # the links that are down, as (source, destination)
+        self._cuts_after_last_step = self._cuts
+        self._is_replaying = False  # while true, only the recording decides which messages are lost
+
         for node, member in self._members.items():
             member.timer_bits = Stream(setup.seed, f"timers of {node}").bits
-            member.calls = tuple(self._converted(call) for call, _ in setup.calls.get(node, ()))
+            member.calls = tuple(self._translator.convert(call) for call, _ in setup.calls.get(node, ()))
 
     @property
     def now_ms(self) -> float:
@@ -104,77 +83,51 @@ class Stepper(Runtime):
 
     # -- recorded steps -------------------------------------------------------------------------
 
-    def follow(self, recorded: Step, original: Mapping[int, Event]) -> Step | None:
-        """Replay a recorded step, or return None if it cannot happen in the current state.
+    def replay(self, recorded: Step, sends: Mapping[int, Event], *, with_state: bool = True) -> Step | None:
+        """Repeat a recorded step, or return None if it cannot happen in the current state.
 
-        `original` maps the message numbers of the recorded run to their ``send`` events.
+        `sends` maps the recording's message numbers to their ``send`` events. Pass ``with_state=False`` to
+        save the time of taking a snapshot of the node.
         """
         if recorded.cuts is not None:
             self._cuts = recorded.cuts
-        event = self._translated(recorded.event, original)
-        if event is None:
+        event = self._translator.translate(recorded.event, sends)
+        if event is None or not self._can_happen(event):
             return None
-        self._advance(event.time_us or 0)
+        self._advance_clock(event.time_us or 0)
+        if recorded.crash:
+            effects_before_crash = recorded.crash.id
+            self._members[event.node].crash_after = effects_before_crash
+
+        first_row = len(self._rows)
+        first_message = self._sent + 1
         self._is_replaying = True
-        with self._step(recorded.detail):
-            sent_before = self._sent
-            if recorded.crash:
-                self._members[event.node].crash_after = recorded.crash.id
+        with redirect_stdout(io.StringIO()) as output:
             self._perform(event, recorded.detail)
-            new_numbers = range(sent_before + 1, self._sent + 1)
-            self._pair(recorded.sent, [self.messages[number] for number in new_numbers])
-            for effect in recorded.effects:
-                if effect.kind == "drop" and effect.id in self._counterparts:
-                    self._drop(self._counterparts[effect.id])
+            new_sends = [self.messages[number] for number in range(first_message, self._sent + 1)]
+            self._translator.pair_messages(recorded.sent, new_sends)
+            self._repeat_losses(recorded)
         self._is_replaying = False
-        return self._latest_step
+        return self._finish_step(first_row, output.getvalue(), recorded.detail, with_state=with_state)
 
-    def _translated(self, event: Event, original: Mapping[int, Event]) -> Event | None:
-        """Translate a recorded event to its counterpart in this run. Return None if it cannot happen now."""
-        if event.kind == "net":
-            return event
+    def _can_happen(self, event: Event) -> bool:
+        if event.kind in ("net", "drop"):
+            return True
         member = self._members[event.node]
-        if event.kind in ("deliver", "drop"):
-            is_possible = member.up or event.kind == "drop"
-            return self._translated_message(event, original) if is_possible else None
-
         if event.kind == "timer":
-            event = event._replace(data=self._converted(event.data))
-            is_possible = event.data in member.timers
-        elif event.kind == "invoke":
-            event = event._replace(data=self._converted(event.data))
-            is_possible = member.up and not member.busy
-        elif event.kind == "start":
-            is_possible = not member.up
-        else:
-            is_possible = member.up
-        return event if is_possible else None
+            return event.data in member.timers
+        if event.kind == "invoke":
+            return member.up and not member.busy
+        if event.kind == "start":
+            return not member.up
+        return member.up
 
-    def _translated_message(self, event: Event, original: Mapping[int, Event]) -> Event | None:
-        """Translate a recorded delivery or loss. Return None if this run has not sent such a message."""
-        if event.id not in self._counterparts:
-            return None
-        sent = self.messages[self._counterparts[event.id]]
-        original_message = original[event.id].data
-        is_corrupted = event.data is not original_message and event.data != original_message
-        message = self._converted(event.data) if is_corrupted else sent.data
-        return event._replace(id=sent.id, data=message)
-
-    def _converted(self, value: Any) -> Any:
-        """Rebuild `value` with this program's message classes, which are new objects after an edit."""
-        try:
-            return value if type(value) is str else decode(encode(value), self.program.classes)
-        except (ValueError, TypeError):
-            return value
-
-    def _pair(self, recorded: list[Event], sent: list[Event]) -> None:
-        """Match a step's messages with the recorded ones by destination and type, in order."""
-        for old in recorded:
-            for new in sent:
-                if new.peer == old.peer and type(new.data).__name__ == type(old.data).__name__:
-                    self._counterparts[old.id] = new.id
-                    sent.remove(new)
-                    break
+    def _repeat_losses(self, recorded: Step) -> None:
+        """Drop this run's counterparts of the messages that were lost in a recorded step."""
+        counterparts = self._translator.counterparts
+        for effect in recorded.effects:
+            if effect.kind == "drop" and effect.id in counterparts:
+                self._drop(counterparts[effect.id].id)
 
     # -- new steps ------------------------------------------------------------------------------
 
@@ -182,27 +135,32 @@ class Stepper(Runtime):
         """Execute a new step. The caller must have checked that the step is possible.
 
         `data` is the message number for a delivery or drop, the name of a timer, or the disk ``Damage`` for a
-        crash.
+        crash. The kind "net" heals all links.
         """
-        event = Event(None, kind, node, None, data)
+        event = Event(time_us=None, kind=kind, node=node, peer=None, data=data)
         detail = None
         if kind in ("deliver", "drop"):
             sent = self.messages[data]
-            event = Event(None, kind, sent.peer or "", sent.node, sent.data, sent.id)
+            event = event._replace(node=sent.peer or "", peer=sent.node, data=sent.data, id=sent.id)
         elif kind == "timer":
-            self._advance(self._members[node].timers[data])
+            due_us = self._members[node].timers[data]
+            self._advance_clock(due_us)
         elif kind == "invoke":
             client = self._members[node]
-            event = event._replace(data=client.calls[client.waiting])
+            next_call = client.calls[client.waiting]
+            event = event._replace(data=next_call)
         elif kind == "crash":
             detail = data
         elif kind == "net":
+            no_cuts = frozenset[Ends]()
             clocks = {name: (member.skew_us, member.drift_ppm) for name, member in self._members.items()}
             event = event._replace(data=network_change.heal())
-            detail = (frozenset(), clocks)
-        with self._step(detail):
+            detail = (no_cuts, clocks)
+
+        first_row = len(self._rows)
+        with redirect_stdout(io.StringIO()) as output:
             self._perform(event, detail)
-        return self._latest_step
+        return self._finish_step(first_row, output.getvalue(), detail, with_state=True)
 
     def take_next(self) -> Step | None:
         """Execute the earliest pending step without injecting faults. Return None if nothing is pending."""
@@ -210,7 +168,7 @@ class Stepper(Runtime):
         if earliest is None:
             return None
         due_us, kind, node, data = earliest
-        self._advance(due_us)
+        self._advance_clock(due_us)
         return self.take(kind, node, data)
 
     def _pending(self) -> Iterator[tuple[int, Kind, NodeId, Any]]:
@@ -239,41 +197,37 @@ class Stepper(Runtime):
 
     # -- the engine -----------------------------------------------------------------------------
 
-    def _advance(self, time_us: int) -> None:
+    def _advance_clock(self, time_us: int) -> None:
         self._time_us = max(self._time_us, time_us)
         self.now_us = self._time_us if self.setup.is_timed else None
 
-    @contextmanager
-    def _step(self, detail: Any) -> Iterator[None]:
-        """Build a ``Step`` from the events logged inside the block, and store it in ``_latest_step``."""
-        first_row = len(self._rows)
-        with redirect_stdout(io.StringIO()) as output:  # catch output that was not logged as an event
-            yield
+    def _finish_step(self, first_row: int, output: str, detail: Any, *, with_state: bool) -> Step:
+        """Record the events from `first_row` on as a step. `output` was printed, but not logged as events."""
         event, *effects = map(event_of, self._rows[first_row:])
-        for line in output.getvalue().splitlines():
+        for line in output.splitlines():
             effects.append(Event(event.time_us, "print", event.node, data=line))
 
-        step = Step(0, event, effects, detail)
-        self._latest_step = step
+        step = Step(number=0, event=event, effects=effects, detail=detail)
         step.number = self._numbering.next(step)
         self.step_rows.append(first_row)
-        if self._cuts != self._cuts_shown:
-            step.cuts = self._cuts_shown = self._cuts
-        if event.node and self.records_state:
+        if self._cuts != self._cuts_after_last_step:
+            step.cuts = self._cuts_after_last_step = self._cuts
+        if event.node and with_state:
             step.before = self.states[event.node]
-            step.after = step.before if event.kind == "drop" else self.capture(event.node)
+            step.after = step.before if event.kind == "drop" else self.update_state(event.node)
+        return step
 
-    def capture(self, id: NodeId) -> NodeState:
+    def update_state(self, node: NodeId) -> NodeState:
         """Take a snapshot of one node, and keep it in ``states``."""
-        member = self._members[id]
-        before = self.states[id]
+        member = self._members[node]
+        before = self.states[node]
         attributes, display = snapshot_of(member.handle, before.snapshot) if member.up else before.snapshot
         # Consecutive states share an unchanged storage.
         storage = before.storage if member.disk.fields == before.storage else dict(member.disk.fields)
         timers = dict(member.timers) if self.setup.is_timed else dict.fromkeys(member.timers)
         status = _status_of(member)
-        self.states[id] = NodeState(status, attributes, storage, timers, self._next_call(member), display)
-        return self.states[id]
+        self.states[node] = NodeState(status, attributes, storage, timers, self._next_call(member), display)
+        return self.states[node]
 
     def _next_call(self, member: Member) -> Call | None:
         """Return the operation that a client could invoke now. ``member.waiting`` is its index."""
@@ -281,6 +235,11 @@ class Stepper(Runtime):
         return member.calls[member.waiting] if is_free else None
 
     def _perform(self, event: Event, detail: Any) -> None:
+        """Make `event` happen.
+
+        For a crash, `detail` is the damage to the disk. For a network change ("net"), it is a pair: the links
+        that are cut afterwards, and the (skew, drift) of each node's clock.
+        """
         if event.kind == "net":
             self._log("net", "", event.data)
             self._cuts, clocks = detail
@@ -345,11 +304,12 @@ class Stepper(Runtime):
         self._log("set_timer", member.id, (name, least_us, most_us))
 
     def _may_invoke(self, member: Member, first: bool) -> None:
+        """Note that a client is idle. It pauses between operations, but not before the `first` one."""
         gap_us = 0 if first else round(self.system.gap_ms * 1000)
         self._free_at_us[member.id] = self._time_us + gap_us
 
     def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
-        if not self._is_replaying:  # during a replay, follow() drops the messages that were lost
+        if not self._is_replaying:
             for number, sent in list(self.in_flight.items()):
                 if is_lost((sent.node, sent.peer or "")):
                     self._drop(number)

@@ -48,7 +48,7 @@ class NodeState(NamedTuple):
 
     @property
     def snapshot(self) -> Snapshot:
-        """The node's attributes and its declaration."""
+        """The node's attributes, with the hints from its ``__display__`` method on how to show them."""
         return Snapshot({} if self.attributes is None else self.attributes, self.display)
 
     @property
@@ -82,7 +82,7 @@ class Step:
     cuts: frozenset[Ends] | None = None
     """The links that are cut after this step, if it or a preceding ``network.heal`` may have changed them."""
     background: Background | None = field(default=None, compare=False)
-    """The declaration of the given log that the run uses, if any."""
+    """If the run uses a given log, this tells the log's own events and state from the student's."""
 
     @property
     def node(self) -> NodeId:
@@ -91,7 +91,7 @@ class Step:
 
     @property
     def time_ms(self) -> float | None:
-        """The step's time, or None in an untimed schedule."""
+        """The step's time, or None if the run has no clock."""
         return None if self.event.time_us is None else self.event.time_us / 1000
 
     @property
@@ -224,10 +224,11 @@ class Numbering:
     def next(self, step: Step) -> int | str:
         """Return the number of `step`. Call this once for each step, in order."""
         event = step.event
-        # In an untimed run, initial boots and the restart after a mid-handler crash get no integer number.
-        is_implied = event.kind == "start" and (event.id == 1 or self._interrupted == event.node)
+        # Without a clock, a report does not count first boots, or the restart after a crash in a handler.
+        is_implied_boot = event.kind == "start" and (event.id == 1 or self._interrupted == event.node)
+        is_uncounted = is_implied_boot and event.time_us is None
         self._interrupted = event.node if step.crash else None
-        return self.count(event.kind in HANDLERS and not (is_implied and event.time_us is None))
+        return self.count(is_numbered=event.kind in HANDLERS and not is_uncounted)
 
     def count(self, is_numbered: bool) -> int | str:
         """Advance the numbering: after 120, return 121 if `is_numbered`, and otherwise "120a"."""
@@ -253,7 +254,10 @@ def _letters(count: int) -> str:
 
 
 def split(trace: Trace, details: Mapping[int, Any]) -> tuple[list[Step], list[int]]:
-    """Split `trace` into steps without node states. Also return the step index of each trace event."""
+    """Split `trace` into steps without node states. Also return the step index of each trace event.
+
+    `details` has the ``Step.detail`` of each fault, by the index of its event.
+    """
     steps: list[Step] = []
     step_of_row = [0] * len(trace)
     numbering = Numbering()
@@ -268,7 +272,11 @@ def split(trace: Trace, details: Mapping[int, Any]) -> tuple[list[Step], list[in
 
 
 def _add_cuts(steps: list[Step], unlogged_heals: Mapping[int, list[Event]]) -> None:
-    """Set ``cuts`` on each network change, and on the first step after a direct call of ``network.heal``."""
+    """Set ``Step.cuts`` wherever the set of cut links may have changed.
+
+    A direct call of ``network.heal`` logs no event, so it has no step. `unlogged_heals` has those calls by
+    trace index, and each one shows in the step that follows it.
+    """
     heal_rows = deque(sorted(unlogged_heals))
     cuts: frozenset[Ends] = frozenset()
     for step in steps:

@@ -1,7 +1,12 @@
-"""All steps of one run or branch, indexed by node and by message.
+"""All steps of one run, indexed by node and by message, so that the debugger can jump between them.
 
-A *step* is one event with its effects. Its *number* is the label that the user sees, such as 120 or "120a",
-and its *row* is the index of its event in the trace. A *branch* is an alternative continuation of a run.
+A *step* is one event with its effects. There are three ways to refer to one:
+
+- Its *index* (or position) is its place in ``Timeline.steps``.
+- Its *number* is the label that the user sees, such as 120, or "120a" for a fault after step 120.
+- Its *row* is the place of its event in the trace, where each effect has a row too.
+
+For example, ``timeline.state("n1", timeline.index(120))`` is n1's state after step 120.
 """
 
 from __future__ import annotations
@@ -13,7 +18,7 @@ from functools import cached_property
 from itertools import chain
 from typing import NamedTuple
 
-from labkit.debugger.stepper import Setup
+from labkit.debugger.run_setup import Setup
 from labkit.debugger.steps import DebuggerError, NodeState, Step
 from labkit.diagnosis.excerpt_steps import timing_notes
 from labkit.diagnosis.step_recorder import annotate, linked_steps
@@ -66,7 +71,7 @@ class Timeline:
     prefix: InitVar[Timeline | None] = None
     """A timeline that is a prefix of this one. Its lookup tables are copied instead of being rebuilt."""
     rows: Sequence[int] = ()
-    """Where each step begins in the trace of ``violation``, unless that is the original trace."""
+    """Each step's row, if the steps were executed again and ``violation`` refers to that new trace."""
 
     def __post_init__(self, prefix: Timeline | None) -> None:
         if not self.steps:
@@ -129,7 +134,8 @@ class Timeline:
             (step, row) for step, row in zip(self.steps, rows, strict=False) if step.event.kind in HANDLERS
         )
         moments = (Moment(step.number, row, step.node, step.after.snapshot) for step, row in steps)
-        return evidence_for(self.violation.marks if self.violation else (), moments)
+        offending_values = self.violation.marks if self.violation else ()
+        return evidence_for(offending_values, moments)
 
     def index(self, number: int | str) -> int:
         """Return the index in ``steps`` of the step numbered `number`."""
@@ -167,7 +173,7 @@ class Timeline:
         return [node for node in self.nodes if node in shown]
 
     def notes_on(self, step: Step) -> list[str]:
-        """Say whether the entries that a step applies came late, or came twice."""
+        """If the lab supplies a replicated log, say whether the entries in `step` came late or twice."""
         return self._entry_notes.get(step.number, [])
 
     @cached_property

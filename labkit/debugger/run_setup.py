@@ -1,0 +1,43 @@
+"""``Setup``: everything that the debugger needs to execute a recorded run again, or to continue it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from labkit.nodes.message import NodeId
+from labkit.nodes.program import Program
+from labkit.nodes.system import Call, System
+from labkit.runs.explorer import Judge
+from labkit.runs.runtime import Derive, Ends
+
+
+class ScheduledCall(NamedTuple):
+    """A client's operation, and the earliest time at which it is invoked."""
+
+    call: Call
+    earliest_us: int
+
+
+@dataclass(frozen=True)
+class Setup:
+    """The program, nodes and invariants of a run, and its workload and latencies."""
+
+    program: Program
+    system: System
+    seed: object = 0
+    derive: tuple[Derive, ...] = ()
+    """The functions that derive facts for the invariants."""
+    judge: Judge | None = None
+    """The check's test of the final state."""
+    is_timed: bool = True
+    """False if the run is only an order of events, and its nodes have no clock."""
+    calls: Mapping[NodeId, tuple[ScheduledCall, ...]] = field(default_factory=dict)
+    """Each client's operations."""
+    delays_us: Mapping[Ends, int] = field(default_factory=dict)
+    """The latency of each link, by (source, destination)."""
+    unchecked: str = ""
+    """A warning that some of the check's assertions cannot be evaluated once the schedule or code changes."""
+    is_hidden: bool = False
+    """Whether the run is from one of the grader's hidden checks. If so, that warning always applies."""
