@@ -25,7 +25,7 @@ from labkit.notebook.display.outline import (
 )
 from labkit.state.text import cut_message
 
-TONES = {"✓": "lk-pass", "✗": "lk-fail", "?": "lk-warning", "○": "lk-hint"}
+SIGN_CLASSES = {"✓": "lk-pass", "✗": "lk-fail", "?": "lk-warning", "○": "lk-hint"}
 """The CSS class for each sign of a result."""
 FIELD_CLASSES = {
     BROKEN_RULE: "lk-rule",
@@ -35,8 +35,8 @@ FIELD_CLASSES = {
     REFERENCE: "lk-hint",
 }
 TEST_NAME = re.compile(r"\([A-Z]\w+\)$")
-CLASSES = "lk lk-report mathjax_ignore tex2jax_ignore"
-"""A dollar sign in a learner's value must not start a formula."""
+REPORT_CLASSES = "lk lk-report mathjax_ignore tex2jax_ignore"
+"""The last two turn MathJax off: a dollar sign in a learner's value must not start a formula."""
 
 
 def as_html(report: Outline, button: str = "") -> str:
@@ -46,7 +46,7 @@ def as_html(report: Outline, button: str = "") -> str:
         style += stylesheet("replicas")
     parts = _with_failures(report, button) if report.has_failed else _without_failures(report)
     plain = "" if report.has_failed else " lk-plain"
-    return f'<style>{style}</style><div class="{CLASSES}{plain}">{"".join(parts)}</div>'
+    return f'<style>{style}</style><div class="{REPORT_CLASSES}{plain}">{"".join(parts)}</div>'
 
 
 def _without_failures(report: Outline) -> Iterator[str]:
@@ -58,7 +58,7 @@ def _without_failures(report: Outline) -> Iterator[str]:
         yield f'<div class="lk-result">{line}</div>'
     yield from map(_note, report.footnotes)
     yield from map(_warning, report.other_warnings)
-    yield _printed(report)
+    yield _handler_output(report)
 
 
 def _with_failures(report: Outline, button: str) -> Iterator[str]:
@@ -66,7 +66,7 @@ def _with_failures(report: Outline, button: str) -> Iterator[str]:
     yield from map(_warning, report.first_warnings)
     yield f'<div class="lk-result">{_mark(report.mark)} <b>{escape(report.result)}</b></div>'
     for label, text in report.explanation:
-        value = _rule(text) if label == BROKEN_RULE else _message(text, is_whole=report.whole)
+        value = _check_title(text) if label == BROKEN_RULE else _message(text, is_whole=report.whole)
         html = f"<b>{label.capitalize()} </b><div>{value}</div>"
         yield f'<div class="lk-field {FIELD_CLASSES.get(label, "")}">{html}</div>'
     if report.commands:
@@ -75,15 +75,15 @@ def _with_failures(report: Outline, button: str) -> Iterator[str]:
     yield from map(_warning, report.other_warnings)
     if report.example:
         yield failure_html(report.example, report.last, show_steps=report.whole or report.steps_have_output)
-    yield _printed(report)
+    yield _handler_output(report)
     if report.further:
-        yield folded(_further_heading(report), _list(map(_further, report.further)))
+        yield folded(_further_heading(report), _list(map(_listed_failure, report.further)))
     if report.passes:
         yield folded(f"{counted(len(report.passes), 'check')} passed", _passes(report))
     yield from map(_note, report.footnotes)
 
 
-def _rule(title: str) -> str:
+def _check_title(title: str) -> str:
     """Format a title. The name of a similar test in another course, such as "(BasicAgree)", is set small."""
     return TEST_NAME.sub(r'<span class="lk-caption">\g<0></span>', escape(title))
 
@@ -106,7 +106,7 @@ def _further_heading(report: Outline) -> str:
     return ", and ".join(f"{counted(count, 'more check')} {end}" for end, count in counts.items() if count)
 
 
-def _further(verdict: Verdict) -> str:
+def _listed_failure(verdict: Verdict) -> str:
     """Format a failure that the report lists, but does not explain."""
     title = f"{_mark(MARKS[verdict.status])} <b>{escape(broken_rule(verdict))}</b>"
     replay = f"<code>{escape(command('replay', verdict))}</code>" if verdict.counterexample else ""
@@ -125,7 +125,7 @@ def _list(items: Iterable[str]) -> str:
     return f'<ul class="lk-checks">{"".join(items)}</ul>'
 
 
-def _printed(report: Outline) -> str:
+def _handler_output(report: Outline) -> str:
     if report.printed is None:
         return ""
     steps = ("\n  printed: ".join([step, *lines]) for step, lines in report.printed.steps)
@@ -134,7 +134,7 @@ def _printed(report: Outline) -> str:
 
 
 def _mark(sign: str) -> str:
-    return f'<b class="lk-mark {TONES[sign]}">{sign}</b>'
+    return f'<b class="lk-mark {SIGN_CLASSES[sign]}">{sign}</b>'
 
 
 def _note(text: str) -> str:

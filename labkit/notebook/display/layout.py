@@ -38,21 +38,23 @@ def as_text(report: Outline) -> str:
     above = [*top, *key_lines, *middle]
     if report.whole:
         return "\n".join([*above, example.steps_text(None, WHOLE_DETAILS_MAX), *below])
-    if key_steps:
+    if key_steps:  # a long run: its other steps get the remaining lines
         room = LINES_MAX - height(above) - height(below)
         return "\n".join([*above, *other_steps(example, key_steps, room), *below])
-    for step_count, detail_lines in _sizes(example):
+    # Take the first listing that fits or, if none does, the shortest.
+    for step_count, detail_lines in _listing_sizes(example):
         text = "\n".join([*above, example.steps_text(step_count, detail_lines), *below])
         if text.count("\n") < LINES_MAX:
             break
     return text
 
 
-def _sizes(example: Counterexample) -> Iterator[tuple[int, int]]:
+def _listing_sizes(example: Counterexample) -> Iterator[tuple[int, int]]:
     """Yield (number of steps, lines for each step's results), from the longest listing to the shortest."""
-    # Any step of an excerpt may be the cause, so show as many of them as fit.
+    # A long run has a ``ranking`` of its relevant steps. Any may be the cause, so try more than the default.
     for step_count in range(len(example.ranking), SHOWN, -1):
         yield step_count, DETAILS_MAX
+    # Then shorten each step, and only then show fewer steps.
     for detail_lines in range(DETAILS_MAX, 0, -1):
         yield SHOWN, detail_lines
     for step_count in reversed(range(STEPS_MIN, SHOWN)):
@@ -63,14 +65,14 @@ def _explanation(report: Outline) -> Iterator[str]:
     yield from (f"! {warning}" for warning in report.first_warnings)
     yield f"{report.mark} {report.result}"
     for label, text in report.explanation:
-        yield _wrapped(_head(label), text if report.whole else cut_message(text, WHAT_MAX))
+        yield _wrapped(_label_column(label), text if report.whole else cut_message(text, WHAT_MAX))
     if report.example:
         for label, text in report.example.evidence:
-            yield _listed(label, text)
+            yield _unwrapped(label, text)
 
 
 def _above_steps(report: Outline) -> Iterator[str]:
-    yield from (_wrapped(_head(label), text) for label, text in report.commands)
+    yield from (_wrapped(_label_column(label), text) for label, text in report.commands)
     if example := report.example:
         yield from _summary(example, is_before_steps=True)
         yield from _replicas(example, brief=not report.whole and len(example.ranking) > SHOWN)
@@ -105,21 +107,26 @@ def _handler_output(report: Outline) -> Iterator[str]:
 
 
 def _summary(example: Counterexample, *, is_before_steps: bool) -> Iterator[str]:
+    """Yield the facts that go before the steps (faults and minimization), or the others, which go after."""
     for label, text in example.summary:
         belongs_before_steps = label in (MINIMIZED, FAULTS)
         if belongs_before_steps != is_before_steps:
             continue
-        yield _listed(label, text) if label in (FAULTS, FINAL_STATE) else _wrapped(_head(label), text)
+        yield (
+            _unwrapped(label, text)
+            if label in (FAULTS, FINAL_STATE)
+            else _wrapped(_label_column(label), text)
+        )
 
 
-def _listed(label: str, text: str) -> str:
+def _unwrapped(label: str, text: str) -> str:
     """Format a list, whose items are never wrapped."""
-    head = _head(label)
+    head = _label_column(label)
     return head + text.replace("\n", "\n" + " " * len(head))
 
 
 def _replicas(example: Counterexample, *, brief: bool) -> Iterator[str]:
-    """Yield the replicas' essential state. `brief` leaves more lines for a long excerpt."""
+    """Yield the replicas' essential state. `brief` leaves more lines for the steps."""
     if example.replicas is None:
         return
     if essentials := example.replicas.essentials():
@@ -127,7 +134,7 @@ def _replicas(example: Counterexample, *, brief: bool) -> Iterator[str]:
     yield from (_wrapped(f"    {origin.when}: ", origin.text) for origin in example.replicas.origins)
 
 
-def _head(label: str) -> str:
+def _label_column(label: str) -> str:
     return f"  {label:<{LABEL_COLUMNS}}"
 
 

@@ -1,7 +1,13 @@
 """Decide what a report says, and in which order. ``layout`` formats that as text, and ``card`` as HTML.
 
 A report gives its result, and then explains one failure: the broken rule, what happened, where to look, and
-how to debug it. Further failures usually have the same cause, so they are only listed.
+how to debug it. Further failures usually have the same cause, so they are only listed:
+
+    ✗ Exercise 9.8: 3 of 5 checks passed                   ``mark`` and ``result``
+      broken rule     at most one leader per term          ``explanation``, of the ``first`` failure
+      what happened   n1 and n2 both lead term 3
+      debug           debug("9.8", ...)                    ``commands``
+      ✗ committed entries survive                          ``further``
 
 A *verdict* is the result of one check, and its ``what`` is the message. A *counterexample* lists the steps
 (handler calls) that lead to a failure. An exercise is *unwritten* while it raises NotImplementedError.
@@ -28,8 +34,9 @@ from labkit.nodes.printing import SAMPLE_STEPS_MAX
 from labkit.runs.search import COMPLETE, INCOMPLETE
 
 MARKS = {"passed": "✓", "failed": "✗", "unwritten": "○", "waits": "○", "not exercised": "?", "unknown": "?"}
+"""The sign for each status of a verdict. A question mark means that the check was inconclusive."""
 NOT_STARTED = ("unwritten", "waits")
-"""The statuses of a check that is blocked by an unwritten exercise."""
+"""The statuses of a check whose own exercise is unwritten, or that waits for another unwritten one."""
 COVERAGE = {
     Outcome.SEARCH_COMPLETE: COMPLETE,
     Outcome.SEARCH_INCOMPLETE: INCOMPLETE,
@@ -69,17 +76,18 @@ class Printed(NamedTuple):
 class Outline:
     """The verdicts from one ``check(...)`` call, with the parts of their report.
 
-    ``left`` counts the checks that are still to run, or were skipped after a failure. If ``whole`` is true,
-    the report shows every step of the counterexample instead of only the last ones. The failures of the
-    checks that are named in ``collapsed`` are not explained.
+    The properties are read by ``layout`` and ``card``.
     """
 
     exercise: str
     verdicts: tuple[Verdict, ...]
     warnings: tuple[str, ...] = ()
     left: int = 0
+    """The number of checks that are still to run, or were skipped after a failure."""
     whole: bool = False
+    """Whether to show every step of the counterexample."""
     collapsed: frozenset[str] = frozenset()
+    """The names of the checks whose failures are only listed, never explained."""
 
     @property
     def passed(self) -> bool:
@@ -127,6 +135,7 @@ class Outline:
         return [verdict for verdict in others if not self._repeats_exception(verdict)]
 
     def _repeats_exception(self, verdict: Verdict) -> bool:
+        """Whether another check raised the same type of exception, on the same line, as the first failure."""
         exception = origin(self.first.what) if self.first else ""
         return bool(exception) and verdict is not self.first and origin(verdict.what) == exception
 
@@ -156,7 +165,9 @@ class Outline:
         total = len(self.verdicts) + self.left
         if self.is_unwritten:
             return self.verdicts[0].what
-        if self.first and main_cause(self.first):  # the failures with this cause were merged into one
+        # A "main cause" is a general problem, such as code that does not load. The failures that it caused
+        # were merged into one verdict, whose title names the problem.
+        if self.first and main_cause(self.first):
             return self.first.check.title
         if self.passed:
             count = "the check" if total == 1 else f"all {total} checks"
@@ -176,6 +187,7 @@ class Outline:
         verdict = self.first
         if verdict is None:
             return []
+        # With a main cause, ``result`` already shows the title. Do not repeat it.
         is_in_result = main_cause(verdict) and verdict.what.removesuffix(".") == verdict.check.title
         fields = [
             Field(_label_of_title(verdict), "" if main_cause(verdict) else broken_rule(verdict)),
@@ -216,12 +228,15 @@ class Outline:
 
     @property
     def first_warnings(self) -> list[str]:
-        """The warnings that precede the result: a statement that was left out may explain every failure."""
+        """The warnings that precede the result, because they may explain every failure.
+
+        Each is an ``Omission``: a statement that the answer needs was skipped when its cell was loaded.
+        """
         return [warning for warning in self.warnings if isinstance(warning, Omission) and self.has_failed]
 
     @property
     def other_warnings(self) -> list[str]:
-        """The remaining warnings. An unwritten exercise gets only those that may explain why it seems so."""
+        """The remaining warnings. An exercise that seems unwritten gets only omissions, which may be why."""
         if self.is_unwritten:
             return [warning for warning in self.warnings if isinstance(warning, Omission)]
         return [warning for warning in self.warnings if warning not in self.first_warnings]

@@ -37,7 +37,10 @@ def notebook_file(shell: Any) -> Path | None:
 
 
 class GivenFinder:
-    """The last finder on ``sys.meta_path``. It adds the location of ``given.py`` to import errors."""
+    """Explains a failed import of ``given.py``, the code that a lab supplies, by saying where that file is.
+
+    It is the last finder on ``sys.meta_path``, so Python asks it only after all others have failed.
+    """
 
     def find_spec(self, name: str, *_: Any) -> None:
         """Raise a helpful ModuleNotFoundError for a lab's ``given`` modules, and ignore all others."""

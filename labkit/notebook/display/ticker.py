@@ -1,5 +1,8 @@
 """A progress indicator for slow checks. It is removed from the output when the check ends.
 
+    with Ticker("9.1") as ticker:
+        ticker.running(2, 5, "elects a leader")  # Checking 9.1 (3 s) … check 2 of 5: elects a leader
+
 Progress is shown only in interactive front ends, because nbval and nbclient would record it as output. A
 check keeps the kernel's main thread busy, so a second thread updates the progress line.
 """
@@ -32,25 +35,25 @@ class Ticker:
 
     def __init__(self, subject: str = "") -> None:
         self._subject = subject
-        self._current = ""
-        self._minimizing = ""
-        self._is_live = False  # whether the front end is interactive
+        self._current_check = ""
+        self._minimizing_note = ""
+        self._is_interactive = False
         self._owns_cell = False  # whether the check is its cell's sole statement
         self._needs_clearing = False
         self._line: Any = None  # IPython's handle on the progress line, while that is displayed
         self._started = time.monotonic()
         self._lock = threading.Lock()
         self._done = threading.Event()
-        self._cleanup = ExitStack()
+        self._cleanup = ExitStack()  # runs in reverse: stop the thread, erase the line, print buffered output
 
     def __enter__(self) -> Ticker:
         kernel: Any = getattr(notebook_shell(), "kernel", None)
         request = kernel.get_parent("shell").get("content", {}) if hasattr(kernel, "get_parent") else {}
-        self._is_live = bool(request.get("allow_stdin"))
-        self._owns_cell = self._is_live and _is_one_check(request.get("code", ""))
+        self._is_interactive = bool(request.get("allow_stdin"))  # only a person can answer input()
+        self._owns_cell = self._is_interactive and _is_one_check(request.get("code", ""))
         if self._owns_cell:
             self._buffer_output()
-        if self._is_live:
+        if self._is_interactive:
             self._start_ticking()
         return self
 
@@ -81,12 +84,12 @@ class Ticker:
 
     def running(self, number: int, total: int, title: str) -> None:
         """Set the check that the progress line describes. `number` starts at 1."""
-        self._current = f"check {number} of {total}: {title}"
-        self._minimizing = ""
+        self._current_check = f"check {number} of {total}: {title}"
+        self._minimizing_note = ""
 
     def minimizing(self, percent: int) -> None:
         """Report that the current check has failed, and how much of its minimization budget is used."""
-        self._minimizing = f" (failed; minimizing the counterexample, {percent}%)"
+        self._minimizing_note = f" (failed; minimizing the counterexample, {percent}%)"
 
     def show(self, report: object) -> None:
         """Replace the cell's output with `report`, which contains the results so far."""
@@ -113,8 +116,8 @@ class Ticker:
         from IPython.display import display
 
         elapsed_s = time.monotonic() - self._started
-        text = f"Checking {self._subject} ({elapsed_s:.0f} s) … {self._current}"
-        text += self._minimizing
+        text = f"Checking {self._subject} ({elapsed_s:.0f} s) … {self._current_check}"
+        text += self._minimizing_note
         if self._line is None:
             self._line = display({"text/plain": text.rstrip()}, raw=True, display_id=True)
         else:
