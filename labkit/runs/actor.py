@@ -3,6 +3,8 @@
 ``Actor.run`` restores the node from a hashable snapshot (a ``Key``), runs one handler, and returns a new
 snapshot with the handler's *effects*: its sends, saves, timer changes and so on. No node state carries over
 between calls.
+
+An effect is a tuple that begins with its kind, such as ``("save", {"term": 3})``.
 """
 
 from __future__ import annotations
@@ -23,6 +25,9 @@ from labkit.nodes.program import Program
 from labkit.nodes.system import System
 from labkit.nodes.trace import ENDS
 from labkit.runs.frozen import freeze, thaw
+
+NO_CLOCK = None
+"""The time that is passed to a handler: the model checker orders events, but gives them no times."""
 
 
 class Key(NamedTuple):
@@ -63,17 +68,15 @@ class Actor:
         if not isinstance(handle, LocalHandle):
             raise TypeError(f"{id} runs in another process; model checking needs it in this one")
         self.id = id
-        self.calls = system.calls(id)
-        self.handle = handle
+        self.calls = system.calls(id)  # a client's operations, in order
+        self.handle = handle  # it holds the node and calls its handlers
         self.may_crash = id in system.node_ids
-        self.effect_count = 0
         self._uses_random = _may_use_random(handle.role)
 
     def run(self, key: Key | None, step: Step) -> Done:
         """Run `step` in the state `key`, which is None before the first boot.
 
-        If ``step.cut`` is set, the node crashes after that many effects and restarts. ``effect_count``
-        becomes the number of effects that the handler produced, including those that the crash prevented.
+        If ``step.cut`` is set, the node crashes after that many effects and restarts.
         """
         before = key or Key(can_invoke=bool(self.calls))
         draft = _Draft(before)
@@ -81,7 +84,6 @@ class Actor:
             effects = self._start(draft, is_restart=key is not None)
         else:
             effects = self._handle_event(before, step, draft)
-        self.effect_count = len(effects)
 
         if step.cut is not None:
             effects = effects[: step.cut]
@@ -110,27 +112,27 @@ class Actor:
         if is_restart and self._uses_random:
             draft.incarnation += 1
         self.handle.forget()
-        return _without_prints(self.handle.start(dict(draft.storage), draft.incarnation, None))
+        return _without_prints(self.handle.start(dict(draft.storage), draft.incarnation, NO_CLOCK))
 
     def _handle_event(self, key: Key, step: Step, draft: _Draft) -> list[Effect]:
         """Restore the node from `key`, and call its handler for a message, a timer or an operation."""
         handle = self.handle
         handle.forget()
-        node = handle.place(dict(key.storage), draft.incarnation)
+        node = handle.place(dict(key.storage), draft.incarnation)  # a new node, without ``on_start``
         set_own_attributes(node, thaw(key.attributes))
         node.random.count = key.draws  # type: ignore[attr-defined]
 
         if step.kind == "deliver":
-            return _without_prints(handle.deliver(step.source or "", step.data, None))
+            return _without_prints(handle.deliver(step.source or "", step.data, NO_CLOCK))
         if step.kind == "timer":
             draft.remove_timer(step.data)
-            return _without_prints(handle.fire(step.data, None))
+            return _without_prints(handle.fire(step.data, NO_CLOCK))
 
         function, operation_key, value = step.data
-        draft.next_call = draft.next_call + 1
+        draft.next_call += 1
         draft.can_invoke = False
         operation = Operation(draft.next_call, self.id, self.id, function, operation_key, value)
-        return _without_prints(handle.invoke(operation, None))
+        return _without_prints(handle.invoke(operation, NO_CLOCK))
 
 
 class _Draft:
@@ -153,11 +155,11 @@ class _Draft:
                 storage = dict(self.storage) | saved
                 self.storage = tuple(sorted(storage.items()))
             elif effect[0] == "set_timer":
-                name = effect[1]
+                _, name, _least_us, _most_us = effect
                 if name not in self.timers:
                     self.timers = tuple(sorted((*self.timers, name), key=str))
             elif effect[0] == "cancel_timer":
-                name = effect[1]
+                _, name = effect
                 if name in self.timers:
                     self.remove_timer(name)
             elif effect[0] in ENDS:  # the client's operation has ended

@@ -1,4 +1,4 @@
-"""Replay an untimed schedule, and describe each of its steps for a report.
+"""Replay the steps of a shrunk counterexample, and describe each of them for the failure report.
 
 A *step* is one delivery, timeout, client invocation or restart. Its description lists the changes to the
 node's state and the handler's *effects*, such as sends and saves. A *row* is an index in the run's trace.

@@ -17,7 +17,7 @@ from labkit.nodes.node import Effect
 from labkit.nodes.program import Program
 from labkit.runs.network import Stream, corrupted
 
-RATE = 0.5
+TAMPER_RATE = 0.5
 """The probability that a Byzantine node tampers with a send."""
 HANDLERS = ("start", "deliver", "fire", "invoke")
 
@@ -55,7 +55,11 @@ class Byzantine:
 
 
 class _Liar:
-    """A handle wrapper that passes each ``send`` effect through a Byzantine behaviour."""
+    """A handle wrapper that passes each ``send`` effect through a Byzantine behaviour.
+
+    A *handle* calls a node's handlers. Each returns *effects*: tuples that begin with their kind, such as
+    ``("send", peer, message)``. A "fault" effect only adds to the run's count of faults.
+    """
 
     def __init__(self, correct: Handle, behaviour: str, rng: Stream, system: Iterable[NodeId]) -> None:
         self._correct = correct
@@ -91,21 +95,21 @@ def _lying(liar: _Liar, effect: Send) -> list[Effect]:
     """Possibly corrupt a message. All its recipients in one handler call get the same version."""
     _, peer, message = effect
     if message not in liar.versions:
-        lies = liar.rng.chance(RATE)
+        lies = liar.rng.chance(TAMPER_RATE)
         liar.versions[message] = corrupted(message, liar.rng, liar.system) if lies else message
     return _sending(peer, message, liar.versions[message], "lying")
 
 
 def _equivocating(liar: _Liar, effect: Send) -> list[Effect]:
     _, peer, message = effect
-    version = corrupted(message, liar.rng, liar.system) if liar.rng.chance(RATE) else message
+    version = corrupted(message, liar.rng, liar.system) if liar.rng.chance(TAMPER_RATE) else message
     return _sending(peer, message, version, "equivocating")
 
 
 def _replaying(liar: _Liar, effect: Send) -> list[Effect]:
     """Send the message, and possibly repeat an earlier send."""
     effects: list[Effect] = [effect]
-    if liar.sent and liar.rng.chance(RATE):
+    if liar.sent and liar.rng.chance(TAMPER_RATE):
         effects.append(liar.rng.choice(liar.sent))
         effects.append(("fault", "byzantine: replaying"))
     liar.sent.append(effect)

@@ -1,6 +1,12 @@
 """Randomized schedule exploration: random walks and schedule replay.
 
 A *schedule* is a sequence of deliveries, timeouts, client invocations and restarts, without timestamps.
+Checks run many random ones, and replay those that fail::
+
+    experiment = Experiment(program, System.of(3, "Raft"))
+    world, schedule = random_walk(experiment, seed=0, limits=Walk(restarts=1))
+    violation = experiment.verdict(world)  # None if all invariants held
+    world.close()
 
 Random walks are cheap and good at finding unusual interleavings. A walk chooses each step either uniformly
 from the enabled events, or by priority as in probabilistic concurrency testing (PCT, Burckhardt et al. 2010).
@@ -32,10 +38,10 @@ from labkit.runs.world import Option, World
 # The probability of each fault at a step of a walk, while the walk's limits allow that fault.
 COPY_RATE = 0.1  # a duplicate delivery
 RESTART_RATE = 0.07
-CUT_RATE = 0.1  # a *cut*: a crash inside the step's handler
+HANDLER_CRASH_RATE = 0.1  # a crash inside the step's handler
 
-CUT_EFFECTS_MAX = 4
-"""A cut comes after fewer than this many of the handler's effects, such as sends and saves."""
+CRASH_EFFECTS_MAX = 4
+"""Such a crash comes after fewer than this many of the handler's effects, such as sends and saves."""
 PRIORITY_RANGE = 1 << 30
 
 Judge = Callable[[Runtime], Violation | None]
@@ -98,13 +104,13 @@ class Experiment:
         match nothing are skipped.
         """
         world = self.world()
-        taken = list(_play(world, schedule))
+        taken = list(_perform_steps(world, schedule))
         verdict = self.verdict(world)
         world.close()
         return world, taken, verdict
 
 
-def _play(world: World, schedule: Iterable[Step]) -> Iterator[Step]:
+def _perform_steps(world: World, schedule: Iterable[Step]) -> Iterator[Step]:
     for step in schedule:
         if world.violation:
             return
@@ -146,33 +152,33 @@ def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[Wor
     nodes = experiment.system.node_ids
     timers_left = rng.between(1, limits.timers)
     restarts_left = limits.restarts
-    cuts_left = limits.cuts
+    handler_crashes_left = limits.cuts
 
     # This loop is hot, so it inlines ``rng.chance(rate)`` as ``bits(DRAW_BITS) < threshold``.
     bits = rng.bits
-    copy_threshold = int(COPY_RATE * DRAW_RANGE)
+    duplicate_threshold = int(COPY_RATE * DRAW_RANGE)
     restart_threshold = int(RESTART_RATE * DRAW_RANGE)
 
     taken: list[Step] = []
     for _ in range(limits.steps_max):
         options = world.options(timers=timers_left != 0)
-        is_copy = limits.duplicates and bits(DRAW_BITS) < copy_threshold and world.has_copies
+        is_duplicate = limits.duplicates and bits(DRAW_BITS) < duplicate_threshold and world.has_copies
         if world.violation or not (options or restarts_left):
             break
 
         if restarts_left and (bits(DRAW_BITS) < restart_threshold or not options):
             restarts_left -= 1
             step = Step("start", rng.choice(nodes))
-        elif is_copy:
+        elif is_duplicate:
             step = Step(*world.choose_copy(rng.below))
         else:
             step = Step(*choose(options))
 
         if step.kind == "timer":
             timers_left -= 1
-        if cuts_left and _should_cut(step, nodes, rng):
-            cuts_left -= 1
-            step = Step(step.kind, step.node, step.source, step.data, cut=rng.below(CUT_EFFECTS_MAX))
+        if handler_crashes_left and _draw_handler_crash(step, nodes, rng):
+            handler_crashes_left -= 1
+            step = Step(step.kind, step.node, step.source, step.data, cut=rng.below(CRASH_EFFECTS_MAX))
 
         performed = world.perform(step)
         assert performed is not None, f"{step} was offered but could not be taken"
@@ -187,9 +193,9 @@ def _strategy(rng: Stream, limits: Walk) -> Choose:
     return _Priorities(rng, limits).choose
 
 
-def _should_cut(step: Step, nodes: Collection[NodeId], rng: Stream) -> bool:
+def _draw_handler_crash(step: Step, nodes: Collection[NodeId], rng: Stream) -> bool:
     """Decide at random whether the node crashes inside this step. Clients never crash."""
-    return step.kind != "invoke" and step.node in nodes and rng.chance(CUT_RATE)
+    return step.kind != "invoke" and step.node in nodes and rng.chance(HANDLER_CRASH_RATE)
 
 
 class _Priorities:

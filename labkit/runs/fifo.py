@@ -8,70 +8,59 @@ set holds only the asserted facts (see ``nodes.facts``) and the remaining restar
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any, NamedTuple
+from typing import Any
 
 from labkit.nodes.counterexample import Step
-from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.runs.runtime import Ends, is_disconnected
-from labkit.runs.states import Edge, Global, Local, Space
+from labkit.runs.states import Edge, Global, Local, SentMessages, Space
 
 Queues = tuple[tuple[Ends, tuple[Any, ...]], ...]
-"""The messages in flight on each non-empty link, sorted by link."""
-
-
-class Move(NamedTuple):
-    """A transition of one node, and the messages that it sends, in order."""
-
-    edge: Edge
-    sent: list[tuple[Ends, Any]]
+"""The messages in flight on each non-empty link, sorted by link: ``((("n1", "n2"), (oldest, newest)),)``."""
 
 
 class FifoSpace(Space):
-    """A ``Space`` whose transitions also record the order of their sends. Transitions are memoized."""
+    """A ``Space`` whose edges (transitions) list their messages in order, in ``Edge.queued``."""
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
-        self._moves: dict[tuple[Local, NodeId | None, Any], list[Move]] = {}
-        """By (local state, source, message). The last two are None for the moves that need no message."""
-        self._new_moves: list[Move] = []  # the list in ``_moves`` that ``_store`` is filling
-        self._sent: list[tuple[Ends, Any]] = []  # the sends of the transition that is being computed
+        self._edges: dict[tuple[Local, NodeId | None, Any], list[Edge]] = {}
+        """A cache by (local state, source, message). The last two are None for edges that need no message."""
 
-    def start(self) -> tuple[Global, Violation | None]:
-        """Boot all nodes. Return the initial state, with their first messages queued, and any violation."""
-        (local_states, emitted), violation = super().start()
-        queues: Any = after((), Step("start", ""), self._take_sent())
-        return ((*local_states, queues), emitted), violation
+    def _state_after(self, boots: list[Edge]) -> Global:
+        """Return the initial state, with the nodes' first messages queued."""
+        local_states, emitted = super()._state_after(boots)
+        first_messages = [sent for edge in boots for sent in edge.queued]
+        queues: Any = _enqueue({}, first_messages)
+        return (*local_states, queues), emitted
 
-    def moves(self, place: int, local: Local, queues: Queues) -> Iterator[Move]:
-        """Yield the enabled transitions of the node or client at index `place`, whose state is `local`.
+    def enabled_edges(self, member_index: int, local: Local, queues: Queues) -> Iterator[Edge]:
+        """Yield the possible transitions of a node or client whose state is `local`.
 
         A transition fires a timer, invokes an operation, restarts the node, or delivers the head of a queue.
         """
-        member_id = self.members[place].id
-        heads = [
-            (source, messages[0]) for (source, destination), messages in queues if destination == member_id
-        ]
-        for source, message in [(None, None), *heads]:
-            if (local, source, message) not in self._moves:
-                self._new_moves = self._moves[local, source, message] = []
-                if source is None:
-                    self._add_spontaneous_steps(place, local)
-                else:
-                    self._add_step(place, local, Step("deliver", member_id, source, message))
-            yield from self._moves[local, source, message]
+        if (local, None, None) not in self._edges:
+            self._edges[local, None, None] = self._spontaneous_edges(member_index, local)
+        yield from self._edges[local, None, None]
 
-    def _store(self, local: Local, edge: Edge) -> None:
-        self._new_moves.append(Move(edge, self._take_sent()))
+        member_id = self.members[member_index].id
+        for (source, destination), messages in queues:
+            if destination != member_id:
+                continue
+            oldest = messages[0]
+            if (local, source, oldest) not in self._edges:
+                delivery = Step("deliver", member_id, source, oldest)
+                self._edges[local, source, oldest] = self._edges_for(member_index, local, delivery)
+            yield from self._edges[local, source, oldest]
 
-    def _take_sent(self) -> list[tuple[Ends, Any]]:
-        sent = self._sent
-        self._sent = []
-        return sent
+    def _emit(self, member_id: NodeId, step: Step, effects: list[Effect]) -> tuple[int, SentMessages]:
+        """Return the bit set of a step's facts, and its messages.
 
-    def _all_emitted(self, member_id: NodeId, step: Step, effects: list[Effect]) -> int:
-        """Collect a step's messages in ``_sent``, and return the bit set of its facts alone."""
+        `effects` are the handler's actions: tuples that begin with their kind. If ``step.cut`` is set, the
+        node crashed after that many of them, and the others come from its restart.
+        """
+        sent = []
         for index, effect in enumerate(effects):
             if effect[0] != "send":
                 continue
@@ -79,11 +68,12 @@ class FifoSpace(Space):
             is_before_crash = step.cut is not None and index < step.cut
             if is_before_crash and destination == member_id:
                 continue  # the crash loses the node's messages to itself
-            self._sent.append(((member_id, destination), message))
-        return super()._all_emitted(member_id, step, effects) & self.facts
+            sent.append(((member_id, destination), message))
+        facts = self.bits.add_step(member_id, step, effects) & self.bits.facts
+        return facts, sent
 
 
-def after(queues: Queues, step: Step, sent: list[tuple[Ends, Any]]) -> Queues:
+def queues_after(queues: Queues, step: Step, sent: SentMessages) -> Queues:
     """Return the queues after `step`, which sends the messages in `sent`."""
     links = dict(queues)
     if step.kind == "deliver" and step.source is not None:
@@ -98,6 +88,11 @@ def after(queues: Queues, step: Step, sent: list[tuple[Ends, Any]]) -> Queues:
             if not is_disconnected(ends, step.node, is_within_handler=is_within_handler)
         }
 
+    return _enqueue(links, sent)
+
+
+def _enqueue(links: dict[Ends, tuple[Any, ...]], sent: SentMessages) -> Queues:
+    """Append `sent` to the queues in `links`, and return those in their hashable form."""
     for ends, message in sent:
         links[ends] = (*links.get(ends, ()), message)
     return tuple((ends, links[ends]) for ends in sorted(links) if links[ends])

@@ -1,6 +1,13 @@
 """Hashable snapshots of a node's attributes, which the model checker compares, stores and restores.
 
-``freeze`` converts lists, dicts, sets and ordinary objects to immutable values, and ``thaw`` rebuilds them.
+``freeze`` converts lists, dicts, sets and ordinary objects to immutable values, and ``thaw`` rebuilds them:
+
+>>> snapshot = freeze({"term": 3, "log": ["a"]}, owner=None)
+>>> snapshot
+(('log', _Made(kind=<class 'list'>, parts=('a',))), ('term', 3))
+>>> thaw(snapshot)
+{'log': ['a'], 'term': 3}
+
 Numbers, strings, enums and messages are kept as they are. Dict order is part of the state, because a handler
 may iterate over the dict. Objects that do not support the pickle protocol are rejected. Two references to the
 same mutable object are also rejected, because ``thaw`` would turn them into independent copies.
@@ -94,10 +101,10 @@ def _freeze(value: Any, name: str, seen: dict[int, object]) -> Any:
     if kind not in _MUTABLE_CONTAINERS:
         return _freeze_object(value, name, seen)
 
-    collect = tuple if kind is list else frozenset
+    immutable_type = tuple if kind is list else frozenset
     if _are_immutable(value):
-        return _new_record(_Made, (kind, collect(value)))
-    return _new_record(_Nested, (kind, collect(_freeze_all(value, name, seen))))
+        return _new_record(_Made, (kind, immutable_type(value)))
+    return _new_record(_Nested, (kind, immutable_type(_freeze_all(value, name, seen))))
 
 
 def _freeze_all(values: Iterable[Any], name: str, seen: dict[int, object]) -> list[Any]:
@@ -113,10 +120,12 @@ def _are_immutable(values: Iterable[Any]) -> bool:
         if kind is tuple or kind is frozenset:
             if not _are_immutable(value):
                 return False
-        elif kind in _MUTABLE_CONTAINERS or not (
-            hasattr(kind, "__message_checks__") or isinstance(value, _ATOMS)
-        ):
+        elif kind in _MUTABLE_CONTAINERS:
             return False
+        else:
+            is_message = hasattr(kind, "__message_checks__")
+            if not is_message and not isinstance(value, _ATOMS):
+                return False
     return True
 
 

@@ -1,15 +1,23 @@
 """Faults that depend on a message's content: drop it, hold it back, or crash its sender.
 
 Some bugs need one particular message to be lost or late, and random faults rarely hit that message. A test
-scenario adds a *rule* with a predicate over messages instead. Rules draw no random numbers, so they do not
-change the delays of other messages.
+scenario adds a *rule* to its simulation instead::
+
+    rule = simulation.hold(lambda source, destination, message: isinstance(message, Vote), "votes")
+    simulation.run(500)  # no vote arrives
+    rule.release()  # the held votes arrive late
+
+Drop, hold and watch rules see a message when it is due to arrive. Crash rules see a handler's *effects* just
+before they are applied: tuples that begin with their kind, such as ``("send", destination, message)``.
+
+Rules draw no random numbers, so they do not change the delays of other messages.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 
 from labkit.nodes.events import Row
 from labkit.nodes.message import NodeId
@@ -38,6 +46,13 @@ INTERCEPTION = "interception"
 """The key in ``Simulation.faults`` for the number of messages dropped, held or copied by rules."""
 
 
+class RuleDecision(NamedTuple):
+    """What happens to an arriving message: DROP, HOLD or COPY. `reason` is the deciding rule's ``what``."""
+
+    action: str
+    reason: str = ""
+
+
 @dataclass(eq=False)
 class Rule:
     """A fault that affects every message selected by a predicate, until ``lift`` is called.
@@ -49,7 +64,7 @@ class Rule:
     """
 
     _run: Interception = field(repr=False)
-    _action: str
+    _action: str  # DROP, HOLD, COPY, CRASH or WATCH
     _selects: Predicate = field(repr=False)
     what: str = ""  # the rule's description in reports
     messages: list[tuple[NodeId, NodeId, Any]] = field(default_factory=list, repr=False)
@@ -59,21 +74,15 @@ class Rule:
 
     def lift(self) -> None:
         """Stop selecting messages. Messages that are already held remain so until ``release`` is called."""
-        if self in self._run._watchers:
-            self._run._watchers.remove(self)
-        elif self in self._run._rules:
-            self._run._rules.remove(self)
-            if self._action != CRASH:
-                action: Action = "end copy" if self._action == COPY else "lift"
-                self._run._announce(NetworkChange(f"no longer {self.what}", action, rule=self.what))
+        self._run._remove(self)
 
     def release(self) -> None:
         """Lift the rule, and deliver the held messages now. Cut links and other rules still apply to them."""
         self.lift()
         held = self._held
         self._held = []
-        for delivery in held:
-            self._run._redeliver(*delivery)
+        for source, destination, sequence in held:
+            self._run._redeliver(source, destination, sequence)
 
     def _record(self, delivery: Delivery, message: Any) -> None:
         """List a selected message, and keep it for ``release`` unless the rule drops it."""
@@ -86,34 +95,27 @@ class Rule:
         """Whether this crash rule applies to a save that follows `earlier_saves` in the same handler."""
         if not self._saves or self._saves != earlier_saves:
             return False
-        return bool(self._selects(node, node, None))
+        return bool(self._selects(node, node, None))  # this predicate tests only the source
 
     def _crashes_after_send(self, node: NodeId, destination: NodeId, message: Any) -> bool:
         return not self._saves and bool(self._selects(node, destination, message))
 
 
 class Interception(Runtime):
-    """The base class of ``Simulation`` that applies rules to messages.
-
-    ``goals`` records the situations that a scenario tried to set up with ``judging.goals.reach``, as
-    (description, whether it was reached).
-    """
+    """The base class of ``Simulation`` that applies rules to messages."""
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
-        self.goals: list[tuple[str, bool]] = []
-        self.is_directed = False
-        """Whether the scenario's assertions presuppose its faults, so that minimizing must keep them."""
-        self.lost_releases: list[str] = []
-        """A sentence for each message that a rule released, and that was then dropped."""
-
-        self._rules: list[Rule] = []
-        self._watchers: list[Rule] = []
-        self._released: set[int] = set()  # the ``id()`` of each released row of ``_held_rows``
-        self._held_rows: dict[Delivery, Row] = {}  # the trace's "send" row of each held message
-        self._last_rule = ""  # the description of the rule that last dropped or held a message
-        self._is_intercepting = False
+        self._rules: list[Rule] = []  # the active rules that inject faults, oldest first
+        self._watchers: list[Rule] = []  # the active WATCH rules
         self._observer: StepObserver | None = None
+        self._is_intercepting = False  # until this is set, ``Simulation`` skips ``_intercept`` for speed
+
+        # A message is represented by its *send row*: the tuple that records its sending in the trace.
+        self._held_rows: dict[Delivery, Row] = {}
+        self._released: set[int] = set()  # the ``id()`` of each of those rows that was released
+        self.lost_releases: list[str] = []
+        """For the failure report: a sentence for each message that was released, but then dropped."""
 
     def drop(self, selects: Predicate, what: str = "selected messages") -> Rule:
         """Drop every arriving message for which ``selects(source, destination, message)`` is true.
@@ -146,8 +148,12 @@ class Interception(Runtime):
         The rest of that handler's effects, such as a later save, are lost. The rule applies only once.
         """
         ids = self.system.node_ids if id is None else (self._members[id].id,)
-        self._watch_effects()
-        return self._add(Rule(self, CRASH, lambda source, *rest: source in ids and selects(source, *rest)))
+        self._inspects_effects = True
+
+        def triggers_crash(source: NodeId, destination: NodeId, message: Any) -> object:
+            return source in ids and selects(source, destination, message)
+
+        return self._add(Rule(self, CRASH, triggers_crash))
 
     def crash_between_saves(self, id: NodeId | None, saves: int = 1) -> Rule:
         """Crash node `id`, or any server if `id` is None, between two writes to stable storage.
@@ -160,14 +166,14 @@ class Interception(Runtime):
                 f"saves is {saves}; pass 1 or more, or use crash_within to crash before any save"
             )
         ids = self.system.node_ids if id is None else (self._members[id].id,)
-        self._watch_effects()
+        self._inspects_effects = True
         return self._add(Rule(self, CRASH, lambda source, *_: source in ids, _saves=saves))
 
     def observe_steps(self, observer: StepObserver | None) -> None:
         """Call `observer` after each handler, until this is called with None. It may add a crash rule."""
         self._observer = observer
         if observer is not None:
-            self._watch_effects()
+            self._inspects_effects = True
 
     def _add(self, rule: Rule) -> Rule:
         self._rules.append(rule)
@@ -176,33 +182,43 @@ class Interception(Runtime):
             self._announce(NetworkChange(rule.what, "copy" if rule._action == COPY else "other"))
         return rule
 
-    def _intercepts(self, delivery: Delivery, send_row: Row) -> bool:
-        """Apply the rules to a message that is about to arrive. Return True if it is dropped or held.
+    def _remove(self, rule: Rule) -> None:
+        if rule in self._watchers:
+            self._watchers.remove(rule)
+        elif rule in self._rules:
+            self._rules.remove(rule)
+            if rule._action != CRASH:
+                change: Action = "end copy" if rule._action == COPY else "lift"
+                self._announce(NetworkChange(f"no longer {rule.what}", change, rule=rule.what))
 
-        `send_row` is the message's "send" row, in the format of the trace.
-        """
+    # -- arriving messages ----------------------------------------------------------------------
+
+    def _intercept(self, delivery: Delivery, send_row: Row) -> bool:
+        """Apply the rules to a message that is about to arrive. Return True if it is dropped or held."""
         source, destination, _ = delivery
-        action = self._action_for(delivery, send_row[DATA])
-        if self._watchers and action in (None, COPY):
-            self._show_to_watchers(source, destination, send_row[DATA])
-        if action is None:
+        message = send_row[DATA]
+        decision = self._offer_to_rules(delivery, message)
+        is_stopped = decision is not None and decision.action != COPY
+        if self._watchers and not is_stopped:
+            self._show_to_watchers(source, destination, message)
+        if decision is None:
             return False
 
         self.faults[INTERCEPTION] += 1
-        if action == DROP:
-            self._log("drop", destination, send_row[DATA], source, send_row[ID])
-            self._note_loss(send_row, f"a rule is {self._last_rule}")
+        if decision.action == DROP:
+            self._log("drop", destination, message, peer=source, id=send_row[ID])
+            self._note_loss(send_row, f"a rule is {decision.reason}")
         else:
             self._held_rows[delivery] = send_row
-        return action != COPY
+        return is_stopped
 
     def _show_to_watchers(self, source: NodeId, destination: NodeId, message: Any) -> None:
         for rule in self._watchers:
             if rule._selects(source, destination, message):
                 rule.messages.append((source, destination, message))
 
-    def _action_for(self, delivery: Delivery, message: Any) -> str | None:
-        """Apply the matching rules to a message, and return DROP, HOLD, COPY or None.
+    def _offer_to_rules(self, delivery: Delivery, message: Any) -> RuleDecision | None:
+        """Record a message in the rules that apply to it, and return their decision, or None if none does.
 
         The oldest drop or hold rule wins. If there is none, every matching copy rule applies.
         """
@@ -217,13 +233,11 @@ class Interception(Runtime):
         for rule in matching:
             if rule._action != COPY:
                 rule._record(delivery, message)
-                self._last_rule = rule.what
-                return rule._action
+                return RuleDecision(rule._action, reason=rule.what)
 
         for rule in matching:
             rule._record(delivery, message)
-        self._last_rule = ""
-        return COPY
+        return RuleDecision(COPY)
 
     def _note_loss(self, send_row: Row, reason: str) -> None:
         """Add a dropped message to ``lost_releases`` if a rule had released it."""
@@ -231,37 +245,33 @@ class Interception(Runtime):
             message = f"{type(send_row[DATA]).__name__} from {send_row[NODE]} to {send_row[PEER]}"
             self.lost_releases.append(f"a released {message} was not delivered, because {reason}")
 
-    def _watch_effects(self) -> None:
-        """Wrap ``_apply`` to check each handler's sends and saves against the crash rules.
+    def _redeliver(self, source: NodeId, destination: NodeId, sequence: int) -> None:
+        send_row = self._held_rows.get((source, destination, sequence))
+        if send_row:  # a replay on changed code may try to release a message that was never held
+            self._released.add(id(send_row))
+            self._deliver_now(source, destination, send_row)
 
-        The wrapper is installed on demand, so that it does not slow down runs without such rules.
+    # -- crashes --------------------------------------------------------------------------------
+
+    def _before_effects(self, member: Member, effects: list[Effect]) -> None:
+        """Let the observer and the crash rules see a handler's effects.
+
+        ``Runtime`` calls this after every handler once ``_inspects_effects`` is set. It then crashes the node
+        after ``member.crash_after`` effects, unless that is None.
         """
-        is_wrapped = "_apply" in vars(self)
-        if is_wrapped:
-            return
-        apply = self._apply
+        if self._observer is not None:
+            self._observer(member.id, effects)
+        if member.crash_after is None:
+            member.crash_after = self._apply_crash_rules(member, effects)
 
-        def watched(member: Member, effects: list[Effect]) -> None:
-            if self._observer is not None:
-                self._observer(member.id, effects)
-            if member.crash_after is None:
-                member.crash_after = self._crash_point(member, effects)
-            apply(member, effects)
-
-        self._apply = watched  # type: ignore[method-assign]
-
-    def _crash_point(self, member: Member, effects: list[Effect]) -> int | None:
+    def _apply_crash_rules(self, member: Member, effects: list[Effect]) -> int | None:
         """Return the number of effects after which a rule crashes the node, or None if no rule applies."""
         rules = [rule for rule in self._rules if rule._action == CRASH]
         if not rules:
             return None
         return _trigger_crash_rule(rules, member.id, effects)
 
-    def _redeliver(self, source: NodeId, destination: NodeId, sequence: int) -> None:
-        send_row = self._held_rows.get((source, destination, sequence))
-        if send_row:  # a replay on changed code may try to release a message that was never held
-            self._released.add(id(send_row))
-            self._deliver_now(source, destination, send_row)
+    # -- implemented by ``Simulation`` ----------------------------------------------------------
 
     def _deliver_now(self, source: NodeId, destination: NodeId, send_row: Row) -> None:
         raise NotImplementedError
@@ -273,6 +283,7 @@ class Interception(Runtime):
 
 def _trigger_crash_rule(rules: list[Rule], node: NodeId, effects: list[Effect]) -> int | None:
     """Use up the first rule that one of `effects` triggers. Return the number of effects before the crash."""
+    # Prints are not counted, so that adding a debug print does not move the crash.
     without_prints = (effect for effect in effects if effect[0] != "print")
     saves = 0
     for index, effect in enumerate(without_prints):

@@ -4,6 +4,12 @@ Delays alone find few bugs, and enabling all faults at once hides many. So each 
 fault (Groce et al. 2012, "Swarm Testing"), and some runs target the leader. All choices derive from the run's
 seed. Injection stops at a given time so that liveness can be checked afterwards: ``calm`` repairs all faults,
 and ``recovers`` then waits for the system to make progress.
+
+A check typically does this::
+
+    swarm(simulation, until_ms=2000)
+    simulation.run(2000)
+    is_live = recovers(simulation, has_leader, within_ms=1000)
 """
 
 from __future__ import annotations
@@ -21,7 +27,7 @@ from labkit.runs.simulation import Simulation
 Target = Callable[[Simulation], NodeId | None]
 """A function that returns the node to target now, such as the leader, primary or coordinator."""
 
-RECENT = 80
+RECENT_EVENTS = 80
 """The number of trace events that ``busiest`` looks at."""
 
 SWIZZLE_INTERVAL_MS = 15
@@ -38,7 +44,7 @@ TORN_WRITE_RATE = 0.3
 def busiest(run: Simulation) -> NodeId | None:
     """Return the node that sent the most messages recently, which is probably the leader or coordinator."""
     nodes = set(run.system.node_ids)
-    recent = islice((row for row in reversed(run.trace.rows) if row[KIND] != "print"), RECENT)
+    recent = islice((row for row in reversed(run.trace.rows) if row[KIND] != "print"), RECENT_EVENTS)
     sent = Counter(row[NODE] for row in recent if row[KIND] == "send" and row[NODE] in nodes)
     return max(sorted(sent), key=lambda node: sent[node]) if sent else None
 
@@ -127,6 +133,7 @@ class Nemesis:
 
     def _bridge(self) -> None:
         """Partition the nodes into two halves, except for one bridge node that can reach both."""
+        # Put the nodes in a random order. The middle one is in neither half, so it keeps all its links.
         nodes = self.chance.some(self.run.system.node_ids)
         nodes += [node for node in self.run.system.node_ids if node not in nodes]
         half = len(nodes) // 2
@@ -145,7 +152,7 @@ class Nemesis:
             self._later(all_isolated_ms + delay_ms, self.run.heal, node)
 
     def _slow(self) -> None:
-        self.run.slow(self._victim(), (50, self.chance.between(100, 500)))
+        self.run.slow(self._victim(), delay_ms=(50, self.chance.between(100, 500)))
         self._repair_later(self.run.heal)
 
     # -- nodes ----------------------------------------------------------------------------------
@@ -229,8 +236,11 @@ def swarm(
     """Inject a few kinds of faults until `until_ms`. Each seed gives different kinds and rates."""
     rng = Stream(run.seed, "swarm")
     chosen_kinds = rng.some(kinds)[: rng.between(1, 4)]
+
+    # Each message fault is off in half of the runs. "tail" is the fraction of messages that are very late.
     rates: dict[str, Any] = {name: rng.choice((0, 0, 0.05, 0.2)) for name in ("loss", "duplication", "tail")}
     run.network.set_link(**rates)
+
     least_ms = rng.choice((20, 60, 200))
     every_ms = (least_ms, 4 * least_ms)
     lasting_ms = rng.choice(((10, 60), (50, 400)))

@@ -1,8 +1,15 @@
 """The simulated network: message delay, loss, duplication, corruption and partitions.
 
-Each channel (from one source to one destination) has its own random number generator, seeded by the channel's
-name. An extra message on one link therefore never affects another link. Draws use only integer arithmetic on
-``getrandbits``, so they are the same in every Python version.
+``Simulation`` asks ``Network.arrivals`` what becomes of a message. This one arrives twice, after 5,000 µs:
+
+>>> network = Network(link=Link(delay_ms=(5, 5), duplication=1))
+>>> network.arrivals(network.channel("n1", "n2"), "ping")
+[(5000, 'ping'), (5000, 'ping')]
+
+A ``Link`` holds the settings for one source and destination, and a ``Channel`` holds their changing state.
+Each channel has its own random number generator, seeded by the channel's name, so an extra message on one
+never affects another. Draws use only integer arithmetic on ``getrandbits``, so they are the same in every
+Python version.
 
 Every fault is counted, so that a check can tell whether its faults actually occurred. Bandwidth is not
 modelled: a large message is as fast as a small one.
@@ -102,12 +109,14 @@ class Channel:
         self.bits = stream.bits
         self.is_cut = is_cut
         self.is_fifo = is_fifo
+        self.link: Link | None = None
+        self.configure(link)
+
+        # ``Simulation`` updates these as it schedules deliveries.
         self.count = 0  # the number of deliveries scheduled, which is the latest sequence number
         self.last_us = 0  # the arrival time of the last message sent
-        self.link: Link | None = None
-        self.tune(link)
 
-    def tune(self, link: Link) -> None:
+    def configure(self, link: Link) -> None:
         """Apply the settings of `link` to future messages."""
         if link is self.link:
             return
@@ -150,6 +159,7 @@ class Network:
         self.channels: dict[tuple[NodeId, NodeId], Channel] = {}
         self.faults: Counter[str] = Counter()
         self.on_heal: Callable[[NodeId | None, NodeId | None], None] | None = None
+        """Called with the arguments of ``heal``. ``Simulation`` sets it, to record the repair."""
 
     def set_link(
         self, source: NodeId | None = None, destination: NodeId | None = None, **changes: Any
@@ -161,21 +171,22 @@ class Network:
         if source is None or destination is None:
             self._default = replace(self._default, **changes)
             self._links = {ends: replace(link, **changes) for ends, link in self._links.items()}
-            self._tune_all()
+            self._update_channels()
         else:
             ends = source, destination
             self._links[ends] = replace(self._links.get(ends, self._default), **changes)
-            self._tune(ends)  # updating all channels here would make per-link setup take quadratic time
+            # Updating all channels here would make per-link setup take quadratic time.
+            self._update_channel(ends)
 
     def slow(self, id: NodeId, delay_ms: tuple[float, float]) -> None:
         """Delay every message to or from node `id` by `delay_ms`, a (min, max) pair, until ``heal``."""
         self._slow[id] = delay_ms
-        self._tune_all()
+        self._update_channels()
 
     def cut(self, source: NodeId, destination: NodeId) -> None:
         """Drop all messages from `source` to `destination`. The other direction is unaffected."""
         self.cut_links.add((source, destination))
-        self._tune((source, destination))
+        self._update_channel((source, destination))
 
     def partition(self, *groups: Iterable[NodeId]) -> None:
         """Cut both directions between nodes of different groups; nodes in no group keep all links."""
@@ -183,7 +194,7 @@ class Network:
             for source, destination in product(side, other):
                 if source != destination:
                     self.cut_links.add((source, destination))
-        self._tune_all()
+        self._update_channels()
 
     def heal(self, source: NodeId | None = None, destination: NodeId | None = None) -> None:
         """Restore the link from `source` to `destination`.
@@ -205,7 +216,7 @@ class Network:
             self._slow.pop(source, None)
         else:
             self.cut_links.discard((source, destination))
-        self._tune_all()
+        self._update_channels()
 
     def is_cut(self, source: NodeId, destination: NodeId) -> bool:
         """Return whether the link from `source` to `destination` is currently cut."""
@@ -227,7 +238,7 @@ class Network:
         channel = self.channels.get(ends)
         if channel is None:
             stream = Stream(self._seed, f"{source}>{destination}")
-            channel = Channel(stream, self._link(ends), ends in self.cut_links, self._fifo)
+            channel = Channel(stream, self._current_link(ends), ends in self.cut_links, self._fifo)
             self.channels[ends] = channel
         return channel
 
@@ -258,7 +269,7 @@ class Network:
         delay_us = channel.least_us + (bits(DRAW_BITS) * channel.span_us >> DRAW_BITS)
         return delay_us, message
 
-    def _link(self, ends: tuple[NodeId, NodeId]) -> Link:
+    def _current_link(self, ends: tuple[NodeId, NodeId]) -> Link:
         """Return a link's current settings. A node's messages to itself have no delay and no faults."""
         source, destination = ends
         if source == destination:
@@ -269,14 +280,14 @@ class Network:
         slowest = max(self._slow[node] for node in ends if node in self._slow)
         return replace(link, delay_ms=slowest)
 
-    def _tune_all(self) -> None:
+    def _update_channels(self) -> None:
         for ends in self.channels:
-            self._tune(ends)
+            self._update_channel(ends)
 
-    def _tune(self, ends: tuple[NodeId, NodeId]) -> None:
+    def _update_channel(self, ends: tuple[NodeId, NodeId]) -> None:
         """Bring a link's channel, if it has one yet, up to date with the link's settings."""
         if channel := self.channels.get(ends):
-            channel.tune(self._link(ends))
+            channel.configure(self._current_link(ends))
             channel.is_cut = ends in self.cut_links
 
 

@@ -59,11 +59,11 @@ def final_comparison(
 
     description = violation.what if violation else ""
     marks = violation.marks if violation else ()
-    last_node = " ".join(before)
+    last_node = next(iter(before), "")
     return comparison(
         title,
         replicas,
-        about=f"{description} {last_node}",
+        about=f"{description} {last_node}",  # the tables prefer the nodes and keys that this mentions
         own=lambda: protocol_tables(judge, run.system, run.trace.rows, description),
         evidence=evidence_for(marks, moments),
     )

@@ -1,11 +1,17 @@
-"""``Runtime``: the base class of the timed ``Simulation`` and the untimed ``World``.
+"""``Runtime`` calls the nodes' handlers, applies what they do, and records it all in a trace.
 
-A *member* is a node or a client, and its *handle* calls its handlers. A handler returns *effects*, such as
-sends and saves, which the runtime applies in order and records in the trace. A *fact* is a (key, value)
-claim; two values for one key violate an invariant. Subclasses decide when messages arrive and timers fire.
+Its subclasses decide when messages arrive and timers fire: ``Simulation`` by a virtual clock, and ``World``
+(an *untimed* run) in the order that its caller chooses.
 
-Effects and trace rows are plain tuples, because a run creates millions of them. The first item of an effect
-is its kind, and ``nodes.events`` lists the other items.
+A handler returns its actions as *effects*. For example, a node that grants a vote may return::
+
+    [("save", {"voted_for": "n2"}), ("send", "n2", Vote(3)), ("fact", ("vote", "n1", 3), "n2")]
+
+The runtime applies them in order, so a crash can fall between any two. The last one states a *fact*, a key
+and a value; two values for one key violate an invariant.
+
+Effects and the trace's events (*rows*) are plain tuples, because a run creates millions of them.
+``effect[0]`` is the kind, and mypy narrows the tuple's type only if it is compared in that form.
 """
 
 from __future__ import annotations
@@ -62,17 +68,17 @@ def is_disconnected(ends: Ends, crashed: NodeId, *, is_within_handler: bool) -> 
 
 
 class Member:
-    """The runtime's state for one node or client."""
+    """The runtime's state for one *member* of a system: a node or a client."""
 
     __slots__ = (
-        "alarms", "backlog", "busy", "calls", "crash_after", "disk", "drift_ppm", "handle", "id",
-        "incarnation", "is_on_time", "observation", "paused", "skew_us", "timer_bits", "timer_serial",
+        "backlog", "busy", "calls", "crash_after", "disk", "drift_ppm", "handle", "id", "incarnation",
+        "is_on_time", "observation", "paused", "queued_timers", "skew_us", "timer_bits", "timer_serial",
         "timers", "up", "waiting",
     )  # fmt: skip
 
     def __init__(self, id: NodeId, handle: Handle, calls: tuple[Call, ...]) -> None:
         self.id = id
-        self.handle = handle
+        self.handle = handle  # it calls the node's handlers, possibly in another process
         self.disk = Disk()
         self.observation: dict[str, Any] | None = None  # its observable state, cached until its next step
 
@@ -83,10 +89,11 @@ class Member:
         self.paused = False
         self.backlog: list[tuple[Any, ...]] = []  # the events that came due while it was paused
 
-        # Timers. Each runtime decides what it stores for a pending timer.
-        self.timers: dict[Any, Any] = {}  # the pending timers, by name
-        self.alarms: dict[Any, tuple[int, int]] = {}  # the deadline of each timer's entry in the event queue
-        self.timer_bits: Callable[[int], int]  # random bits for timer delays; unset in untimed runs
+        self.timers: dict[Any, Any] = {}  # the pending timers by name; each runtime chooses the values
+
+        # How ``Simulation`` schedules the timers
+        self.queued_timers: dict[Any, tuple[int, int]] = {}  # the deadline of each timer's entry in its heap
+        self.timer_bits: Callable[[int], int]  # random bits for timer delays
         self.timer_serial = 0  # the number of times that it has set a timer
 
         # The local clock
@@ -110,6 +117,9 @@ class Runtime:
     ``violation`` is the first invariant violation. No events should be processed after it.
     """
 
+    _inspects_effects = False
+    """A subclass sets this to have ``_before_effects`` called after every handler, which costs time."""
+
     def __init__(
         self,
         program: Program | type[Node],
@@ -125,7 +135,8 @@ class Runtime:
         self.seed = seed
         self.now_us: int | None = None  # virtual time; None in an untimed run
 
-        self.history = History()
+        # The record of the run, which checks and reports read
+        self.history = History()  # the clients' operations
         self.trace = Trace(member_id for member_id, _ in system.members)
         self.facts = FactBook()
         self.faults: Counter[str] = Counter()
@@ -222,6 +233,9 @@ class Runtime:
         """Drop all messages in flight on the links for which `is_lost` is true."""
         raise NotImplementedError
 
+    def _before_effects(self, member: Member, effects: list[Effect]) -> None:
+        """Optionally set or cancel ``member.crash_after``, just before a handler's effects are applied."""
+
     # -- shared code ----------------------------------------------------------------------------
 
     def _boot(self, member_id: NodeId) -> None:
@@ -229,8 +243,8 @@ class Runtime:
         member = self._members[member_id]
         member.up = True
         member.paused = False
-        member.incarnation = member.incarnation + 1
-        self._log("start", member_id, None, None, member.incarnation)
+        member.incarnation += 1
+        self._log("start", member_id, id=member.incarnation)
         effects = member.handle.start(dict(member.disk.fields), member.incarnation, self._clock_us(member))
         self._apply(member, effects)
         if member.incarnation == 1 and member.calls:
@@ -240,13 +254,16 @@ class Runtime:
         """Start a client's next operation."""
         function, key, value = member.calls[member.waiting]
         operation = self.history.invoke(member.id, function, key, value, time_us=self.now_us)
-        member.waiting = member.waiting + 1
+        member.waiting += 1
         member.busy = True
-        self._log("invoke", member.id, (function, key, value), None, operation.id)
+        self._log("invoke", member.id, (function, key, value), id=operation.id)
         self._apply(member, member.handle.invoke(operation, self._clock_us(member)))
 
     def _apply(self, member: Member, effects: list[Effect]) -> None:
         """Apply a handler's effects in order. This is the hot path of a run."""
+        if self._inspects_effects or member.crash_after is not None:
+            self._before_effects(member, effects)
+
         self.events += 1
         member.observation = None
         first_row = len(self._rows) - 1  # the event that called the handler
@@ -296,28 +313,37 @@ class Runtime:
             _, operation_id, result = effect
             self._respond(member, "ok", operation_id, result)
         elif effect[0] == "fail" or effect[0] == "info":
-            self._respond(member, effect[0], operation_id=effect[1])
+            outcome, operation_id = effect
+            self._respond(member, outcome, operation_id)
         else:
             self._apply_rare_effect(member, effect)
 
     def _apply_rare_effect(self, member: Member, effect: Effect) -> None:
-        if effect[0] == "fault":
-            self.faults[effect[1]] += 1
+        if effect[0] == "fault":  # a Byzantine node has tampered with a message
+            _, fault_kind = effect
+            self.faults[fault_kind] += 1
             return
+
         self._rows.append(row_of(effect, member.id, self.now_us))
         if effect[0] == "sync":
             member.disk.sync()
-        elif effect[0] == "error":
-            self._report_violation(RAISED, effect[1])
-        elif effect[0] == "unwritten":
-            self._report_violation(UNWRITTEN, effect[1])
+        elif effect[0] == "error":  # the handler raised an exception
+            _, description = effect
+            self._report_violation(RAISED, description)
+        elif effect[0] == "unwritten":  # it reached an exercise that the learner has not written yet
+            _, description = effect
+            self._report_violation(UNWRITTEN, description)
 
     def _respond(self, member: Member, kind: Kind, operation_id: int, result: Any = None) -> None:
         """End a client's operation as "ok", "fail" or "info" (outcome unknown), and schedule its next."""
-        self._log(kind, member.id, result, None, operation_id)
-        arguments = (operation_id, result) if kind == "ok" else (operation_id,)
+        self._log(kind, member.id, result, id=operation_id)
         try:
-            getattr(self.history, kind)(*arguments, time_us=self.now_us)
+            if kind == "ok":
+                self.history.ok(operation_id, result, time_us=self.now_us)
+            elif kind == "fail":
+                self.history.fail(operation_id, time_us=self.now_us)
+            else:
+                self.history.info(operation_id, time_us=self.now_us)
         except ValueError as error:
             self._report_violation(RAISED, f"{member.id}: {error}")
 
@@ -330,7 +356,7 @@ class Runtime:
         member.up = False
         member.paused = False
         member.timers = {}
-        member.alarms = {}
+        member.queued_timers = {}
         member.backlog = []
 
         if within is None:
@@ -373,7 +399,10 @@ class Runtime:
                         self._state(key, value, row[NODE])
 
     def _state(self, key: Any, value: Any, node: NodeId) -> None:
-        """Record a fact that `node` states, and a violation if it contradicts an earlier fact."""
+        """Record a fact that `node` states, and a violation if it contradicts an earlier fact.
+
+        ``grading.oral`` overrides this, to run without invariants.
+        """
         violation = self.facts.state(key, value, node, len(self._rows) - 1)
         if violation and self.violation is None:
             self.violation = violation

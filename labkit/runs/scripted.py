@@ -1,18 +1,19 @@
 """A simulation that records its scenario's faults and operations as a script, and can omit some of them.
 
-A *scenario* is the test code that drives a simulation. To minimize a failure, the scenario is run again with
-some faults and operations omitted. The omitted events are identified by kind and time interval, because a
-scenario reacts to the nodes and may make different calls in the new run. The run is unchanged up to the first
-omission.
+A *scenario* is the test code that drives a simulation. To minimize a failure, ``judging.minimize`` runs it
+again with omissions. With ``omitted=[("crash", 0, 500_000)]``, for example, nothing crashes in the first half
+second. Events are identified by kind and time, because a scenario reacts to the nodes and may make different
+calls in the new run. The run is unchanged up to the first omission.
 
-The recorded script repeats the run without the scenario's code. This is needed because students do not have
-the code of hidden checks.
+``script()`` returns the scenario's calls, such as ``crash("n1")`` at 700 ms, and ``follow(script)`` repeats
+them in a new simulation. This is needed because students do not have the code of hidden checks.
 
 A script is a dict. "calls" is a list of JSON texts, and each other value is one JSON text:
 
 - "link": the initial link settings.
 - "calls": each call of the scenario, as (time, events processed at that time, method, arguments, options).
-- "fates": for each delivery that a message rule selected, whether it was dropped, held or copied.
+- "fates": for each delivery that a *rule* selected, whether it was dropped, held or copied. A rule is a fault
+  with a predicate, such as "drop all votes".
 - "crashes": for each handler in which a rule crashed its node, the number of effects before the crash.
 """
 
@@ -31,7 +32,7 @@ from labkit.nodes.network_change import Ends, NetworkChange
 from labkit.nodes.node import Effect, Node
 from labkit.nodes.program import Program
 from labkit.nodes.system import System, sides_of
-from labkit.runs.interception import CRASH, INTERCEPTION, Delivery, Rule
+from labkit.runs.interception import CRASH, INTERCEPTION, Delivery, Rule, RuleDecision
 from labkit.runs.network import Channel, Link, Network
 from labkit.runs.runtime import Derive, Member
 from labkit.runs.simulation import CONTROL, LATE_COPY, TIME, PendingEvent, Simulation
@@ -90,6 +91,8 @@ class ScriptedSimulation(Simulation):
         stop: tuple[int, Violation] | None = None,
     ) -> None:
         super().__init__(program, system, seed=seed, link=link, derive=derive)
+
+        # What took place, for minimizing and for the report's list of faults
         self.injected: list[Injected] = []
         self.direct_cuts: dict[int, Injected] = {}
         """By time, the partitions that were made through ``network``. They are never omitted."""
@@ -114,6 +117,8 @@ class ScriptedSimulation(Simulation):
         self._events_at_instant = 0
         self._is_nested = False  # a recorded method is running, so the calls that it makes are not recorded
         self._methods: dict[str, Callable[..., None]] = {}  # by their names in a script
+
+        # Wrap each method that a scenario may call, and the one in which the network draws its random faults.
         self._record_calls(self, METHODS + RULE_METHODS)
         self._record_calls(self.network, NETWORK_METHODS, prefix="network.")
         self.network.arrivals = self._arrivals  # type: ignore[method-assign]
@@ -160,7 +165,7 @@ class ScriptedSimulation(Simulation):
         crashes = json.loads(script.get("crashes", "[]"))
         self._crashes = {(node, event): count for node, event, count in crashes}
         self._is_intercepting = bool(self._fates)
-        self._watch_effects()
+        self._inspects_effects = True
 
         with without_collection():
             for call in script["calls"]:
@@ -188,14 +193,16 @@ class ScriptedSimulation(Simulation):
         """Return the current time in microseconds, and the number of events processed at that instant."""
         return self.now_us, self._events_at(self.now_us)
 
+    # -- recording and omitting -----------------------------------------------------------------
+
     def _record_calls(self, owner: object, names: Iterable[str], prefix: str = "") -> None:
         """Replace the named methods of `owner` with wrappers that record their calls."""
         for name in names:
-            wrapper = self._recording(prefix + name, getattr(owner, name))
+            wrapper = self._recording_wrapper(prefix + name, getattr(owner, name))
             self._methods[prefix + name] = wrapper
             setattr(owner, name, wrapper)
 
-    def _recording(self, name: str, method: Callable[..., None]) -> Callable[..., None]:
+    def _recording_wrapper(self, name: str, method: Callable[..., None]) -> Callable[..., None]:
         """Wrap `method`, so that each call is either omitted, or added to the script and made."""
 
         def record(*arguments: Any, **options: Any) -> None:
@@ -209,7 +216,9 @@ class ScriptedSimulation(Simulation):
             if kind and self._omits(kind):
                 return None
 
-            self._calls.append((*self._position(), name, _plain(arguments), _plain(tuple(options.items()))))
+            self._calls.append(
+                (*self._position(), name, _encodable(arguments), _encodable(tuple(options.items())))
+            )
             row = len(self._rows)
             self._is_nested = True
             try:
@@ -234,40 +243,46 @@ class ScriptedSimulation(Simulation):
         intervals = (*self._omitted.get(kind, ()), *self._omitted.get(group_of(kind), ()))
         return any(first <= self.now_us <= last for first, last in intervals)
 
-    def _injects(self, kind: str, row: int) -> bool:
+    def _record_unless_omitted(self, kind: str, row: int) -> bool:
         """Record an imminent fault or operation and return True, or return False if it is omitted."""
         if self._omits(kind):
             return False
         self.injected.append(Injected(kind, self.now_us, row))
         return True
 
+    # -- overrides of the simulator's engine ----------------------------------------------------
+
     def _add(self, rule: Rule) -> Rule:
-        """Install a rule unless it is omitted. Crash rules are omitted later, in ``_crash_point``."""
+        """Install a rule unless it is omitted. Crash rules are omitted later, in ``_apply_crash_rules``."""
         if rule._action == CRASH:
             return super()._add(rule)
-        if self.violation or not self._injects(INTERCEPTION, len(self._rows)):
+        if self.violation or not self._record_unless_omitted(INTERCEPTION, len(self._rows)):
             return rule
         self.rules_at[len(self._rows)] = rule
         return super()._add(rule)
 
-    def _action_for(self, delivery: Delivery, message: Any) -> str | None:
+    def _offer_to_rules(self, delivery: Delivery, message: Any) -> RuleDecision | None:
         """Record the rules' decision on a message. A replay has no rules, and uses the recorded one."""
-        if action := super()._action_for(delivery, message):
-            self._fates[delivery] = action
-        return self._fates.get(delivery)
+        decision = super()._offer_to_rules(delivery, message)
+        if decision is not None:
+            self._fates[delivery] = decision.action
+            return decision
+        recorded_action = self._fates.get(delivery)
+        return None if recorded_action is None else RuleDecision(recorded_action)
 
-    def _crash_point(self, member: Member, effects: list[Effect]) -> int | None:
+    def _apply_crash_rules(self, member: Member, effects: list[Effect]) -> int | None:
         """Record where a rule crashes the node. A replay has no rules, and uses the recorded point."""
         if self._rules and not self._omits("crash"):
-            effect_count = super()._crash_point(member, effects)
+            effect_count = super()._apply_crash_rules(member, effects)
             if effect_count:
                 self._crashes[member.id, self.events] = effect_count
         return self._crashes.get((member.id, self.events))
 
     def _play(self, event: PendingEvent) -> None:
+        """Process an event, and count it for ``_position``, so that a replay can put calls between events."""
         self._work += 1
         time_us, kind, source, _, _, _ = event
-        if kind == CONTROL and source:
+        if kind == CONTROL and source:  # a boot is also CONTROL, but has no source
             pass  # ``at`` callbacks are not replayed, so do not count them
         elif time_us == self._instant_us:
             self._events_at_instant += 1
@@ -277,16 +292,20 @@ class ScriptedSimulation(Simulation):
         super()._play(event)
 
     def _invoke(self, member: Member) -> None:
-        if self._injects(f"{OPERATIONS} of {member.id}", len(self._rows)):
+        if self._record_unless_omitted(f"{OPERATIONS} of {member.id}", len(self._rows)):
             return super()._invoke(member)
         member.waiting += 1  # skip the omitted operation
         if member.waiting < len(member.calls):
             self._may_invoke(member, first=False)
         return None
 
-    def _apply(self, member: Member, effects: list[Effect]) -> None:
-        if member.crash_after is not None and not self._injects("crash", len(self._rows) - 1):
+    def _before_effects(self, member: Member, effects: list[Effect]) -> None:
+        """Cancel a crash inside this handler if it is omitted."""
+        super()._before_effects(member, effects)
+        if member.crash_after is not None and not self._record_unless_omitted("crash", len(self._rows) - 1):
             member.crash_after = None
+
+    def _apply(self, member: Member, effects: list[Effect]) -> None:
         super()._apply(member, effects)
         if self._stop:
             last_event, violation = self._stop
@@ -294,32 +313,32 @@ class ScriptedSimulation(Simulation):
                 self.violation = replace(violation, at=len(self._rows) - 1)
 
     def _arrivals(self, channel: Channel, message: Any) -> list[tuple[int, Any]]:
-        """Like ``Network.arrivals``, but without the omitted faults.
+        """Return a message's deliveries as (delay, content), like ``Network.arrivals``, minus omitted faults.
 
         A fault is drawn first and then undone, so that later messages get the same random numbers.
         """
-        copies = Network.arrivals(self.network, channel, message)
+        drawn = Network.arrivals(self.network, channel, message)
         row = len(self._rows) - 1
-        usual_us = (channel.least_us + channel.most_us) // 2
+        mean_delay_us = (channel.least_us + channel.most_us) // 2
 
-        def is_undone(kind: str) -> bool:
-            if self._injects(kind, row):
+        def undo_if_omitted(kind: str) -> bool:
+            if self._record_unless_omitted(kind, row):
                 return False
             self.faults[kind] -= 1
             return True
 
-        if not copies:
-            if not channel.is_cut and is_undone("loss"):
-                return [(usual_us, message)]
+        if not drawn:
+            if not channel.is_cut and undo_if_omitted("loss"):
+                return [(mean_delay_us, message)]
             return []
-        if len(copies) > 1 and is_undone("duplication"):
-            copies = copies[:1]
+        if len(drawn) > 1 and undo_if_omitted("duplication"):
+            drawn = drawn[:1]
 
         arrivals = []
-        for delay_us, content in copies:
-            if delay_us > channel.most_us and is_undone("late"):
-                delay_us = usual_us
-            if content is not message and is_undone("corruption"):
+        for delay_us, content in drawn:
+            if delay_us > channel.most_us and undo_if_omitted("late"):
+                delay_us = mean_delay_us
+            if content is not message and undo_if_omitted("corruption"):
                 content = message
             arrivals.append((delay_us, content))
         return arrivals
@@ -340,11 +359,11 @@ def group_of(kind: str) -> str:
 
 def link_of(script: Mapping[str, Any]) -> Link:
     """Return the initial link settings recorded in `script`."""
-    return Link(**{name: _plain(value) for name, value in json.loads(script["link"]).items()})
+    return Link(**{name: _encodable(value) for name, value in json.loads(script["link"]).items()})
 
 
-def _plain(value: Any) -> Any:
+def _encodable(value: Any) -> Any:
     """Convert lists to tuples and network changes to strings, as in the fields of a message."""
     if isinstance(value, NetworkChange):
         return str(value)
-    return tuple(map(_plain, value)) if type(value) in (list, tuple) else value
+    return tuple(map(_encodable, value)) if type(value) in (list, tuple) else value

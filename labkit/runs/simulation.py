@@ -1,14 +1,22 @@
 """The deterministic discrete-event simulator, with virtual time and seeded fault injection.
 
-Pending events are tuples in a heap. Ties in time are broken by (kind, source, destination, sequence number on
-that channel). A global sequence number would make the run depend on the order in which a handler iterates
-over a set. Each link and each node's timers have separate random streams, so adding a node or a fault does
-not change the other draws. The same seed gives the same run on any machine. The clock jumps to the next
-event, so idle time costs nothing. Handlers take no virtual time.
+Notebooks and checks use it like this::
 
-This module decides when events happen. ``Runtime`` applies what the handlers do, and records it in the
-*trace*, one *row* for each event. A *member* is a node or a client. The methods under "the engine" run for
-every event, so they use plain tuples and avoid calls.
+    simulation = Simulation(program, System.of(3, "Raft"), seed=1)
+    simulation.at(300, simulation.crash, "n1")
+    simulation.run(1000)  # one second of virtual time
+    simulation.violation  # the first invariant violation, or None
+
+This module decides when events happen to each *member* (node or client). Pending events wait in a heap, and
+the clock jumps to the next one, so idle time costs nothing. Handlers take no virtual time. The base class
+``Runtime`` applies what they do (``_apply``), and adds a *row* for each event to the trace (``_rows``):
+(time, kind, node, peer, data, id). The methods under "the engine" run for every event, so they use plain
+tuples and avoid calls.
+
+The same seed gives the same run on any machine. Ties in time are broken by (kind, source, destination,
+sequence number on that link). A global sequence number would make the run depend on the order in which a
+handler iterates over a set. Each link and each node's timers have separate random streams, so adding a node
+or a fault does not change the other draws.
 """
 
 from __future__ import annotations
@@ -78,8 +86,14 @@ class Simulation(Interception):
         self.network = Network(seed, link, fifo=system.fifo)
         self.network.on_heal = partial(_record_heal, weakref.ref(self))  # a cycle would delay freeing the run
         self.faults = self.network.faults
-        self._cuts = self.network.cut_links
+        self._cut_links = self.network.cut_links
         self._channels = self.network.channels
+
+        # ``judging`` keeps these notes on the test scenario that drives this run.
+        self.goals: list[tuple[str, bool]] = []
+        """The situations that the scenario tried to set up, as (description, whether it was reached)."""
+        self.is_directed = False
+        """Whether the scenario's assertions presuppose its faults, so that minimizing must keep them."""
 
         self._heap: list[PendingEvent] = []
         self._scheduled_calls = 0
@@ -88,7 +102,9 @@ class Simulation(Interception):
 
         for member_id, member in self._members.items():
             member.timer_bits = Stream(seed, f"timers of {member_id}").bits
-            self._push(0, CONTROL, "", member_id, 0, (self._boot, member_id))
+            self._push(
+                0, CONTROL, source="", destination=member_id, sequence=0, payload=(self._boot, member_id)
+            )
 
     # -- running --------------------------------------------------------------------------------
 
@@ -136,7 +152,7 @@ class Simulation(Interception):
         addition, the first lost save is half written. ``wiped``: everything is lost.
         """
         if self._members[id].up:
-            self._crash(self._members[id], None, disk)
+            self._crash(self._members[id], within=None, damage=disk)
 
     def crash_within(self, id: NodeId, effects: int | None) -> None:
         """Crash the node after `effects` effects (sends, saves) of its next handler. Pass None to cancel."""
@@ -239,6 +255,7 @@ class Simulation(Interception):
         """Add an operation to the end of a client's workload."""
         member = self._members[client]
         member.calls = (*member.calls, (f, key, value))
+        # ``waiting`` is the index of the client's next operation.
         is_next = member.waiting == len(member.calls) - 1
         if member.up and not member.busy and is_next:
             self._may_invoke(member, first=True)
@@ -264,17 +281,17 @@ class Simulation(Interception):
             return
 
         member = self._members[destination]
-        if kind == TIMER and not self._should_fire(member, payload, sequence):
+        if kind == TIMER and not self._confirm_or_requeue_timer(member, payload, sequence):
             return
 
         if member.paused:
             member.backlog.append(event)
         elif kind == DELIVER:  # the most frequent kind, so it is handled inline
-            is_cut = self._cuts and (source, destination) in self._cuts
+            is_cut = self._cut_links and (source, destination) in self._cut_links
             if is_cut or not member.up:
                 self._drop_undeliverable(member, payload)
                 return
-            if self._is_intercepting and self._intercepts((source, destination, sequence), payload):
+            if self._is_intercepting and self._intercept((source, destination, sequence), payload):
                 return
             message = payload[DATA]
             self._rows.append((now_us, "deliver", destination, source, message, payload[ID]))
@@ -295,30 +312,31 @@ class Simulation(Interception):
             reason = "the link is cut" if recipient.up else f"{destination} is down"
             self._note_loss(send_row, reason)
 
-    def _should_fire(self, member: Member, name: Any, serial: int) -> bool:
-        """Return whether a timer's heap entry should fire. If the timer was postponed, requeue it.
+    def _confirm_or_requeue_timer(self, member: Member, name: Any, serial: int) -> bool:
+        """Handle a timer's entry that was popped from the heap. Return whether the timer fires now.
 
-        ``member.timers`` stores each timer's current deadline, and ``member.alarms`` stores its heap entry.
-        Postponing or cancelling a timer leaves that entry in place until it is popped.
+        Removing an entry from a heap is slow, so postponing or cancelling a timer changes only its deadline
+        in ``member.timers``. If a timer that was queued for 100 ms is postponed to 150 ms, its entry is still
+        popped at 100 ms, and is then queued again for 150 ms.
         """
-        alarm = member.alarms.get(name)
-        if alarm is None or alarm[SERIAL] != serial:
+        queued = member.queued_timers.get(name)
+        if queued is None or queued[SERIAL] != serial:
             return False  # stale: from before a crash, or superseded by an earlier deadline
         deadline = member.timers.get(name)
-        if deadline is alarm:
+        if deadline is queued:
             return True
-        del member.alarms[name]
+        del member.queued_timers[name]
         if deadline is not None:
             self._queue_timer(member, name, deadline)
         return False
 
     def _queue_timer(self, member: Member, name: Any, deadline: Deadline) -> None:
-        member.alarms[name] = deadline
+        member.queued_timers[name] = deadline
         time_us, serial = deadline
         heappush(self._heap, (time_us, TIMER, "", member.id, serial, name))
 
     def _fire(self, member: Member, name: Any) -> None:
-        del member.timers[name], member.alarms[name]
+        del member.timers[name], member.queued_timers[name]
         now_us = self.now_us
         self._rows.append((now_us, "timer", member.id, None, name, 0))
         clock_us = now_us if member.is_on_time else member.clock_us(now_us)
@@ -381,9 +399,9 @@ class Simulation(Interception):
         deadline = (due_us, member.timer_serial)
         member.timers[name] = deadline
 
-        # If the heap has an earlier entry for this timer, ``_should_fire`` requeues it when it is popped.
-        alarm = member.alarms.get(name)
-        if alarm is None or alarm[TIME] > due_us:
+        # If the heap has an earlier entry for this timer, the new deadline is queued when that is popped.
+        queued = member.queued_timers.get(name)
+        if queued is None or queued[TIME] > due_us:
             self._queue_timer(member, name, deadline)
 
     def _may_invoke(self, member: Member, first: bool) -> None:
@@ -396,6 +414,7 @@ class Simulation(Interception):
 
     def _announce(self, text: str) -> None:
         """Record a change of the network in the trace, with the current cut links and clock errors."""
+        # A replayed script has only the text of a change, which must be parsed.
         change = text if isinstance(text, NetworkChange) else read_rule_change(text)
         self._log("net", "", change)
         clocks = {

@@ -1,58 +1,45 @@
-"""The model checker's state space, with interned local states and memoized transitions.
+"""The graph that the model checker explores. ``breadth_first`` asks a ``Space`` which steps are possible.
 
-A global state is one local state per *member* (node or client), plus a bit set (``emitted``) of all messages
-sent and facts asserted so far. A *fact* is a (key, value) claim; two values for one key violate an invariant.
-A transition depends only on the member's local state and the event, so each such pair is computed once and
-shared by hundreds of global states. Half a million states take only about a thousand handler calls.
+Each *member* of the system (a node or a client) has its own graph. A ``Local`` is one state of that member,
+and an ``Edge`` is one handler call, for example::
 
-A *bit set* is an int. Its lowest bits count the remaining restarts, one bit for each. Every message and fact
-gets the next free bit when it is first seen. For speed, the set operations are written inline::
+    follower that has not voted  --(requires RequestVote, emits Vote)-->  follower that voted for n1
 
-    a | b, a & b, a & ~b    union, intersection, difference
-    a | b == a              b is a subset of a
-    a & -a                  the lowest bit of a
-    a.bit_length() - 1      the position of the highest bit of a
+A global state is one ``Local`` per member, plus the set ``emitted`` of all messages sent so far. An edge is
+*enabled* if its message is in that set. The set also holds the remaining restarts, and the *facts* that nodes
+have stated, such as "the leader of term 3 is n1"; contradicting facts violate an invariant. All these sets
+are ints, with one bit for each element (see ``bit_table``).
 
-A member's *place* is its index in ``Space.members``, and in a global state's tuple of local states.
-
-Many transitions are run twice. If the results differ, the program is reported as nondeterministic.
+An edge depends only on the member's state and the event, so it is computed once, on demand, and shared by
+hundreds of global states. Half a million states take only about a thousand handler calls.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from labkit.mistakes import nondeterminism
 from labkit.nodes import stops
 from labkit.nodes.counterexample import Step
-from labkit.nodes.events import Row, row_of
-from labkit.nodes.facts import RAISED, FactBook, Violation
+from labkit.nodes.facts import RAISED, Violation
 from labkit.nodes.message import NodeId
 from labkit.nodes.message_class import ignores_fields
 from labkit.nodes.node import Effect
 from labkit.nodes.program import LocalProgram, Unwritten
-from labkit.nodes.trace import ENDS, event_of
-from labkit.runs.actor import Actor, Done, Key
+from labkit.runs.actor import Actor, Key
+from labkit.runs.bit_table import RESTART_BIT, BitTable
 from labkit.runs.explorer import Experiment
 from labkit.runs.frozen import NotComparable
-from labkit.runs.runtime import by_kind
+from labkit.runs.repeatability import REPEATABLE as REPEATABLE
+from labkit.runs.repeatability import RepeatabilityCheck
+from labkit.runs.runtime import Ends
 
-REPEATABLE = "the same state and event give the same result"
-
-ALWAYS_REPEATED = 50
-REPEAT_INTERVAL = 8
-"""Run the first ALWAYS_REPEATED transitions of each kind twice, and then one in every REPEAT_INTERVAL.
-
-A kind is a node class with a message type, timer or operation. Sampling is enough, because nondeterminism
-usually affects every call of a handler rather than one state in a thousand.
-"""
-
-RESTART_BIT = 1
-"""The lowest bit of a bit set. If restarts are allowed, it is set as long as any remain."""
 NO_MESSAGE = 0
 """The empty bit set, for a step that receives no message."""
+
+SentMessages = Sequence[tuple[Ends, Any]]
+"""A ((source, destination), message) pair for each send of a step, in order."""
 
 Within = Callable[[NodeId, Mapping[str, Any]], bool]
 """A state constraint on (id, observable state), used to bound terms, ballots or log lengths."""
@@ -67,12 +54,17 @@ class Edge:
     after: Local
     """The member's new local state."""
     emitted: int
-    """The bits of the messages that it sends and the facts that it asserts."""
+    """The bits of the messages that it sends and the facts that it states."""
     facts: int
     """The bits of the facts alone."""
     cost: int
     """The number of restarts that it uses up: 0 or 1."""
     step: Step
+    """The event that calls the handler."""
+    effect_count: int
+    """The number of the handler's *effects*: its sends, saves, timer changes and so on."""
+    queued: SentMessages
+    """The messages that it appends to FIFO links. Only ``FifoSpace`` has any."""
     violation: Violation | None = None
     """Set if the handler raised an exception or was nondeterministic."""
 
@@ -89,14 +81,14 @@ class Local:
 
         self.tried = 0  # the bit set of the messages that were tried in this state
         self.relevant = 0  # the subset of those that had an effect
-        self.loops: list[Edge] = []  # the self-loops, which only send messages or assert facts
+        self.loops: list[Edge] = []  # the self-loops, which only send messages or state facts
         self.edges: list[Edge] = []  # all other transitions
         self.options: dict[int, tuple[list[Edge], list[Edge]]] = {}
         """The enabled (edges, loops) for each subset of ``relevant``. Many global states share a subset."""
 
 
 Global = tuple[tuple[Local, ...], int]
-"""The local states, and a bit set of all sent messages, all asserted facts and the remaining restarts."""
+"""The local states, and a bit set of all sent messages, all stated facts and the remaining restarts."""
 
 
 class Space:
@@ -114,56 +106,52 @@ class Space:
             if ignores_fields(message_class):
                 raise NotComparable(f"{message_class.__name__} does not compare all of its fields.")
 
-        self._cuts = cuts
+        self._crashes_in_handlers = cuts
         self._within = within
-        self._derive = by_kind(experiment.derive)
         self.system = experiment.system
         self.members = [
             Actor(self._program, self.system, member_id, role, experiment.seed)
             for member_id, role in self.system.members
         ]
-        self._places = {member.id: place for place, member in enumerate(self.members)}
-        self._locals: dict[tuple[int, Key], Local] = {}  # by place and snapshot
+        self._locals: dict[tuple[int, Key], Local] = {}  # by index in ``members`` and snapshot
+        self._repeatability = RepeatabilityCheck()
 
-        # What the bits stand for. A message is (source, destination, message), and a fact is (key, value).
-        self._bits: dict[tuple[Any, ...], int] = {}
-        self._meanings: list[tuple[Any, Any, Any]] = [(None, None, None)] * restarts
-        """By bit position: a placeholder for a restart, a message, or a fact and the node that stated it."""
-        self._deliveries: dict[int, Step] = {}  # by the bit position of the message
+        self.bits = BitTable([member.id for member in self.members], restarts, experiment.derive)
+        self.restarts = self.bits.restarts  # the mask of the bits that count the remaining restarts
 
-        # Masks, each of which selects a part of a bit set.
-        self.restarts = (1 << restarts) - 1
-        self.facts = 0
-        self._facts_by_key: dict[Any, int] = {}
-        restart_input = RESTART_BIT if restarts else 0
-        self._inputs = [restart_input] * len(self.members)  # by place: a restart, and the messages to it
-
-        self._transition_counts: dict[tuple[Any, ...], int] = {}  # by kind, for ``_should_repeat``
+        # The search reports the first of these counts, and limits the second.
         self.handlers = 0  # the number of handler calls
         self.work = 0  # the number of handler calls and their effects
 
     def start(self) -> tuple[Global, Violation | None]:
         """Boot all members. Return the initial global state, and any violation in it."""
         boots = [
-            self._compute_edge(place, None, Step("start", member.id))
-            for place, member in enumerate(self.members)
+            self._compute_edge(member_index, None, Step("start", member.id))
+            for member_index, member in enumerate(self.members)
         ]
-        emitted = self.restarts
-        for edge in boots:
-            emitted |= edge.emitted
-        state = (tuple(edge.after for edge in boots), emitted)
+        state = self._state_after(boots)
 
         for edge in boots:
             if edge.violation:
                 return state, edge.violation
-        return state, self.clash(emitted & self.facts, emitted)
+        _, emitted = state
+        return state, self.bits.contradiction(emitted & self.bits.facts, emitted)
 
-    def options(self, place: int, local: Local, emitted: int) -> tuple[list[Edge], list[Edge]]:
-        """Return the enabled (edges, self-loops) of `local`, the state of the member at index `place`."""
-        inputs = emitted & self._inputs[place]
-        has_untried_inputs = inputs | local.tried != local.tried
+    def _state_after(self, boots: list[Edge]) -> Global:
+        emitted = self.restarts
+        for edge in boots:
+            emitted |= edge.emitted
+        return tuple(edge.after for edge in boots), emitted
+
+    def options(self, member_index: int, local: Local, emitted: int) -> tuple[list[Edge], list[Edge]]:
+        """Return the (edges, self-loops) of a member's state `local` that `emitted` enables.
+
+        This runs the handlers for the events that are new to `local`, and caches their edges there.
+        """
+        inputs = emitted & self.bits.inputs[member_index]
+        has_untried_inputs = (inputs | local.tried) != local.tried
         if has_untried_inputs or not local.options:
-            self._try_inputs(place, local, inputs & ~local.tried)
+            self._try_inputs(member_index, local, inputs & ~local.tried)
 
         inputs &= local.relevant
         enabled = local.options.get(inputs)
@@ -179,151 +167,99 @@ class Space:
             local.loops.clear()
             local.options.clear()
 
-    def _try_inputs(self, place: int, local: Local, untried: int) -> None:
+    def _try_inputs(self, member_index: int, local: Local, untried: int) -> None:
         """Compute the transitions of `local` for `untried`, the messages not yet tried in this state."""
-        if not local.options:  # the first visit to this state
-            self._add_spontaneous_steps(place, local)
+        is_first_visit = not local.options
+        if is_first_visit:
+            _store(local, self._spontaneous_edges(member_index, local))
         local.tried |= untried
-        untried &= ~self.restarts
-        while untried:
-            bit = untried & -untried
-            untried ^= bit
-            self._add_step(place, local, self._deliveries[bit.bit_length() - 1], bit)
-
-    def clash(self, new: int, emitted: int) -> Violation | None:
-        """Return a violation if a fact in the bit set `new` contradicts a fact in `emitted`, or else None."""
-        while new:
-            bit = new & -new
-            new ^= bit
-            key, value, node = self._meanings[bit.bit_length() - 1]
-            contradicting = emitted & self._facts_by_key[key] & ~bit
-            if contradicting:
-                other_fact = self._meanings[contradicting.bit_length() - 1]
-                book = FactBook()  # it describes the violation
-                book.state(*other_fact, 0)
-                return book.state(key, value, node, 0)
-        return None
+        for message_bit, delivery in self.bits.deliveries(untried):
+            _store(local, self._edges_for(member_index, local, delivery, message_bit))
 
     # -- one local state ------------------------------------------------------------------------
 
-    def _add_spontaneous_steps(self, place: int, local: Local) -> None:
-        """Add the transitions that need no message: timeouts, a client's next operation, and a restart."""
-        member = self.members[place]
+    def _spontaneous_edges(self, member_index: int, local: Local) -> list[Edge]:
+        """Compute the edges that need no message: timeouts, a client's next operation, and a restart."""
+        member = self.members[member_index]
+        edges = []
         for name in local.key.timers:
-            self._add_step(place, local, Step("timer", member.id, None, name))
+            edges += self._edges_for(member_index, local, Step("timer", member.id, data=name))
         if local.key.can_invoke:
             call = member.calls[local.key.next_call]
-            self._add_step(place, local, Step("invoke", member.id, None, call))
+            edges += self._edges_for(member_index, local, Step("invoke", member.id, data=call))
         if self.restarts and member.may_crash:
-            self._store(local, self._compute_edge(place, local, Step("start", member.id), cost=1))
+            edges.append(self._compute_edge(member_index, local, Step("start", member.id), cost=1))
+        return edges
 
-    def _add_step(self, place: int, local: Local, step: Step, message_bit: int = NO_MESSAGE) -> None:
-        """Add the transition for `step`, and one for each possible crash between two of its effects."""
-        member = self.members[place]
-        edge = self._compute_edge(place, local, step, message_bit)
-        self._store(local, edge)
+    def _edges_for(
+        self, member_index: int, local: Local, step: Step, message_bit: int = NO_MESSAGE
+    ) -> list[Edge]:
+        """Compute the edge for `step`, and one for each possible crash between two of its effects."""
+        completed = self._compute_edge(member_index, local, step, message_bit)
+        edges = [completed]
 
-        may_crash_inside = self._cuts and self.restarts and member.may_crash
-        if may_crash_inside and edge.violation is None:
-            for cut in range(1, member.effect_count):
-                interrupted = Step(step.kind, step.node, step.source, step.data, cut)
-                self._store(local, self._compute_edge(place, local, interrupted, message_bit, cost=1))
+        may_crash_inside = (
+            self._crashes_in_handlers and self.restarts and self.members[member_index].may_crash
+        )
+        if may_crash_inside and completed.violation is None:
+            for effects_before_crash in range(1, completed.effect_count):
+                interrupted = Step(step.kind, step.node, step.source, step.data, cut=effects_before_crash)
+                edges.append(self._compute_edge(member_index, local, interrupted, message_bit, cost=1))
+        return edges
 
-    def _store(self, local: Local, edge: Edge) -> None:
-        """Store a transition of `local` as an edge or a self-loop. Discard it if it has no effect."""
+    def _compute_edge(
+        self,
+        member_index: int,
+        before: Local | None,
+        step: Step,
+        message_bit: int = NO_MESSAGE,
+        cost: int = 0,
+    ) -> Edge:
+        """Run the handler for `step` in the state `before`, which is None for the first boot."""
+        member = self.members[member_index]
+        key_before = before.key if before else None
+        result = member.run(key_before, step)
+        effect_count = len(result.effects)
+        self.handlers += 1
+        self.work += 1 + effect_count
+
+        violation = _exception_violation(result.effects[-1]) if result.effects else None
+        if violation is None:
+            violation = self._repeatability.sample(member, key_before, step, result)
+
+        emitted, queued = self._emit(member.id, step, result.effects)
+        facts = emitted & self.bits.facts
+        after = before if before and result.key == key_before else self._intern(member_index, result.key)
+        required = (message_bit | RESTART_BIT) if cost else message_bit
+        return Edge(required, after, emitted, facts, cost, step, effect_count, queued, violation)
+
+    def _emit(self, member_id: NodeId, step: Step, effects: list[Effect]) -> tuple[int, SentMessages]:
+        """Return a step's ``Edge.emitted`` and ``Edge.queued``. ``FifoSpace`` overrides this."""
+        return self.bits.add_step(member_id, step, effects), ()
+
+    def _intern(self, member_index: int, key: Key) -> Local:
+        """Return the unique ``Local`` for `key`, which must be the member's current state."""
+        local = self._locals.get((member_index, key))
+        if local is None:
+            member = self.members[member_index]
+            view = member.handle.observe()
+            is_within = self._within is None or bool(self._within(member.id, view))
+            local = Local(key, view, is_within)
+            self._locals[member_index, key] = local
+        return local
+
+
+def _store(local: Local, edges: list[Edge]) -> None:
+    """Add each edge to ``local.edges`` or ``local.loops``. Discard it if it has no effect."""
+    for edge in edges:
+        # The search takes self-loops at once, so one that uses up a restart must be an ordinary edge.
         if edge.after is not local or edge.violation or (edge.cost and edge.emitted):
             local.edges.append(edge)
         elif edge.emitted:
             local.loops.append(edge)
         else:
-            return
+            continue
         local.relevant |= edge.required
-
-    def _compute_edge(
-        self, place: int, before: Local | None, step: Step, message_bit: int = NO_MESSAGE, cost: int = 0
-    ) -> Edge:
-        """Run the handler for `step` in the state `before`, which is None for the first boot."""
-        member = self.members[place]
-        key_before = before.key if before else None
-        result = member.run(key_before, step)
-        self.handlers += 1
-        self.work += 1 + len(result.effects)
-
-        violation = _raised(result.effects[-1]) if result.effects else None
-        if violation is None and self._should_repeat(member, step):
-            second_result = member.run(key_before, step)
-            if second_result != result:
-                violation = _nondeterminism_violation(step, result, second_result)
-
-        emitted = self._all_emitted(member.id, step, result.effects)
-        after = before if before and result.key == key_before else self._intern(place, result.key)
-        required = message_bit | RESTART_BIT if cost else message_bit
-        return Edge(required, after, emitted, emitted & self.facts, cost, step, violation)
-
-    def _should_repeat(self, member: Actor, step: Step) -> bool:
-        """Count a transition, and return whether to run it a second time to test for nondeterminism."""
-        trigger = type(step.data) if step.kind == "deliver" else step.data
-        kind = member.handle.role, step.kind, trigger, step.cut is None
-        count = self._transition_counts.get(kind, 0) + 1
-        self._transition_counts[kind] = count
-        return count <= ALWAYS_REPEATED or count % REPEAT_INTERVAL == 0
-
-    def _intern(self, place: int, key: Key) -> Local:
-        """Return the unique ``Local`` for `key`, which must be the member's current state."""
-        local = self._locals.get((place, key))
-        if local is None:
-            member = self.members[place]
-            view = member.handle.observe()
-            is_within = self._within is None or bool(self._within(member.id, view))
-            local = Local(key, view, is_within)
-            self._locals[place, key] = local
-        return local
-
-    # -- bit sets -------------------------------------------------------------------------------
-
-    def _all_emitted(self, member_id: NodeId, step: Step, effects: list[Effect]) -> int:
-        """Return the bit set of the messages that a step sends, and the facts that it states or implies."""
-        emitted = 0
-        derive = self._derive
-        if step.kind in derive:
-            emitted = self._derived_facts((None, step.kind, member_id, step.source, step.data, 0))
-        for effect in effects:
-            if effect[0] == "send":
-                _, destination, message = effect
-                emitted |= self._message_bit(member_id, destination, message)
-            elif effect[0] == "fact":
-                _, key, value = effect
-                emitted |= self._fact_bit(key, value, member_id)
-            if effect[0] in derive and effect[0] in ("send", "save", *ENDS):
-                emitted |= self._derived_facts(row_of(effect, member_id))
-        return emitted
-
-    def _derived_facts(self, row: Row) -> int:
-        facts = 0
-        event = event_of(row)
-        for derive in self._derive[event.kind]:
-            for key, value in derive(event):
-                facts |= self._fact_bit(key, value, event.node)
-        return facts
-
-    def _message_bit(self, source: NodeId, destination: NodeId, message: Any) -> int:
-        envelope = source, destination, message
-        bit = self._bits.get(envelope)
-        if bit is None:
-            bit = self._bits[envelope] = 1 << len(self._meanings)
-            self._deliveries[len(self._meanings)] = Step("deliver", destination, source, message)
-            self._meanings.append(envelope)
-            self._inputs[self._places[destination]] |= bit
-        return bit
-
-    def _fact_bit(self, key: Any, value: Any, node: NodeId) -> int:
-        bit = self._bits.get((key, value))
-        if bit is None:
-            bit = self._bits[key, value] = 1 << len(self._meanings)
-            self._meanings.append((key, value, node))
-            self._facts_by_key[key] = self._facts_by_key.get(key, 0) | bit
-            self.facts |= bit
-        return bit
 
 
 def _enabled(local: Local, inputs: int) -> tuple[list[Edge], list[Edge]]:
@@ -331,47 +267,29 @@ def _enabled(local: Local, inputs: int) -> tuple[list[Edge], list[Edge]]:
 
     A self-loop is omitted if all of its messages and facts are already produced by earlier self-loops.
     """
-    missing = local.relevant ^ inputs
+    missing = local.relevant ^ inputs  # the difference, since `inputs` is a subset
     loops = []
     emitted = 0
     for edge in local.loops:
-        if not edge.required & missing and edge.emitted | emitted != emitted:
+        if edge.required & missing:
+            continue
+        emits_more = (edge.emitted | emitted) != emitted
+        if emits_more:
             loops.append(edge)
             emitted |= edge.emitted
     return [edge for edge in local.edges if not edge.required & missing], loops
 
 
-def _raised(last_effect: Effect) -> Violation | None:
-    """Return a violation if the handler raised an exception. Raise Unwritten for an unwritten exercise."""
+def _exception_violation(last_effect: Effect) -> Violation | None:
+    """Return a violation if the handler raised an exception, which is always its last effect.
+
+    Raise Unwritten if it reached an exercise that the learner has not written yet.
+    """
     if last_effect[0] == "unwritten":
-        stops.report(last_effect[1])
-        raise Unwritten(last_effect[1])
-    return Violation(RAISED, last_effect[1]) if last_effect[0] == "error" else None
-
-
-def _nondeterminism_violation(step: Step, first: Done, second: Done) -> Violation:
-    """Report two different results of one step. Raise NotComparable if the cause is already known."""
-    known_causes = nondeterminism.observed.keys() - {nondeterminism.OTHER}
-    if known_causes:  # they get a warning instead
-        raise NotComparable("a handler uses the wall clock or unseeded randomness")
-
-    details = "; ".join(_differences(first, second)) or "a different number of effects"
-    return Violation(
-        REPEATABLE,
-        f"{step.node} is not deterministic: from the same state, the step `{step}` had two different "
-        f"results: {details}. Look for a real clock, the random module, a global, or iteration over a set.",
-    )
-
-
-def _differences(first: Done, second: Done) -> list[str]:
-    """Describe the attributes and the effects in which two results differ."""
-    differences = []
-    first_state = dict(first.key.attributes)
-    second_state = dict(second.key.attributes)
-    for name in first_state | second_state:
-        if first_state.get(name) != second_state.get(name):
-            differences.append(f"{name} {first_state.get(name)!r} / {second_state.get(name)!r}")
-    for first_effect, second_effect in zip(first.effects, second.effects, strict=False):
-        if first_effect != second_effect:
-            differences.append(f"{first_effect[:3]} / {second_effect[:3]}")
-    return differences
+        _, description = last_effect
+        stops.report(description)
+        raise Unwritten(description)
+    if last_effect[0] == "error":
+        _, description = last_effect
+        return Violation(RAISED, description)
+    return None

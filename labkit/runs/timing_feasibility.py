@@ -1,4 +1,8 @@
-"""Timing feasibility: decide whether an untimed schedule could have occurred in a timed run.
+"""Decide whether a sequence of steps without times could have occurred in a simulation with a clock.
+
+``shrink`` uses this to reject impossible counterexamples. Suppose that a node sends a request and sets a
+150 ms timer. If messages take at most 10 ms, the timer cannot fire before the request is delivered.
+``pace_of`` measures such bounds in the original run, and ``fits`` tests a shortened run against them.
 
 Each message must arrive within the timed run's delay bounds, each timer must fire within its delay range,
 and a pending timer must not be overdue when its node takes a step. These are difference constraints of the
@@ -22,7 +26,10 @@ Constraint = tuple[int, int, int]
 """(a, b, w) means t(b) >= t(a) + w for steps a and b, in microseconds. w may be negative."""
 
 StepRows = list[tuple[int, Row]]
-"""The rows (events) of a trace, each with the number of the step that it belongs to."""
+"""The rows (events) of a trace, each with the number of the step that it belongs to.
+
+A row is (time in microseconds, kind, node, peer, data, id). A send and its delivery have the same id.
+"""
 
 DelayRanges = dict[tuple[str, str], tuple[int, int]]
 """The (min, max) delay in microseconds of each link (source, destination)."""

@@ -1,15 +1,21 @@
-"""``World``: an untimed runtime in which any pending message or timer may be the next event.
+"""``World``: a run without a clock, in which any pending message or timer may be the next event.
+
+Random walks and replays use it to try out *schedules*, which are orders of events::
+
+    world = World(program, system)
+    steps = world.steps()  # the possible deliveries, timeouts and client invocations
+    world.perform(steps[0])
 
 The schedule determines loss, delay and reordering: a lost message is simply never delivered. A crash and its
-restart are one step, because safety properties do not distinguish a crashed node from a slow one. ``perform``
-uses *loose matching*: it delivers the recorded message if that is in flight, and otherwise the newest one of
-the same type on the same channel. This lets a schedule be shrunk, or replayed on changed code.
+restart are one step, because safety properties do not distinguish a crashed node from a slow one. If a step
+has a ``cut``, its node crashes after that many of the handler's effects (sends, saves and so on).
 
-On FIFO links, only the oldest message may be delivered. If `gaps` is true, a later message may be delivered
-instead, and the earlier messages are then lost. This option is used to replay a timed run that lost messages.
+If a step's message is not in flight, ``perform`` delivers a similar one (see ``_match``). This lets a
+schedule be shrunk, or replayed on changed code.
 
-A step's ``cut`` is the number of effects (sends, saves and so on) after which its node crashes, or None.
-Random walks and shrinking take millions of steps, so this module uses plain tuples and caches.
+Random walks and shrinking take millions of steps, so this module uses plain tuples and caches. The base class
+``Runtime`` applies a handler's effects (``_apply``) and keeps the trace (``_rows``), whose rows are
+(time, kind, node, peer, data, id).
 """
 
 from __future__ import annotations
@@ -35,7 +41,8 @@ Option = tuple[HandlerKind, NodeId, NodeId | None, Any]
 """An enabled event, as the fields of a ``Step``: (kind, node, source, message or timer or operation)."""
 
 _KIND: Final = 0
-_link_of_option = itemgetter(1, 2)
+"""The position of the kind in an ``Option``."""
+_link_of_option = itemgetter(1, 2)  # (node, source)
 
 _Envelope = tuple[NodeId, NodeId, int, int, Any]
 """A sent message: (source, destination, sequence number on that channel, trace id, message).
@@ -56,7 +63,11 @@ def _oldest(deliveries: list[Option]) -> list[Option]:
 class World(Runtime):
     """An untimed run, in which the caller chooses each step with ``perform``.
 
-    All *members* (nodes and clients) boot on construction. ``explorer.Experiment`` describes the options.
+    All *members* (nodes and clients) boot on construction.
+
+    A *copy* is a duplicate delivery. `copies_max` limits their total, and `duplicates` their number by link
+    and message type. On a FIFO link, only the oldest message may be delivered, unless `gaps` is true: a later
+    one may then be delivered, and the earlier ones are lost. This replays a simulation that lost messages.
     """
 
     def __init__(
@@ -182,7 +193,7 @@ class World(Runtime):
 
         # A "start" step is a crash and a restart.
         member.crash_after = None
-        self._crash(member, None)
+        self._crash(member, within=None)
         if step.cut is not None:  # crashes inside on_start are not modelled: boot normally
             self._boot(member.id)
         return step
@@ -193,7 +204,7 @@ class World(Runtime):
             return None
         source, destination, _, message_id, message = envelope
 
-        if index is None:
+        if index is None:  # a duplicate of a message that was already delivered
             self.faults["duplication"] += 1
             if self._copies_left is not None:
                 self._copies_left[source, destination, type(message).__name__] -= 1
@@ -271,12 +282,14 @@ class World(Runtime):
             return None
         self._idle_clients.discard(member.id)
 
-        remaining = member.calls[member.waiting :]
+        remaining = member.calls[member.waiting :]  # ``waiting`` is the index of its next operation
         if step.data in remaining:  # skip the operations that shrinking deleted from the schedule
             member.waiting += remaining.index(step.data)
         call = member.calls[member.waiting]
         self._invoke(member)
         return step if call == step.data else Step(step.kind, member.id, None, call, step.cut)
+
+    # -- called by ``Runtime`` ------------------------------------------------------------------
 
     def _send(self, source: NodeId, destination: NodeId, message: Any) -> None:
         self._sent += 1

@@ -1,0 +1,222 @@
+"""The model checker's breadth-first search over global states. ``search`` sets it up and reports its result.
+
+A global state is a pair. ``local_states`` has the state of each *member* (node or client). ``emitted`` is an
+int used as a set: it has a bit for each message sent, each remaining restart, and each *fact* stated, such as
+"the leader of term 3 is n1". Contradicting facts are a violation. A ``Space`` supplies the *edges*: the steps
+that a member can take, each with the member's next state and the bits that it adds.
+
+Suppose that two global states have the same local states, and that one has emitted {a} and the other {a, b}.
+The second can do all that the first can, because it need never deliver b. It *subsumes* the first, which is
+therefore not explored. With bit sets, ``x | y == x`` tests whether x includes y.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from math import inf
+from typing import Any
+
+from labkit.nodes.counterexample import Step
+from labkit.nodes.facts import Violation
+from labkit.nodes.message import NodeId
+from labkit.runs import fifo
+from labkit.runs.fifo import FifoSpace
+from labkit.runs.states import Edge, Global, Local, Space
+
+StatePredicate = Callable[[Mapping[NodeId, Mapping[str, Any]]], bool]
+"""A predicate on a global state. It receives each node's and client's observable state, by id."""
+
+
+Covers = dict[int, int]
+"""The ``emitted`` sets seen with one tuple of local states, each with its index in ``Search.states``."""
+
+COVERS_MAX = 32
+"""The size at which a ``Covers`` stops growing, since each new state scans one. It affects only speed."""
+
+
+class Search:
+    """One breadth-first search: its states in order of discovery, each with the edge from its parent.
+
+    ``grading.schedules`` subclasses it, and overrides ``_reach`` and ``_is_new``.
+    """
+
+    def __init__(self, space: Space, start: Global, path: tuple[Step, ...] = ()) -> None:
+        self.space = space
+        self._path = path  # the steps that led to `start`
+        self.states: list[Global] = [start]
+        self._parents: list[tuple[int, Edge | None]] = [(-1, None)]  # each state's (parent index, edge)
+
+        self._covers: dict[tuple[Local, ...], Covers] = defaultdict(dict)
+        self._subsumed: set[int] = set()  # the indexes of the states that need not be expanded
+
+        # The results of ``run``
+        self.violation: Violation | None = None
+        self.end = 0  # the index of the state at which the search ended
+        self.is_complete = False
+        self.bounded = 0  # the number of transitions that exceeded the bounds
+
+    def run(
+        self,
+        states_max: int,
+        goal: StatePredicate | None = None,
+        only: Sequence[NodeId] = (),
+        work_max: float = inf,
+    ) -> bool:
+        """Search for `goal` and return whether it was reached. Stop early at a violation or a limit.
+
+        If `only` lists any members, only those take steps. `work_max` limits ``Space.work``.
+        """
+        members = enumerate(self.space.members)
+        active_members = [index for index, member in members if not only or member.id in only]
+        if goal and goal(self._observable_states(0)):
+            return True
+
+        for index, state in enumerate(self.states):  # the list is the BFS queue: ``_expand`` appends to it
+            if index not in self._subsumed:
+                should_stop = self._expand(index, state, active_members, goal)
+                if should_stop:
+                    return self.violation is None
+            if len(self.states) >= states_max or self.space.work >= work_max:
+                return False
+        self.is_complete = True
+        return False
+
+    def schedule(self) -> tuple[Step, ...]:
+        """Return the steps that led to the state at which the search ended."""
+        return self.schedule_to(self.end)
+
+    def schedule_to(self, index: int) -> tuple[Step, ...]:
+        """Return the steps that lead to ``states[index]``."""
+        steps = []
+        parent, edge = self._parents[index]
+        while edge is not None:
+            steps.append(edge.step)
+            parent, edge = self._parents[parent]
+        return self._path + tuple(reversed(steps))
+
+    def _expand(
+        self, index: int, state: Global, active_members: list[int], goal: StatePredicate | None
+    ) -> bool:
+        """Explore the successors of a state. Return whether the search should stop.
+
+        This is the model checker's inner loop, so its two stages are not separate functions.
+        """
+        local_states, emitted = state
+        covers = self._covers
+
+        # Collect the enabled edges. A *loop*, such as a heartbeat, leaves its member's state unchanged. If it
+        # emits anything new, its successor subsumes this state, so only that successor is explored.
+        enabled: list[tuple[int, list[Edge]]] = []
+        for member_index in active_members:
+            edges, loops = self.space.options(member_index, local_states[member_index], emitted)
+            for edge in loops:
+                emitted_after = emitted | edge.emitted
+                if emitted_after != emitted:
+                    is_new = self._is_new(covers[local_states], emitted_after)
+                    return is_new and self._reach(index, edge, (local_states, emitted_after), goal)
+            if edges:
+                enabled.append((member_index, edges))
+
+        # An edge with a ``cost`` uses up a restart. The low bits count them in unary: 0b111 becomes 0b011.
+        restarts = emitted & self.space.restarts
+        after_restart = (emitted ^ restarts) | (restarts >> 1)
+
+        # Follow each edge.
+        for member_index, edges in enabled:
+            draft = list(local_states)
+            for edge in edges:
+                if not edge.after.is_within:  # beyond the caller's bounds, such as a highest term
+                    self.bounded += 1
+                    continue
+                draft[member_index] = edge.after
+                locals_after = tuple(draft)
+                emitted_after = edge.emitted | (after_restart if edge.cost else emitted)
+
+                seen = covers[locals_after]
+                if emitted_after in seen and not edge.violation:
+                    continue  # fast path: most revisited states are exact duplicates
+                should_add = self._is_new(seen, emitted_after) or edge.violation
+                if should_add and self._reach(index, edge, (locals_after, emitted_after), goal):
+                    return True
+        return False
+
+    def _reach(self, index: int, edge: Edge, state: Global, goal: StatePredicate | None) -> bool:
+        """Add a successor of the state at `index`. Return whether the successor is a violation or a goal."""
+        self.end = len(self.states)
+        self.states.append(state)
+        self._parents.append((index, edge))
+        if edge.violation or edge.facts:
+            _, emitted_before = self.states[index]
+            _, emitted_after = state
+            new_facts = edge.facts & ~emitted_before
+            self.violation = edge.violation or self.space.bits.contradiction(new_facts, emitted_after)
+
+        if self.violation is not None:
+            return True
+        return goal is not None and goal(self._observable_states(self.end))
+
+    def _is_new(self, covers: Covers, emitted: int) -> bool:
+        """Add `emitted` to `covers` and return True, unless a set in `covers` already includes it.
+
+        The states that it subsumes are marked to be skipped. After True, the caller must add the new state
+        with ``_reach``, because `covers` already holds its index.
+        """
+        subsets = []
+        for known in covers:
+            union = known | emitted
+            if union == known:
+                return False
+            if union == emitted:
+                subsets.append(known)
+
+        for known in subsets:
+            self._subsumed.add(covers.pop(known))
+        if len(covers) > COVERS_MAX:
+            covers.popitem()
+        covers[emitted] = len(self.states)
+        return True
+
+    def _observable_states(self, index: int) -> dict[NodeId, Mapping[str, Any]]:
+        """Return the observable state of each node and client in the global state at `index`."""
+        local_states, _ = self.states[index]
+        return {
+            member.id: local_states[member_index].view
+            for member_index, member in enumerate(self.space.members)
+        }
+
+
+class FifoSearch(Search):
+    """The search for FIFO links. The queues are the last element of each tuple of local states."""
+
+    space: FifoSpace
+    queue_max = 0  # the most messages that a link may hold; set it before ``run``
+
+    def _expand(
+        self, index: int, state: Global, active_members: list[int], goal: StatePredicate | None
+    ) -> bool:
+        local_states, emitted = state
+        queues: Any = local_states[-1]
+        restarts = emitted & self.space.restarts
+        after_restart = (emitted ^ restarts) | (restarts >> 1)  # as in ``Search._expand``
+
+        for member_index in active_members:
+            for edge in self.space.enabled_edges(member_index, local_states[member_index], queues):
+                if edge.cost and not restarts:
+                    continue
+                queues_after: Any = fifo.queues_after(queues, edge.step, edge.queued)
+                if not edge.after.is_within or any(len(queue) > self.queue_max for _, queue in queues_after):
+                    self.bounded += 1
+                    continue
+
+                locals_after = (
+                    *local_states[:member_index],
+                    edge.after,
+                    *local_states[member_index + 1 : -1],
+                    queues_after,
+                )
+                emitted_after = edge.emitted | (after_restart if edge.cost else emitted)
+                should_add = self._is_new(self._covers[locals_after], emitted_after) or edge.violation
+                if should_add and self._reach(index, edge, (locals_after, emitted_after), goal):
+                    return True
+        return False
