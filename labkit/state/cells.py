@@ -1,8 +1,14 @@
-"""Lay out the values of one field on several nodes as the cells of a table.
+"""Lay out the state of several nodes as table cells. ``replicas`` chooses the fields, and calls this module.
 
-There are two layouts, each with a row for each node. A *value table* has a column for each simple field. A
-*strip* shows one log or dict, with a column for each of its most important indexes or keys. A field *agrees*
-if its replicas should converge, and its differences are then marked. MISSING stands for an absent value.
+There are two layouts. A *value table* (left) has a column for each simple field. A *strip* (right) shows one
+log or dict, with a column for each of its most important indexes or keys::
+
+    node  term  role              index  ⋯  7         ≠ 8
+    n1    3     leader            n1        t2 put x  t3 put y
+    n2    3     follower          n2        t2 put x  t2 put z
+
+Here "t2" is an entry's term, and ⋯ stands for omitted entries. Differences get a ≠ only if the field is
+expected to be equal on all replicas (``Field.agrees``). MISSING stands for an absent value.
 """
 
 from __future__ import annotations
@@ -19,11 +25,14 @@ from labkit.state.tables import GAP, Cell, Table
 from labkit.state.text import brief, cut, readable, short_form_of
 from labkit.state.values import MISSING, entries, fields_of, is_same, is_unchanged
 
+# Widths in characters, which make a table fit a notebook in a window of 1,280 pixels
 TABLE_WIDTH = 108
 VALUE_WIDTH = 40
 KEY_WIDTH = 24
+
 DETAIL_MAX = 400
-"""Limits in characters, which make a table fit a notebook in a window of 1,280 pixels."""
+"""The length of a value in ``Cell.detail``, the longer text behind a cell."""
+
 NARROW_COLUMNS = 10
 WIDE_COLUMNS = 6
 NARROW_WIDTH = 8
@@ -31,11 +40,13 @@ NARROW_WIDTH = 8
 ENTRIES_WIDTH = 80
 """The room for entries without a term, which fits a terminal beside the nodes' names."""
 COLUMNS_MIN = 3
+"""This many columns are kept even if they exceed ENTRIES_WIDTH."""
+
 VALUE_PADDING = 3
 ENTRY_PADDING = 2
 """The space between the columns of a value table, and between those of a strip."""
 PARTS_MAX = 8
-LABEL_DEPTH_MAX = 2
+PARTS_DEPTH_MAX = 2
 """A cell lists up to PARTS_MAX parts of an entry, and flattens the parts down to this depth."""
 DIGITS_MAX = 20
 """For sorting, the numbers in a key are padded to this length."""
@@ -128,7 +139,8 @@ def _detail(value: Any) -> str:
 def strip(field: Field, rows: Sequence[Row], mentioned: Collection[str], around: Any) -> Table:
     """Return a table with a column for each of the most important keys of a log or a dict.
 
-    These are the keys near the index `around`. If that is None, ``_important_keys`` chooses them.
+    These are the keys near the index `around`. If that is None, ``_important_keys`` chooses them, with the
+    help of `mentioned`, the words in the failure's description.
     """
     keys = _sorted_keys(chain.from_iterable((*row.entries, *row.old_entries, *row.conflicts) for row in rows))
     differing = [key for key in keys if field.agrees and _differ(_entries_at(key, rows))]
@@ -136,10 +148,10 @@ def strip(field: Field, rows: Sequence[Row], mentioned: Collection[str], around:
         important = _important_keys(rows, keys, differing, mentioned)
     else:
         important = _nearest(keys, around)
-    columns = _columns(rows, keys, important)
+    columns = _cells_by_key(rows, keys, important)
     column_keys = _with_gaps(keys, columns)
 
-    key_name = _heading(field, rows)
+    key_name = _key_heading(field, rows)
     headings = [GAP if key is MISSING else brief(key, KEY_WIDTH) for key in column_keys]
     note = f"first difference at {key_name} {brief(differing[0], KEY_WIDTH)}" if differing else ""
     return Table(
@@ -162,7 +174,7 @@ def _strip_rows(
     return lines
 
 
-def _heading(field: Field, rows: Sequence[Row]) -> str:
+def _key_heading(field: Field, rows: Sequence[Row]) -> str:
     if field.kind == LOG:
         return "index"
     return "key" if any(isinstance(row.value, dict) for row in rows) else "position"
@@ -202,7 +214,7 @@ def _important_keys(
         *changed[:1],  # the first change of the current step
         *named[-3:],  # the last keys that the failure's description mentions
         *_extreme_indexes(rows),
-        *differing[1:3],
+        *differing[1:3],  # the next two differences
     ]
 
 
@@ -220,7 +232,9 @@ def _nearest(keys: Sequence[Any], around: Any) -> list[Any]:
     return [min(indexes, key=lambda index: abs(index - around), default=around)]
 
 
-def _columns(rows: Sequence[Row], keys: Sequence[Any], important: Sequence[Any]) -> dict[Any, list[Cell]]:
+def _cells_by_key(
+    rows: Sequence[Row], keys: Sequence[Any], important: Sequence[Any]
+) -> dict[Any, list[Cell]]:
     """Return each node's cell for the keys that fit. Long entries get fewer and wider columns."""
     shown = _with_neighbours(keys, important, NARROW_COLUMNS)
     columns = {}
@@ -230,16 +244,17 @@ def _columns(rows: Sequence[Row], keys: Sequence[Any], important: Sequence[Any])
     all_cells = chain.from_iterable(columns.values())
     if any(len(cell.text) > NARROW_WIDTH for cell in all_cells):
         shown = _with_neighbours(keys, important, WIDE_COLUMNS)
-    if all(row.field.term == "" for row in rows):
-        shown = _legible(shown, columns)
+    has_terms = any(row.field.term != "" for row in rows)
+    if not has_terms:  # with a term, even a shortened entry is informative
+        shown = _keys_that_fit(shown, columns)
     if not shown:
         return {}
 
     width = min(VALUE_WIDTH, TABLE_WIDTH // len(shown))
-    return {key: _fitted(columns[key], width) for key in shown}
+    return {key: _shorten_cells(columns[key], width) for key in shown}
 
 
-def _legible(keys: Sequence[Any], columns: Mapping[Any, Sequence[Cell]]) -> list[Any]:
+def _keys_that_fit(keys: Sequence[Any], columns: Mapping[Any, Sequence[Cell]]) -> list[Any]:
     """Keep the first keys whose columns fit uncut, because a fragment of an entry says nothing."""
     room = ENTRIES_WIDTH
     for count, key in enumerate(keys):
@@ -277,9 +292,9 @@ def _entry_cell(key: Any, row: Row) -> Cell:
     if entry is MISSING:
         return _cell(_absence_text(old, is_conflict), entry, old, is_conflict)
 
-    tag, rest = _without_term(entry, row.field.term)
+    tag, rest = _split_off_term(entry, row.field.term)
     is_committed = commit_index is not None and type(key) is int and key <= commit_index
-    return _cell(_label(rest), entry, old, is_conflict)._replace(tag=tag, is_committed=is_committed)
+    return _cell(_entry_text(rest), entry, old, is_conflict)._replace(tag=tag, is_committed=is_committed)
 
 
 def _absence_text(old: Any, is_conflict: bool) -> str:
@@ -288,7 +303,7 @@ def _absence_text(old: Any, is_conflict: bool) -> str:
     return "(missing)" if is_conflict else ""
 
 
-def _without_term(entry: Any, term: str | int) -> tuple[str, Any]:
+def _split_off_term(entry: Any, term: str | int) -> tuple[str, Any]:
     """Split a log entry into a tag, such as "term 3", and its other parts.
 
     `term` is the name or the position of the entry's term, or "" if it has none.
@@ -299,28 +314,30 @@ def _without_term(entry: Any, term: str | int) -> tuple[str, Any]:
         return "", entry
 
     name = term if is_named else "term"
-    number = _label(parts.pop(term)).replace(" ", ".")  # a ballot such as (3, "n1") becomes "3.n1"
+    number = _entry_text(parts.pop(term)).replace(" ", ".")  # a ballot such as (3, "n1") becomes "3.n1"
     return cut(f"{name} {number}", KEY_WIDTH), tuple(parts.values())
 
 
-def _label(value: Any, depth: int = 0) -> str:
+def _entry_text(value: Any, depth: int = 0) -> str:
     """List the values in an entry without names or brackets, as in "c1 3 put x"."""
     parts = list(value if isinstance(value, tuple) else fields_of(value).values())
-    if not parts or depth > LABEL_DEPTH_MAX or short_form_of(value):
+    if not parts or depth > PARTS_DEPTH_MAX or short_form_of(value):
         return brief(value, DETAIL_MAX)
-    text = " ".join(_label(part, depth + 1) for part in parts[:PARTS_MAX])
+    text = " ".join(_entry_text(part, depth + 1) for part in parts[:PARTS_MAX])
     return f"{text} …" if len(parts) > PARTS_MAX else text
 
 
-def _fitted(cells: Sequence[Cell], width: int) -> list[Cell]:
+def _shorten_cells(cells: Sequence[Cell], width: int) -> list[Cell]:
     """Cut a column's texts to `width`. If long texts differ, show the part where they begin to differ."""
     texts = list({cell.text for cell in cells if cell.text})
-    is_cut = len(texts) > 1 and max(map(len, texts)) > width
-    shared = len(commonprefix(texts)) if is_cut else 0  # noqa: RUF071 - not paths
+    are_long_and_different = len(texts) > 1 and max(map(len, texts)) > width
+    prefix_length = len(commonprefix(texts)) if are_long_and_different else 0  # noqa: RUF071 - not paths
 
-    # ``cut`` removes the middle of a text. If the difference may be there, skip most of the shared prefix.
-    may_hide_difference = shared >= width // 2 - 1
-    start = shared - width // 4 if may_hide_difference else 0
+    # ``cut`` keeps half of the width from each end of a text. If the common prefix would fill the first half,
+    # start shortly before the difference instead.
+    may_hide_difference = prefix_length >= width // 2 - 1
+    context_length = width // 4
+    start = prefix_length - context_length if may_hide_difference else 0
 
     fitted = []
     for cell in cells:

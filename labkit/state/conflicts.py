@@ -1,8 +1,13 @@
 """Find the values that violate an invariant, and the step at which each was set.
 
-A violation names values with ``Mark``s. ``evidence_for`` looks them up in the nodes' recorded states, and
-returns *conflicts*, the table cells to highlight, and *origins*, the steps that a report links to. A
-*declared* field is one that the node's ``__display__`` method lists (see ``declaration``).
+Suppose that n1 and n2 both lead in one term. The violation carries ``Mark("n1", "role")`` and
+``Mark("n2", "role")``. ``evidence_for`` looks these up in the nodes' recorded states, and gives the report:
+
+- two *conflicts*, the table cells to highlight: each node's ``role``;
+- two *origins*, the steps to link to, such as the one in which "n2 set role = leader".
+
+Only *declared* fields can be marked: those that the node's ``__display__`` method lists. A field may also
+declare the *facts* that it holds, which are claims that must not conflict, such as the leader of a term.
 """
 
 from __future__ import annotations
@@ -16,6 +21,7 @@ from labkit.state.text import brief, cut
 from labkit.state.values import MISSING, is_same
 
 CLAIM_MAX = 160
+"""The most characters of a ``Mark.claim`` that are shown."""
 
 
 class Mark(NamedTuple):

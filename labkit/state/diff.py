@@ -1,7 +1,9 @@
 """Compare two snapshots of a node. Each change is named by its path, such as ``books[6].locks['x']``.
 
-``values`` defines the types in a snapshot: an ``Instance`` is a copied object, an ``Extended`` is a container
-that also has attributes, and MISSING stands for an absent value.
+Reports and the debugger use ``differences`` to show what a step did, as in "term: 2 → 3".
+
+A snapshot is a deep copy of the node's attributes. In it, an ``Instance`` is a copied object, an ``Extended``
+is a container that also has attributes, and MISSING stands for an absent value.
 """
 
 from __future__ import annotations
@@ -29,6 +31,7 @@ from labkit.state.values import (
 )
 
 DEPTH_MAX = 8
+"""Values that are nested more deeply are shown whole."""
 IN_PLACE_MAX = 3
 """If more items of a sequence are replaced, they are listed as removed and added, not by position."""
 SHORT_PAIR_MAX = 2 * SHORT_MAX + len("(, )")
@@ -164,20 +167,23 @@ class _Differ:
         suffix_length = _common_prefix(old[prefix_length:][::-1], new[prefix_length:][::-1])
         removed = old[prefix_length : len(old) - suffix_length]
         added = new[prefix_length : len(new) - suffix_length]
-        if added and suffix_length and not removed:  # an insertion must not look like an append
+        if added and suffix_length and not removed:  # name an insertion as a slice, unlike an append
             name += f"[{prefix_length}:{prefix_length}]"
         return [Change(path, name, removed, added, is_items=True)]
 
 
 def _is_clearer_whole(old: Any, new: Any) -> bool:
-    """Whether to show two values of the same type whole, rather than the parts in which they differ."""
+    """Whether to show two values of the same type whole, rather than the parts in which they differ.
+
+    For example, "ballot: (1, 'n1') → (2, 'n3')" is clearer than one change for each position.
+    """
     if isinstance(new, Instance):
         return bool(old.class_name != new.class_name)
     if isinstance(new, dict | list):
         return False
     if not isinstance(new, tuple) and not is_message(new):
         return True
-    if readable(old, MESSAGE_MAX) == readable(new, MESSAGE_MAX):  # a short form may hide the difference
+    if readable(old, MESSAGE_MAX) == readable(new, MESSAGE_MAX):  # their texts would hide the difference
         return False
     if fits((old, new), SHORT_PAIR_MAX):
         return True

@@ -1,5 +1,7 @@
 """Show an expected value above the actual one, with carets under the parts that differ.
 
+Checks put the result of ``mismatch`` in their failure messages; its docstring has an example.
+
 The two values are split recursively into *pairs* of corresponding parts. Each pair is formatted as three
 *rows* of equal width (expected, actual and carets), so that joining them keeps the parts aligned.
 """
@@ -24,7 +26,10 @@ ABSENT = "(missing)"
 
 
 class _Pair(NamedTuple):
-    """Corresponding parts of the two values. `label` precedes them, and `subscript` leads to them."""
+    """Corresponding parts of the two values. A part that one value lacks is MISSING.
+
+    For a field ``term``, the `label` that is printed before it is "term=", and its `subscript` is ".term".
+    """
 
     expected: Any
     actual: Any
@@ -65,7 +70,7 @@ def mismatch(actual: Any, expected: Any) -> str:
                                     ^^^^^
     """
     whole = _Pair(expected, actual)
-    path, part, rows = _narrowed(whole)
+    path, part, rows = _narrow_to_fit(whole)
     lines = [f"expected: {rows.expected}", f"actual:   {rows.actual}", f"          {rows.carets}"]
 
     notes = [f"at {cut(path, WIDTH)}"] if path else []
@@ -84,7 +89,7 @@ def _lengths_differ(pair: _Pair) -> bool:
     return isinstance(pair.expected, list | tuple) and len(pair.expected) != len(pair.actual)
 
 
-def _narrowed(pair: _Pair) -> tuple[str, _Pair, _Rows]:
+def _narrow_to_fit(pair: _Pair) -> tuple[str, _Pair, _Rows]:
     """Follow the first difference until a part fits. Return the path to it, the part and its rows."""
     path = ""
     for _ in range(LEVELS_MAX):
@@ -94,12 +99,12 @@ def _narrowed(pair: _Pair) -> tuple[str, _Pair, _Rows]:
         rows = _aligned(pair)
         has_positions = group.opening in ("[", "(")  # a gap would hide the position of the difference
         if len(rows.carets) > WIDTH and not has_positions:
-            rows = _enclosed(group, _without_equal_parts(group))
+            rows = _in_brackets(group, _without_equal_parts(group))
         if len(rows.carets) <= WIDTH:
             return path, pair, rows
         pair = next(part for part in group.pairs if part.differs)
         path += pair.subscript
-    return path, pair, _window(*_texts(pair))
+    return path, pair, _around_first_difference(*_texts(pair))
 
 
 def _count_differences(pair: _Pair, depth: int = 0) -> int:
@@ -168,6 +173,7 @@ def _by_member(expected: Any, actual: Any) -> Iterator[_Pair]:
 
 
 def _unmatched(missing: Iterable[str], extra: Iterable[str]) -> Iterator[_Pair]:
+    """Pair the texts of items that only one value has. ``Text`` keeps them from being quoted again."""
     for expected, actual in zip_longest(map(Text, missing), map(Text, extra), fillvalue=MISSING):
         yield _Pair(expected, actual)
 
@@ -193,10 +199,10 @@ def _aligned(pair: _Pair, depth: int = 0) -> _Rows:
     group = _group(pair) if depth < LEVELS_MAX else None
     if group is None:
         return _padded(*_texts(pair), is_marked=pair.differs)
-    return _enclosed(group, (_item(part, depth + 1) for part in group.pairs))
+    return _in_brackets(group, (_item_rows(part, depth + 1) for part in group.pairs))
 
 
-def _item(pair: _Pair, depth: int = 0) -> _Rows:
+def _item_rows(pair: _Pair, depth: int = 0) -> _Rows:
     """Format one item of a group with its label. A value that lacks the item gets blanks."""
     if pair.actual is MISSING:
         return _padded(pair.label + _text(pair.expected), "", is_marked=True)
@@ -209,12 +215,12 @@ def _without_equal_parts(group: _Group) -> Iterator[_Rows]:
     """Format the items that differ, and a GAP for each run of equal ones."""
     for differs, pairs in groupby(group.pairs, key=lambda pair: pair.differs):
         if differs:
-            yield from map(_item, pairs)
+            yield from map(_item_rows, pairs)
         else:
             yield _padded(GAP, GAP)
 
 
-def _enclosed(group: _Group, items: Iterable[_Rows]) -> _Rows:
+def _in_brackets(group: _Group, items: Iterable[_Rows]) -> _Rows:
     """Join items with commas, in brackets. Items beyond WIDTH are not formatted."""
     body = _padded("", "")
     for item in items:
@@ -241,7 +247,7 @@ def _padded(expected: str, actual: str, *, is_marked: bool = False) -> _Rows:
     return _Rows(expected.ljust(width), actual.ljust(width), marker * width)
 
 
-def _window(expected: str, actual: str) -> _Rows:
+def _around_first_difference(expected: str, actual: str) -> _Rows:
     """Mark two short texts whole. Of long texts, show the columns around the first difference."""
     rows = _padded(expected, actual, is_marked=expected != actual)
     if len(rows.carets) <= WIDTH:

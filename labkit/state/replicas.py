@@ -1,8 +1,17 @@
 """Put the state of replicas side by side: logs by index, dicts by key, and other values in one table.
 
-This module chooses the fields and reads their values, and ``cells`` lays them out. A *declared* field is one
-that the node's ``__display__`` method lists. For any other field, the layout is guessed from its values. A
-*strip* is the table of one log or dict. A *saved* value is one in the node's stable storage.
+Failure reports, the debugger and the cluster panel show these tables:
+
+>>> [table] = compare({"n1": Replica({"term": 3}), "n2": Replica({"term": 2})})
+>>> for line in table.lines():
+...     print(line)
+  node  term
+  n1    3
+  n2    2
+
+This module chooses the fields and reads their values, and ``cells`` lays them out. The *declared* fields come
+first: those that the node's ``__display__`` method lists. For any other field, the layout is guessed from its
+values. A value in stable storage is shown apart, as in "saved term", if it differs from the attribute.
 """
 
 from __future__ import annotations
@@ -103,9 +112,9 @@ def compare(
         columns = _read_columns(selected, shown, conflicts)
         value_columns = [(field, rows) for field, rows in columns if field.kind == VALUE]
         return [
-            *_strips(LOG, columns, mentioned, around),
+            *_tables_by_key(LOG, columns, mentioned, around),
             *value_tables(value_columns, list(shown)),
-            *_strips(TABLE, columns, mentioned, around),
+            *_tables_by_key(TABLE, columns, mentioned, around),
         ]
 
     declared = _declared_fields(shown)
@@ -139,7 +148,8 @@ def _read_columns(
     return [(field, rows) for field, rows in columns[:FIELDS_MAX] if rows]
 
 
-def _strips(kind: str, columns: Sequence[Column], mentioned: set[str], around: Any) -> Iterator[Table]:
+def _tables_by_key(kind: str, columns: Sequence[Column], mentioned: set[str], around: Any) -> Iterator[Table]:
+    """Yield a table for each field of `kind` (LOG or TABLE), with its indexes or keys as columns."""
     for field, rows in columns:
         if field.kind == kind:
             with suppress(Exception):  # a key's __eq__ may raise, which must not hide the other fields
@@ -163,7 +173,7 @@ def _other_fields(replicas: Mapping[str, Replica], declared: Mapping[str, Field]
             continue
         original = declared.get(name.removeprefix(SAVED))
         if original is None:
-            yield _undeclared(name, values[name], replicas)
+            yield _guess_layout(name, values[name], replicas)
         else:  # a dict is saved as pairs, which have no keys to align
             kind = VALUE if original.is_dict else original.kind
             yield original._replace(name=name, label=SAVED + original.label, kind=kind)
@@ -173,7 +183,7 @@ def _named_values(replica: Replica, declared: Mapping[str, Field]) -> Iterator[t
     """Yield the attributes, with each object replaced by its fields, and the saved values that differ."""
     state = replica.attributes or replica.storage
     for name, value in public(state).items():
-        if isinstance(value, Extended):
+        if isinstance(value, Extended):  # a container that also has attributes
             yield name, contents(value)
             yield from _fields_by_path(name, value.attributes)
         elif isinstance(value, Instance) or is_named_tuple(value):
@@ -204,7 +214,7 @@ def _is_known(field: Field, states: Sequence[Mapping[str, Any]]) -> bool:
     return has_value or all(lookup(state, field.path[:-1]) is None for state in states)
 
 
-def _undeclared(name: str, values: Sequence[Any], replicas: Mapping[str, Replica]) -> Field:
+def _guess_layout(name: str, values: Sequence[Any], replicas: Mapping[str, Replica]) -> Field:
     """Choose the layout of an undeclared field. Without a first index, its positions count from 0."""
     if any(_first_index(name, replica) is not None for replica in replicas.values()):
         return Field(name, name, LOG, agrees=True, first_index=1, term="term")
@@ -214,13 +224,17 @@ def _undeclared(name: str, values: Sequence[Any], replicas: Mapping[str, Replica
 
 
 def _needs_columns(value: Any) -> bool:
+    """Whether a value should get a column for each of its entries, rather than a single cell."""
     if isinstance(value, tuple):
         return any(map(is_message, value)) or not fits(value, SHORT_MAX)
     return type(value) in (dict, list) and bool(value)
 
 
 def _first_index(name: str, replica: Replica) -> int | None:
-    """Look up ``<name>_first_index`` beside a log, in the node's state, and on the messages in that state."""
+    """Find the index of a log's first entry by a naming convention: for "log", it is ``log_first_index``.
+
+    Look beside the log, then in the node's state, and then on the messages in that state.
+    """
     name = name.removeprefix(SAVED)
     *owner_path, attribute = name.split(".")
     index_name = f"{attribute.lstrip('_')}_first_index"
@@ -248,7 +262,9 @@ def _rows(field: Field, replicas: Mapping[str, Replica], conflicts: Sequence[Con
         value = _current_value(field, replica)
         if value is MISSING:
             continue
-        declaration = replica.display.fields.get(name) or _borrowed(field, _first_index(name, replica))
+        declaration = replica.display.fields.get(name)
+        if declaration is None:
+            declaration = _assumed_declaration(field, _first_index(name, replica))
         entries = declaration.entries(value)
 
         old_value = lookup(replica.before or {}, field.path)
@@ -264,7 +280,8 @@ def _rows(field: Field, replicas: Mapping[str, Replica], conflicts: Sequence[Con
             for conflict in conflicts
             if (conflict.node, conflict.field) == (node, field.name)
         }
-        yield Row(node, _label(node, replica), declaration, value, entries, old_value, old_entries, marked)
+        label = _row_label(node, replica)
+        yield Row(node, label, declaration, value, entries, old_value, old_entries, conflicts=marked)
 
 
 def _current_value(field: Field, replica: Replica) -> Any:
@@ -277,13 +294,13 @@ def _current_value(field: Field, replica: Replica) -> Any:
     return value
 
 
-def _borrowed(field: Field, first_index: int | None) -> Field:
-    """Adapt a field that the node itself has not declared."""
+def _assumed_declaration(field: Field, first_index: int | None) -> Field:
+    """Adapt a guessed field, or another node's, for a node that has not declared it."""
     first_index = field.first_index if first_index is None else first_index
     return field._replace(first_index=first_index, commit_index=None)
 
 
-def _label(node: str, replica: Replica) -> str:
+def _row_label(node: str, replica: Replica) -> str:
     if replica.status == "up":
         return node
     if replica.status == "down" and replica.attributes:

@@ -1,6 +1,15 @@
 """The tables of a replica comparison, as plain strings that can be stored, printed or drawn.
 
 A ``Comparison`` holds several ``Table``s. Each has a row for each node, made of ``Cell``s.
+
+>>> committed = Cell("put x", tag="term 2", is_committed=True)
+>>> rows = [("n1", [committed]), ("n2", [Cell("put y", tag="term 1")])]
+>>> print(Comparison("Replicas", [Table("log", ["index", "7"], rows, differing=[0])]).text())
+Replicas ([committed])
+  log
+    index  ≠ 7
+    n1     [t2 put x]
+    n2     t1 put y
 """
 
 from __future__ import annotations
@@ -14,6 +23,7 @@ from labkit.state.text import cut, printable
 GAP = "⋯"
 """The heading of a column that stands for the entries that are left out."""
 TEXT_COLUMNS = 92
+"""The width in characters that a table should fit in a terminal."""
 LEGIBLE_WIDTH = 8
 """In a terminal, a log entry that would be cut below this width shows only its term."""
 CELL_WIDTH_MAX = 40
@@ -22,7 +32,9 @@ LOG_CELL_WIDTH_MIN = 3
 """Cells shrink to these widths at most. A table may then overflow the terminal, but it stays legible."""
 COLUMN_SEPARATOR = "  "
 SUMMARY_LINES = 3
+"""A table with more differing columns than this is printed whole, rather than summarized."""
 ESSENTIAL_MAX = 3
+"""The most tables that a report shows unfolded. It prefers those with a value that violates an invariant."""
 
 
 class Cell(NamedTuple):
@@ -164,7 +176,7 @@ def _join_present(separator: str, *parts: str) -> str:
 class Origin(NamedTuple):
     """The `step` at which `node` got a value that violates an invariant, as the debugger numbers it.
 
-    Step 0 is the boot of an untimed run. `text` is a sentence, such as "n2 set role = leader".
+    Step 0 is the boot of a run without a clock. `text` is a sentence, such as "n2 set role = leader".
     """
 
     step: int | str

@@ -1,10 +1,16 @@
 """Format a value for display, in reports, diagrams, the debugger and the cluster panel.
 
-Unlike ``repr``, which checks measure and compare, this text is only for reading. A message with more than two
-fields names them and omits those that have their defaults. A value that is too long loses whole items, and
-only a single long string is cut in the middle.
+``readable`` does the work, and ``brief``, ``text`` and ``listed`` are variants of it. A value that is too
+long loses whole items, and only a single long string is cut in the middle:
 
-A message may define a *short form*: a method ``short_form()`` whose text replaces the list of its fields.
+>>> print(readable(list(range(100)), 26))
+[0, 1, … 96 more, 98, 99]
+>>> print(readable("abcdefghijklmnop", 9))
+'abc…nop'
+
+Unlike ``repr``, which checks measure and compare, this text is only for reading. A message with more than two
+fields names them and omits those that have their defaults. A message may also define a *short form*: a method
+``short_form()`` whose text replaces the list of its fields.
 """
 
 from __future__ import annotations
@@ -18,15 +24,15 @@ from typing import Any, NamedTuple
 from labkit.state.values import Extended, Instance, as_text, contents, fields_of, is_message, is_named_tuple
 
 # Lengths in characters
-VALUE_MAX = 64
-MESSAGE_MAX = 140
-SHORT_MAX = 24
+VALUE_MAX = 64  # the default limit for a value
+MESSAGE_MAX = 140  # the default limit for a message between nodes
+SHORT_MAX = 24  # a value up to this length counts as short
 FIELD_MIN = 12
 """A field or an item is omitted rather than shortened below this length."""
 COMMA_WIDTH = len(", ")
 UNLIMITED = 1 << 30
 SUMMARY_MAX = 200
-"""``text`` uses short forms up to this limit."""
+"""With a higher limit than this, ``text`` and ``listed`` spell out every field if they can."""
 RECORD_MIN = 48
 """The width at which a shortened message still shows the fields that identify it."""
 
@@ -55,26 +61,30 @@ def cut(text: str, limit: int) -> str:
 
 
 def cut_message(message: str, limit: int) -> str:
-    """Shorten a message's first line to `limit` characters, and its further lines to about as many.
+    """Shorten an error message's first line to `limit` characters, and its further lines to about as many.
 
     Those are a table, a comparison or a traceback, so whole lines are omitted from their middle, and counted.
     """
     first, *lines = (cut(line, limit) for line in message.split("\n"))
-    shown_count = 0
-    room = limit
-    while shown_count < len(lines):
-        index = (
-            -1 - shown_count // 2 if shown_count % 2 else shown_count // 2
-        )  # from each end in turn: 0, -1, 1, -2, ...
-        room -= len(lines[index]) + len("\n")
-        if room < 0 and shown_count >= 2:
-            break
-        shown_count += 1
 
-    omitted = len(lines) - shown_count
+    # Keep lines from each end in turn while they fit, and at least one from each.
+    head_count = 0
+    tail_count = 0
+    room = limit
+    while head_count + tail_count < len(lines):
+        is_from_head = head_count == tail_count
+        line = lines[head_count] if is_from_head else lines[-1 - tail_count]
+        room -= len(line) + len("\n")
+        if room < 0 and tail_count > 0:
+            break
+        if is_from_head:
+            head_count += 1
+        else:
+            tail_count += 1
+
+    omitted = len(lines) - head_count - tail_count
     if omitted > 1:
-        start = shown_count - shown_count // 2
-        lines[start : start + omitted] = [f"… {omitted:,} more lines"]
+        lines[head_count : head_count + omitted] = [f"… {omitted:,} more lines"]
     return "\n".join([first, *lines])
 
 
@@ -182,7 +192,11 @@ def _is_default(value: Any, default: Any) -> bool:
 
 
 class _Group(NamedTuple):
-    """A container, a message or an object. If it has `labels`, there is one for each item."""
+    """A value split for formatting: ``[1, 2]`` has the opening "[", the items 1 and 2, and the closing "]".
+
+    A *record* is a message, a named tuple or an object. Its `labels` are texts such as "term=", one for each
+    item. The labels of a dict are its keys.
+    """
 
     opening: str
     items: Sequence[Any]
@@ -205,9 +219,9 @@ def _group(value: Any, *, is_exact: bool = False) -> _Group | None:
     """Split a value into its parts. Return None if it is displayed as a single word."""
     if is_message(value):
         return _record(type(value).__name__, _shown_fields(value, is_exact))
-    if isinstance(value, Instance):
+    if isinstance(value, Instance):  # the snapshot of an object
         return _record(value.class_name, _labelled(value))
-    if isinstance(value, Extended):
+    if isinstance(value, Extended):  # the snapshot of a container that also has attributes
         return _record(value.attributes.class_name, [("", contents(value)), *_labelled(value.attributes)])
     if is_named_tuple(value):
         return _record(type(value).__name__, _labelled(value))
@@ -235,7 +249,10 @@ def _record(name: str, parts: Sequence[tuple[str, Any]]) -> _Group:
 
 
 def _format_up_to(value: Any, limit: int, *, is_exact: bool = False, depth: int = 0) -> str:
-    """Format a value in full, but stop at the first item that ends beyond `limit` characters."""
+    """Format a value in full, but stop at the first item that ends beyond `limit` characters.
+
+    A result that is longer than `limit` may lack items. Stopping early keeps a huge value cheap to measure.
+    """
     text = _atomic_text(value, is_exact)
     if text:
         return text

@@ -1,10 +1,16 @@
-"""Typed snapshots of arbitrary values.
+"""Take, read and compare *snapshots*: deep copies of a node's state, for reports and the debugger.
 
-A snapshot is a deep copy made of dicts, lists, tuples, sets and immutable values, such as messages. An object
-becomes an ``Instance``, a container with attributes becomes ``Extended``, and anything else becomes ``Text``.
+A node is copied after each step, so a snapshot shares its unchanged parts with the previous one:
 
-A node is copied after each step, so a snapshot shares its unchanged parts with the previous one. *Given code*
-is the code that a lab provides; its private fields are copied, but not displayed.
+>>> state = {"term": 1, "log": ["a"]}
+>>> first = snapshot(state)
+>>> state["term"] = 2
+>>> second = snapshot(state, previous=first)
+>>> first["term"], second["term"], second["log"] is first["log"]
+(1, 2, True)
+
+A snapshot is made of dicts, lists, tuples, sets and immutable values, such as messages. An object becomes an
+``Instance``, a container with attributes becomes ``Extended``, and anything else becomes ``Text``.
 """
 
 from __future__ import annotations
@@ -25,6 +31,7 @@ Path = tuple[Any, ...]
 """A field name, followed by keys, positions or further field names."""
 
 DEPTH_MAX = 30
+"""A snapshot omits the values that are nested more deeply."""
 BATCH_MIN = 8
 """This many containers, such as a log's entries, are compared as one flat list, which is faster."""
 SCALARS = frozenset({type(None), bool, int, float, str, bytes})
@@ -53,7 +60,10 @@ OMITTED = Text("…")
 
 
 class Instance(dict[str, Any]):
-    """A snapshot of an object: its fields by name. `private` names those that are internal to given code."""
+    """A snapshot of an object: its fields by name.
+
+    `private` names the fields that are internal to code that the lab provides. They are copied, but hidden.
+    """
 
     def __init__(self, fields: Any = (), class_name: str = "", private: frozenset[str] = frozenset()) -> None:
         super().__init__(fields)
@@ -66,7 +76,10 @@ class Instance(dict[str, Any]):
 
 
 class LastChange(NamedTuple):
-    """A node's latest change to a value that all nodes share. `number` counts that node's changes to it."""
+    """A node's latest change to a value that all nodes share. `number` counts that node's changes to it.
+
+    ``nodes.node_state`` puts it in a snapshot, and ``diff`` reads it.
+    """
 
     number: int
     before: Any
@@ -114,11 +127,14 @@ def contents(container: Extended) -> Any:
 
 
 class Rules(NamedTuple):
-    """The classes that a snapshot only names, those that it need not copy, and their private fields."""
+    """How ``snapshot`` treats particular classes."""
 
     opaque: tuple[type, ...] = ()
+    """The classes whose objects are shown only by name."""
     immutable: tuple[type, ...] = ()
+    """The classes whose objects need no copy."""
     private_names: Callable[[type], frozenset[str]] = lambda _cls: frozenset()
+    """Returns the fields of a class that are hidden."""
     member_text: Callable[[Any], str] = repr
     """Formats the snapshot of a mutable object in a set."""
 
@@ -192,7 +208,7 @@ def _part(value: Any, key: Any) -> Any:
 
 
 def is_private(value: Any, path: Path) -> bool:
-    """Whether `path` leads through a private field of given code."""
+    """Whether `path` leads through a field that ``Instance.private`` lists."""
     for key in path:
         if isinstance(value, Instance) and key in value.private:
             return True
@@ -250,7 +266,7 @@ def _are_unchanged(new: Collection[Any], old: Collection[Any]) -> bool:
     """Compare two collections item by item, in their order."""
     if len(new) != len(old):
         return False
-    # Snapshots share most items, which this skips without a Python call for each.
+    # Snapshots share most items. Drop the identical pairs, with built-ins because a Python loop is slower.
     is_distinct = list(map(is_not, new, old))
     if not any(is_distinct):
         return True
@@ -307,11 +323,14 @@ def as_text(value: Any) -> Text:
 
 def snapshot(value: Any, previous: Any = MISSING, rules: Rules | None = None) -> Any:
     """Return a deep copy of `value` that shares its unchanged parts with the `previous` snapshot."""
-    return _Copier(rules or Rules()).copy(value, previous, 0)
+    return _Copier(rules or Rules()).copy(value, previous, depth=0)
 
 
 class _Copier:
-    """Takes one snapshot. Each object is copied once, and a reference to an enclosing one is omitted."""
+    """Takes one snapshot. Each object is copied once, and a reference to an enclosing one is omitted.
+
+    In each method, `previous` is the part of the previous snapshot that corresponds to `value`, or MISSING.
+    """
 
     def __init__(self, rules: Rules) -> None:
         self._rules = rules
