@@ -1,7 +1,8 @@
 """Split the steps of a single-node unit test into test cases, so that a failure shows only the last case.
 
 A *step* is one call of a node's handler, which a ``NodeHarness`` records. A new case begins when the check
-creates a node with an id that the current case already uses.
+creates a node with an id that the current case already uses. For example, if a check creates n1 and n2, tests
+them, and then creates a new n1 that fails, the report starts at that second n1.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """``Driver`` and ``drive``: script a failure step by step, and run the script under several seeds.
 
-A *scenario* is a function of a driver. It *requires* what the specification promises, and *reaches* every
-other state: if a design avoids that state, the run ends without a failure.
+A lab's check, or a learner's own test, writes a *scenario*: a function that controls one simulation through a
+driver. This one tests that a client's operation completes although a reply is lost:
 
     def scenario(driver):
         lost = driver.drop(to="c1", kinds=Reply)
@@ -11,6 +11,9 @@ other state: if a design avoids that state, the run ends without a failure.
         driver.finish()
 
     drive(program, system, scenario)
+
+There are two ways to wait for a state. ``require`` fails if the state does not occur, so it is for what the
+specification promises. ``reach`` only ends the run, because a correct design may avoid that state.
 
 A *rule*, such as ``lost``, intercepts the messages that it selects until it is lifted.
 A lab adds the steps of its own protocol, such as moving a shard, in a subclass.
@@ -53,7 +56,10 @@ Parties = str | Sequence[str] | None
 START_MS = 10
 """How long ``finish`` waits for a client to start its next operation, in addition to ``System.gap_ms``."""
 INSTANT_MS = 0.002
-"""A wait that only separates two faults. The minimizer tells faults apart by their times."""
+"""A wait that only separates two faults.
+
+The *minimizer*, which repeats a failed run without some faults and operations, tells them apart by time.
+"""
 
 
 class Driver:
@@ -66,7 +72,7 @@ class Driver:
     def __init__(self, run: Simulation, monitor: Any = None) -> None:
         self.run = run
         self.monitor = monitor
-        run.is_directed = True
+        run.is_directed = True  # tells the minimizer that the scenario's assertions rely on its faults
         self.servers = list(run.system.node_ids)
         self.random = Stream(run.seed, "scenario")
         self.healthy_delay_ms = run.network.default_link.delay_ms
@@ -77,7 +83,7 @@ class Driver:
         # An index of the history by client, which ``_started_by`` keeps up to date.
         self._operation_ids: dict[NodeId, list[int]] = {client: [] for client in run.system.client_ids}
         self._operations_indexed = 0
-        self._omitted_operations = Counter[NodeId]()
+        self._omitted_operations = Counter[NodeId]()  # by client, those that the minimizer left out
 
     # -- time -----------------------------------------------------------------------------------
 
@@ -88,8 +94,10 @@ class Driver:
         if within_ms < 0:
             raise ValueError(f"cannot wait for {within_ms:g} ms; pass a duration of 0 or more")
         run = self.run
-        run.run_until(lambda: self._is_violated() or bool(condition()), run.now_ms + within_ms)
-        expect(not self._is_violated(), "an invariant is violated")  # the report shows the violation itself
+        run.run_until(lambda: self._scan_for_violation() or bool(condition()), run.now_ms + within_ms)
+        expect(
+            not self._scan_for_violation(), "an invariant is violated"
+        )  # the report shows the violation itself
         result = condition()
         if isroutine(result) or isinstance(result, Iterator):
             raise TypeError(
@@ -111,7 +119,7 @@ class Driver:
         """Run until `condition()` is true, or else end this run without a failure, and report the goal."""
         _require_text(goal)
         self.until(condition, within_ms)
-        reach(self.run, goal, condition, within_ms=0)
+        reach(self.run, goal, condition, within_ms=0)  # records the goal, and ends the run if it was missed
 
     def wait_for_leader(self, among: Parties = None, *, within_ms: float | None = None) -> NodeId:
         """Run until exactly one running server of `among`, by default of all, leads. Return it, or else fail.
@@ -142,7 +150,7 @@ class Driver:
         running = (node_id for node_id in ids if self.run.is_up(node_id) and not self.run.is_paused(node_id))
         return {node_id: display_of(getattr(self.run.handle(node_id), "node", None)) for node_id in running}
 
-    def _is_violated(self) -> bool:
+    def _scan_for_violation(self) -> bool:
         """Let the monitor see the latest events, and return whether the run violates an invariant."""
         if self.run.violation is None and self.monitor is not None:
             self.run.violation = violation_from("a monitor's scan()", self.monitor.scan())
@@ -223,6 +231,7 @@ class Driver:
         def has_ended() -> bool:
             return self.pending(client) < pending_before
 
+        # The operation may still be queued, and its time counts only from its start.
         self.until(lambda: self.in_flight(client) or has_ended(), self.run.system.gap_ms + START_MS)
         if operation := self.in_flight(client):
             start_ms = max(start_ms, (operation.invoked_us or 0) / 1000)
@@ -264,12 +273,12 @@ class Driver:
 
     def crash(self, *parties: str) -> None:
         """Crash these nodes. They lose their attributes and timers, and keep their storage."""
-        for node_id in self._targets(parties):
+        for node_id in self._await_targets(parties):
             self.run.crash(node_id)
 
     def restart(self, *parties: str) -> None:
         """Restart those of these nodes that have crashed."""
-        for node_id in self._targets(parties):
+        for node_id in self._await_targets(parties):
             self.run.restart(node_id)
 
     def reboot(self, *parties: str) -> None:
@@ -366,15 +375,16 @@ class Driver:
         while self._rules:
             self._rules.pop().lift()
         run.heal()
+        # `tail` is the probability of an unusually long delay.
         run.set_link(delay_ms=self.healthy_delay_ms, loss=0, duplication=0, tail=0)
         if run.network.default_link.corruption:
             run.set_link(corruption=0)
         for node_id in self.servers:
-            run.crash_within(node_id, None)
+            run.crash_within(node_id, None)  # cancels a crash that was planned inside a handler
             run.resume(node_id)
             run.restart(node_id)
 
-    def _targets(self, parties: Sequence[str]) -> list[NodeId]:
+    def _await_targets(self, parties: Sequence[str]) -> list[NodeId]:
         """Return the ids of the nodes to crash or restart, once all nodes have started."""
         if not parties:
             raise ValueError("name at least one node; for all servers, pass *driver.servers")
@@ -420,7 +430,10 @@ D = TypeVar("D", bound=Driver)
 
 
 def _violated_invariant(failure: CheckViolation) -> Requirement | None:
-    """Return the invariant as the broken rule, since the title of a scripted check describes its scenario."""
+    """Return the invariant to use as the failure's title, since the check's title describes its scenario.
+
+    Return None for a failed assertion, an exception (RAISED) or a flood of messages (STORM).
+    """
     check = trial().check
     example = failure.counterexample
     if example is None or example.rule in (check.title, RAISED, STORM):
@@ -455,7 +468,10 @@ def drive(
             "drive needs the program that verify passes to a check, as in "
             "verify(lambda program: drive(program, system, scenario), load_project())"
         )
+
+    # A series, such as a ``Sweep``, has a different scenario for each run.
     series = scenario if isinstance(scenario, Series) else None
+    # A scenario that a learner wrote is also examined for steps that have no effect.
     learners_scenario = OwnScenario() if trial().is_own_test and not series else None
     judges = RunJudges(monitor, judge, series)
 

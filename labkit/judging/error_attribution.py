@@ -30,7 +30,7 @@ _COPIED_TYPE = re.compile(r"\b(tuple|frozenset)\b")
 """Matches the type of a copy in one of Python's own messages."""
 
 
-def own_fault(error: Exception) -> str:
+def describe_check_bug(error: Exception) -> str:
     """Describe `error` if it is a bug in the check. Return "" if the answer may have caused it."""
     if _passed_through_program(error):
         return ""
@@ -46,7 +46,7 @@ def _passed_through_program(error: Exception) -> bool:
     return any(module.startswith("labkit_program_") for module in modules)
 
 
-def odd_form(error: Exception) -> str:
+def describe_malformed_result(error: Exception) -> str:
     """Return the failure message for an answer whose result has an unexpected type or shape."""
     if isinstance(error, AttributeError) and error.name:
         problem = f"got {brief(error.obj)}, expected an object with the attribute {error.name!r}"

@@ -1,7 +1,8 @@
 """Choose the title, advice and reference that a failure shows, in a report and in the grader's feedback.
 
 A check's title, advice and reference are about the rule that it tests. They are not shown if the check
-stopped for another reason, such as an exception, because the code may well obey that rule.
+stopped for another reason, such as an exception, because the code may well obey that rule. For example, if a
+handler raises KeyError in the check "one vote per term", the failure's title is "an exception was raised".
 
 A *message storm* is a run in which messages multiply without end. A safety violation may be its cause.
 """
@@ -43,9 +44,9 @@ def reference(verdict: Verdict) -> str:
 
 def look_at(verdict: Verdict) -> str:
     """Return the advice on where to look for the cause of a failure, or "" if there is none."""
-    if main_cause(verdict):
+    if main_cause(verdict):  # such as a shared global, which the failure's message already explains
         return ""
-    if verdict.blame:
+    if verdict.blame:  # advice that names another exercise as the culprit
         return verdict.blame
     if not problem(verdict):
         return verdict.check.look_at
@@ -68,7 +69,7 @@ def _advice_on_exception(verdict: Verdict) -> str:
         return ""
 
     file, line = frames[-1]
-    if file.startswith(REFERENCE):
+    if file.startswith(REFERENCE):  # the reference solution of another exercise
         return "the values that your answer returns or stores, which the code in the traceback could not use"
     return f"{file}, line {line}, and where your code produces the values that this line uses"
 
@@ -100,7 +101,10 @@ def is_storm(verdict: Verdict) -> bool:
 
 
 def _is_unsafe(verdict: Verdict) -> bool:
-    """Whether the check found a run that violates a safety property. Every untimed schedule does."""
+    """Whether the check found a run that violates a safety property.
+
+    A "schedule" is a run without a clock. It cannot miss a deadline, so its failure is always about safety.
+    """
     example = verdict.counterexample
     if example is None or is_storm(verdict):
         return False

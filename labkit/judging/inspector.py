@@ -56,7 +56,7 @@ class Inspector:
         causes = {_CAUSE_OF_NONDETERMINISM[kind]: text for kind, text in nondeterminism.observed.items()}
         nondeterminism.observed.clear()
 
-        modified_variable = self._shared.modified()  # also sets the baseline for the next check
+        modified_variable = self._shared.take_modified()  # also sets the baseline for the next check
         if modified_variable and ran_nodes:
             causes[Cause.SHARED_STATE] = (
                 f"a node modified {modified_variable}, which all simulated nodes share; "

@@ -1,8 +1,12 @@
-"""Minimize a failing timed run by omitting faults, clients and operations that do not affect the failure.
+"""Minimize a failing simulation by omitting faults, clients and operations that do not affect the failure.
 
-This is delta debugging (Zeller and Hildebrandt 2002) over time intervals. Each attempt runs the check's whole
-scenario again. The budget counts events, so the result does not depend on the machine. The exception is a
-program so slow that the search reaches ``CPU_S_MAX`` first.
+If a run with 12 faults loses a write, ``timed`` uses a ``Minimizer`` to find, say, the 2 faults that matter.
+Each attempt repeats the check's scenario with one more ``Omission``, and keeps it if the run still fails in
+the same way. For example, ("crash", 0, 500_000) omits the crashes in the first 500,000 microseconds. An
+omission can also name a client, or a whole *group* such as FAULTS or OPERATIONS.
+
+This is delta debugging (Zeller and Hildebrandt 2002) over time intervals. The budget counts events, so the
+result does not depend on the machine, unless the program is so slow that the search reaches ``CPU_S_MAX``.
 
 An omission can make even a correct program fail: the assertion "a new leader is elected" fails if the old
 leader's crash is omitted. So operations are omitted only if a safety property is violated. Faults are omitted
@@ -11,13 +15,6 @@ in any of these cases:
 - A safety property is violated.
 - The run passes without any faults.
 - The check declares itself *reducible*: a correct program passes it with any subset of the faults.
-
-The second case does not apply to the faults of a *directed* run (``Simulation.is_directed``), except late
-copies and what its links draw at random. They are the premise of its assertions. With only some of them, a
-correct program may fail too, and the message would mention a fault that the run no longer has.
-
-An ``Omission`` is (what to omit, first microsecond, last microsecond). It names a kind of fault, a client,
-or a whole *group* such as FAULTS or OPERATIONS.
 """
 
 from __future__ import annotations
@@ -55,11 +52,11 @@ progress: ContextVar[Callable[[int], None] | None] = ContextVar("progress", defa
 
 
 class Outcome(NamedTuple):
-    """A finished run and its violation. Two runs with the same `cause` fail in the same way."""
+    """A finished run and its violation. Two runs with the same `signature` fail in the same way."""
 
     run: ScriptedSimulation
     violation: Violation | None
-    cause: object
+    signature: object
     omitted: tuple[Omission, ...]
 
     @property
@@ -92,9 +89,12 @@ class Minimizer:
 
     def minimize(self) -> Outcome:
         """Return the smallest failing run found. Faults are minimized first, as they explain the failure."""
+        # In a *directed* run, a ``Driver`` injects each fault on purpose, and the assertions rely on it. With
+        # only some of the faults, a correct program may fail too, with a message about a fault that is gone.
+        # Only the links' random faults and the late duplicates of messages can then be omitted.
         faults_are_premise = self.best.run.is_directed and not (self.best.is_unsafe or self._reducible)
         candidates = (*MESSAGE_FAULTS, LATE_COPY) if faults_are_premise else (FAULTS, OPERATIONS)
-        groups = [group for group in candidates if self._may_omit(group)]
+        groups = [group for group in candidates if self._try_without_group(group)]
 
         previous_best = None
         while self.best is not previous_best:  # until a whole round finds nothing smaller
@@ -105,10 +105,10 @@ class Minimizer:
                 self._omit_intervals(group)
         return self.best
 
-    def _may_omit(self, group: str) -> bool:
-        """Whether a failure still shows a bug after some of `group` is omitted (see the module's docstring).
+    def _try_without_group(self, group: str) -> bool:
+        """Make a control run without the whole `group`, and return whether parts of it may be omitted.
 
-        This tries a control run without the whole group, which may become ``best``.
+        The module's docstring has the conditions. If the control run still fails, it may become ``best``.
         """
         is_optional = self.best.is_unsafe or (self._reducible and group == FAULTS)
         if not self._injected(group):
@@ -117,10 +117,10 @@ class Minimizer:
             return False
 
         control = self._rerun_with([(group, 0, FOREVER)])
-        if control is None:
+        if control is None:  # the search must stop
             return is_optional
         may_omit_all = is_optional or group == LATE_COPY
-        if may_omit_all and control.cause == self.best.cause:
+        if may_omit_all and control.signature == self.best.signature:
             self.best = control
         return is_optional or control.has_passed
 
@@ -168,6 +168,7 @@ class Minimizer:
             if start >= last_index:
                 return
             end = min(start + size, last_index)
+            # Cover times[start:end] with a margin, since an omission can shift the events after it.
             first_us = times[start - 1] + 1 if start else 0
             last_us = (times[end - 1] + times[end]) // 2
             if not self._try_omitting(group, (group, first_us, last_us)):
@@ -179,7 +180,7 @@ class Minimizer:
         If the new run is smaller and fails in the same way, store it in ``best`` and return True.
         """
         outcome = self._rerun_with([omission])
-        if outcome is None or outcome.cause != self.best.cause:
+        if outcome is None or outcome.signature != self.best.signature:
             return False
         if _size(outcome, group) >= _size(self.best, group):
             return False

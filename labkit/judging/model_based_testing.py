@@ -86,5 +86,5 @@ def _comes_later(missing: str, exercise: str) -> bool:
     return missing_number.isdigit() and checked_number.isdigit() and int(missing_number) > int(checked_number)
 
 
-# Released names.
+# An alias that earlier releases of the labs import.
 questions = model_based_test

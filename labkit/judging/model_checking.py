@@ -98,5 +98,5 @@ def _fail(experiment: Experiment, schedule: Sequence[Step], violation: Violation
     raise failure_of(violation, shrunk)
 
 
-# Released names.
+# An alias that earlier releases of the labs import.
 all_orders = model_check

@@ -1,8 +1,13 @@
 """A unit-test harness for one node: send it events and inspect its effects, without a network.
 
-A check that uses this harness is called a *step check*. Every step is recorded, so a failure can show the
-steps that led to it. The check plays the role of the network and the clock, and may deliver any message from
-any peer.
+A lab's check plays the role of the network and the clock, and may deliver any message from any peer:
+
+    node = node_harness(program, "Server", "n1", peers=["n2"])
+    node.deliver("n2", Ping())
+    expect(node.sent_to("n2") == Pong(), "n1 must answer a ping")
+
+Each handler call is a *step*. The harness applies its *effects*, such as ("send", "n2", Pong()).
+Every step is recorded in the running check's state, ``trial()``, so a failure can show what led to it.
 """
 
 from __future__ import annotations
@@ -35,7 +40,7 @@ class _Transcript:
         self.id = id
         self.storage = storage
         self.records_state = records_state
-        self.calls: dict[int, Call] = {}
+        self.calls: dict[int, Call] = {}  # each operation's (function, key, value), by its id
 
     def describe(self, record: HarnessStep, previous: HarnessStep | None) -> FormattedStep:
         """Describe a step for a counterexample. This is only called if the check fails."""
@@ -86,6 +91,7 @@ class NodeHarness:
         self._role = role
         self._peers = tuple(peers)
         self._member_ids = self.system
+        # The handle calls the node, which may be in another process. "by hand" is the node's random seed.
         self._handle = program.handle(role, id, tuple(peers), self.system, "by hand")
         # Attribute snapshots are only needed to explain a failure, so the grader's first run skips them.
         self._records_state = getattr(program, "records_state", True) and trial().explains
@@ -104,10 +110,12 @@ class NodeHarness:
         self._transcript = _Transcript(id, self.storage, self._records_state)
 
         # The step of a first boot has the initial storage as its data, and that of a restart has None.
-        reserved = trial().reserved  # see ``Trial.reserved``
         is_restart = self._is_restart()
         initial_storage = None if is_restart else tuple(sorted(storage.items()))
         self._boot(Step("start", id, None, initial_storage))
+
+        # Keep the handles alive, or the grader could reuse this node's process for its next incarnation.
+        reserved = trial().reserved
         earlier_incarnations = reserved.get(id, []) if is_restart else []
         reserved[id] = [*earlier_incarnations, self._handle]
 
@@ -154,7 +162,10 @@ class NodeHarness:
         self.now_us += round(time_ms * 1000)
 
     def outcome(self, operation: Operation) -> tuple[str, Any] | None:
-        """Return ("ok", result), ("fail", None) or ("info", None), or None if the operation is pending."""
+        """Return ("ok", result), ("fail", None) or ("info", None), or None if the operation is pending.
+
+        "info" means that the client gave up, so the operation may or may not have taken effect.
+        """
         return self.ended.get(operation.id)
 
     def all_sent_to(self, peer: NodeId, kind: type | None = None) -> list[Any]:
@@ -189,6 +200,7 @@ class NodeHarness:
     def _is_restart(self) -> bool:
         """Return whether to report this node's first boot as a restart.
 
+        A check may simulate a crash by creating a new harness with the old one's storage.
         The boot counts as a restart if the node starts with nonempty storage that equals its predecessor's.
         The predecessor is the last node that ran with the same id.
         """
@@ -235,9 +247,9 @@ class NodeHarness:
                 self.timers[name] = least_us, most_us
             case "cancel_timer", name:
                 self.timers.pop(name, None)
-            case "ok" | "fail" | "info" as kind, *ended:
-                self._end_operation(kind, *ended)
-            case "unwritten", exercise:
+            case "ok" | "fail" | "info" as kind, *id_and_result:
+                self._end_operation(kind, *id_and_result)
+            case "unwritten", exercise:  # the handler needs an exercise that has no answer yet
                 raise Unwritten(exercise)
             case "error", text:
                 raise CheckViolation(f"{self.id} raised {text}")
@@ -266,6 +278,6 @@ def node_harness(
     return NodeHarness(program, role, id, tuple(peers), tuple(clients), storage or {})
 
 
-# Released names.
+# Aliases that earlier releases of the labs import.
 ByHand = NodeHarness
 by_hand = node_harness

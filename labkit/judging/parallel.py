@@ -1,29 +1,26 @@
 """Run checks in parallel by partitioning their seeds over Ray tasks.
 
 A check consists of numbered *experiments*, each a batch of seeded runs. A *share* is one task's part of the
-work: share k of n runs every n-th seed of each experiment, starting with seed k.
+work: with 8 shares, share 3 runs the seeds number 3, 11, 19 and so on of each experiment.
 
 The merged verdict reports the failure that a single process would have found first. Programs are sent as
-source text and verdicts as plain data, so the learner's objects are never pickled.
+source text and verdicts as JSON-serializable data, so the learner's objects are never pickled.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextvars import copy_context
-from dataclasses import replace
 from typing import Any, NamedTuple
 
-from labkit.judging.evidence import Cause, Outcome
-from labkit.judging.randomized_testing import Share, share
+from labkit.judging.experiments import Share, share
 from labkit.judging.verdict import Check, Verdict
-from labkit.nodes.counterexample import Counterexample
+from labkit.judging.verdict_encoding import EncodedVerdict
+from labkit.judging.verdict_encoding import decoded as decoded
+from labkit.judging.verdict_encoding import encoded as encoded
 
 RunChecks = Callable[..., Sequence[Verdict]]
-"""A function that takes plain data and runs checks in order. The workers must be able to import it."""
-
-EncodedVerdict = dict[str, Any]
-"""A verdict as plain data, from ``encoded``."""
+"""A function that runs checks in order. The workers must be able to import it."""
 
 SHARES = 8
 
@@ -94,52 +91,6 @@ def _with_status(status: str, verdicts: list[EncodedVerdict]) -> list[EncodedVer
     return [verdict for verdict in verdicts if verdict["status"] == status]
 
 
-def encoded(verdict: Verdict) -> EncodedVerdict:
-    """Convert a verdict to JSON-serializable data that can be sent to another process."""
-    check = verdict.check
-    example = verdict.counterexample
-    return {
-        "name": check.name,
-        "rule": {"title": check.title, "look_at": check.look_at, "source": check.source},
-        "status": verdict.status,
-        "what": verdict.what,
-        "evidence": verdict.evidence,
-        "counterexample": example.encoded() if example else None,
-        "step_prints": [step.printed for step in example.steps] if example else None,
-        "sample": verdict.printed,
-        "awaits": verdict.awaits,
-        "causes": {cause.value: text for cause, text in verdict.causes.items()},
-        "outcomes": sorted(outcome.value for outcome in verdict.outcomes),
-    }
-
-
-def decoded(check: Check, told: Mapping[str, Any], classes: Mapping[str, type]) -> Verdict:
-    """Rebuild a verdict from `told`, the output of ``encoded``, using the message classes in `classes`."""
-    return Verdict(
-        check=replace(check, **told.get("rule", {})),
-        status=told["status"],
-        what=told["what"],
-        evidence=told["evidence"],
-        counterexample=_decoded_counterexample(told, classes),
-        printed=tuple((step, tuple(lines)) for step, lines in told.get("sample", ())),
-        awaits=told.get("awaits", ""),
-        causes={Cause(cause): text for cause, text in told.get("causes", {}).items()},
-        outcomes=frozenset(map(Outcome, told.get("outcomes", ()))),
-    )
-
-
-def _decoded_counterexample(verdict: Mapping[str, Any], classes: Mapping[str, type]) -> Counterexample | None:
-    """Rebuild an encoded verdict's counterexample, with the lines that each step printed."""
-    if verdict["counterexample"] is None:
-        return None
-    example = Counterexample.from_encoded(verdict["counterexample"], classes)
-    if not verdict.get("step_prints"):
-        return example
-    pairs = zip(example.steps, verdict["step_prints"], strict=True)
-    steps = tuple(replace(step, printed=tuple(lines)) for step, lines in pairs)
-    return replace(example, steps=steps)
-
-
 def _merged(check: Check, verdicts: list[EncodedVerdict], classes: Mapping[str, type]) -> Verdict:
     """Merge the shares' verdicts for one check.
 
@@ -160,5 +111,5 @@ def _position(failure: EncodedVerdict) -> _RunPosition:
     if example is None or "experiment" not in example["setup"]:
         # A failure outside an experiment, as in a unit test, is the same in every share.
         return _RunPosition(0, 0)
-    _, _, seed_number = str(example["seed"]).rpartition("/")
+    _, _, seed_number = str(example["seed"]).rpartition("/")  # as in "public/2/7"
     return _RunPosition(example["setup"]["experiment"], int(seed_number))

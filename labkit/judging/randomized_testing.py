@@ -1,31 +1,37 @@
 """Randomized testing of whole systems: run many schedules, and shrink the first one that fails.
 
-``scenarios`` runs one timed simulation per seed, ``walks`` runs untimed random schedules, and ``portfolio``
-combines both with model checking. All three look for violations and exceptions after every event, and call
-`judge` when a run ends. Budgets count runs and events, so verdicts never depend on the machine. A pass is
-evidence, not proof. An *experiment* is one batch of runs; a check numbers its experiments for replay.
+A lab's check calls one of these functions on the learner's program. Each raises ``CheckViolation`` if a run
+fails, and otherwise adds a line such as "50 runs" to the *evidence* that a passing check shows.
+
+    scenarios(program, system, play)  # *timed* runs: simulations with a virtual clock, scripted by play(run)
+    walks(program, system)            # *untimed* runs: any pending message or timer may come next
+    portfolio(program, system, small=Small(small_system))  # both kinds, and model checking
+
+Invariants are checked after every event, and the `derive` functions extract further facts for them from the
+events. `judge` examines each finished run, for example for linearizability. Budgets count runs and events, so
+verdicts never depend on the machine. A pass is not a proof.
+
+Each batch of runs is an *experiment*. ``begin_experiment`` and ``seeds_to_run`` skip runs if the check only
+replays a saved failure, or if this process has only a *share* of a check that runs in parallel.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextvars import ContextVar
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 
 from labkit.judging.evidence import search_skipped, searched
-from labkit.judging.replayed import Replayed
+from labkit.judging.experiments import begin_experiment, seed_of_run, seeds_to_run
+from labkit.judging.experiments import share as share
 from labkit.judging.timed import Play, fail, play_one
-from labkit.judging.verdict import NoLongerFails, NotExercised, Trial, expect, trial
+from labkit.judging.verdict import NotExercised, Trial, expect, trial
 from labkit.mistakes import nondeterminism
-from labkit.nodes.counterexample import Counterexample
-from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import counted
 from labkit.nodes.program import LocalProgram, Program
 from labkit.nodes.system import System
-from labkit.runs.duplicates import saved_duplicates
 from labkit.runs.explorer import Experiment, Judge, Walk, random_walk
 from labkit.runs.fault_names import fault_counts, plural
 from labkit.runs.frozen import NotComparable
@@ -34,22 +40,11 @@ from labkit.runs.network import Link, Stream
 from labkit.runs.runtime import Derive
 from labkit.runs.search import Bounds, Stage, search
 from labkit.runs.simulation import Simulation
-from labkit.runs.timing_feasibility import Pace, fits
-from labkit.runs.world import World
-
-Share = tuple[int, int, Mapping[str, int]]
-"""A partition of the seeds (see ``parallel``), as (its index, number of partitions, known failures).
-
-The last item maps a check's name to its failing experiment, so that later experiments can be skipped.
-"""
-
-share: ContextVar[Share] = ContextVar("share", default=(0, 1, {}))
-"""The seed partition that this process runs. By default, it contains all seeds."""
 
 EVENTS = 800_000
 """The default event budget of ``portfolio``. It lasts about ten CPU seconds."""
 
-SETUP = 150
+SETUP_EVENTS = 150
 """The cost of starting a run, counted in events."""
 
 RUNS_FACTOR_MAX = 4
@@ -59,11 +54,11 @@ ROUNDS = (0.025, 0.1, 0.875)
 """Each round's fraction of the budget. Short rounds come first, so that easy bugs are found quickly."""
 
 # Each test method's percentage of a round's events.
-SEARCHED = 35  # model checking; it runs once, so this is a percentage of the whole budget
-WALKED = 10  # uniform random walks
-BY_PRIORITY = 5  # priority-based walks
-ON_LEADERS = 20  # timed runs with faults that target leaders
-SWARMED = 30  # timed runs with a random subset of the fault types
+MODEL_CHECKING_PERCENT = 35  # it runs once, so this is a percentage of the whole budget
+UNIFORM_WALKS_PERCENT = 10
+PRIORITY_WALKS_PERCENT = 5
+LEADER_FAULTS_PERCENT = 20  # timed runs with faults that target leaders
+MIXED_FAULTS_PERCENT = 30  # timed runs with a random subset of the fault types
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,12 +113,12 @@ def scenarios(
     """
     current = trial()
     experiment = Experiment(program, system, tuple(derive), judge)
-    if not _begin_experiment(current, experiment, is_timed=True):
+    if not begin_experiment(current, experiment, is_timed=True):
         return
 
     run_count = current.count(runs)
     faults: Counter[str] = Counter()
-    for seed in _seeds(current, run_count):
+    for seed in seeds_to_run(current, run_count):
         faults += play_one(current, experiment.seeded(seed), play, link, reducible=reducible).faults
 
     _, share_count, _ = share.get()
@@ -133,7 +128,7 @@ def scenarios(
         if run_count >= RUNS_FACTOR_MAX * runs:
             names = ", ".join(map(plural, missing))
             raise NotExercised(f"in {run_count} runs, these faults never occurred: {names}")
-        extra = experiment.seeded(_seed(current, run_count))
+        extra = experiment.seeded(seed_of_run(current, run_count))
         faults += play_one(current, extra, play, link, reducible=reducible).faults
         run_count += 1
     current.evidence.append(_summary_of_runs(run_count, faults))
@@ -158,7 +153,7 @@ def numbered_scenarios(
     """Like ``scenarios``, but call ``play(run, number)`` once for each of the `numbers`, in any budget."""
     current = trial()
     experiment = Experiment(program, system, (), judge)
-    if not _begin_experiment(current, experiment, is_timed=True):
+    if not begin_experiment(current, experiment, is_timed=True):
         return
 
     share_index, share_count, _ = share.get()
@@ -170,7 +165,7 @@ def numbered_scenarios(
     run_count = 0
     faults = Counter[str]()
     for number in numbers:
-        seeded = experiment.seeded(_seed(current, number))
+        seeded = experiment.seeded(seed_of_run(current, number))
         faults += play_one(current, seeded, lambda run: play(run, number), link).faults  # noqa: B023
         run_count += 1
     fault_list = f" ({fault_counts(faults)})" if faults else ""
@@ -192,7 +187,7 @@ def walks(
     """
     current = trial()
     experiment = Experiment(program, system, tuple(derive), judge)
-    _walk(current, experiment, limits or Walk(), current.count(count))
+    _run_walks(current, experiment, limits or Walk(), current.count(count))
 
 
 def portfolio(
@@ -239,12 +234,16 @@ def portfolio(
         if small is not None:
             untimed = Experiment(program, small.system, derivations, judge)
             if fraction == ROUNDS[-1] and isinstance(program, LocalProgram):
-                _search(current, untimed, small, total_events * SEARCHED // 100)
-            by_priority = replace(small.walk, demotions=2)
-            _walk_for(current, untimed, small.walk, round_events * WALKED // 100)
-            _walk_for(current, untimed, by_priority, round_events * BY_PRIORITY // 100)
-        _timed_runs(current, timed, leader_faults, "targeting leaders", round_events * ON_LEADERS // 100)
-        _timed_runs(current, timed, mixed_faults, "with mixed faults", round_events * SWARMED // 100)
+                _model_check(current, untimed, small, total_events * MODEL_CHECKING_PERCENT // 100)
+            by_priority = replace(small.walk, demotions=2)  # PCT, with two priority changes
+            _run_walks_for_events(current, untimed, small.walk, round_events * UNIFORM_WALKS_PERCENT // 100)
+            _run_walks_for_events(current, untimed, by_priority, round_events * PRIORITY_WALKS_PERCENT // 100)
+        _run_timed(
+            current, timed, leader_faults, "targeting leaders", round_events * LEADER_FAULTS_PERCENT // 100
+        )
+        _run_timed(
+            current, timed, mixed_faults, "with mixed faults", round_events * MIXED_FAULTS_PERCENT // 100
+        )
 
 
 def _note_unobservable_nondeterminism(program: LocalProgram, system: System) -> None:
@@ -272,18 +271,18 @@ def _expect_recovery(run: Simulation, liveness: Liveness) -> None:
     )
 
 
-def _walk_for(current: Trial, experiment: Experiment, limits: Walk, events: int) -> None:
+def _run_walks_for_events(current: Trial, experiment: Experiment, limits: Walk, events: int) -> None:
     """Run random schedules for about `events` events."""
     typical_steps = max(1, limits.steps_max // 2)
-    _walk(current, experiment, limits, events // typical_steps + 1)
+    _run_walks(current, experiment, limits, events // typical_steps + 1)
 
 
-def _walk(current: Trial, experiment: Experiment, limits: Walk, count: int) -> None:
+def _run_walks(current: Trial, experiment: Experiment, limits: Walk, count: int) -> None:
     """Run `count` random schedules as one experiment."""
-    if not _begin_experiment(current, experiment):
+    if not begin_experiment(current, experiment):
         return
     events = 0
-    for seed in _seeds(current, count):
+    for seed in seeds_to_run(current, count):
         world, schedule = random_walk(experiment, seed, limits)
         violation = experiment.verdict(world)
         world.close()
@@ -294,12 +293,12 @@ def _walk(current: Trial, experiment: Experiment, limits: Walk, count: int) -> N
     current.evidence.append(f"{counted(count, kind)} ({events:,} events)")
 
 
-def _search(current: Trial, experiment: Experiment, small: Small, states: int) -> None:
+def _model_check(current: Trial, experiment: Experiment, small: Small, states: int) -> None:
     """Model-check `small`, first exhaustively and then in stages.
 
     A search is skipped if node states cannot be compared, or if a stage's goal is unreachable.
     """
-    if not _begin_experiment(current, experiment):
+    if not begin_experiment(current, experiment):
         return
     share_index, share_count, _ = share.get()
     if current.experiments % share_count != share_index:  # a search has no seeds, so one share runs all of it
@@ -320,82 +319,15 @@ def _search(current: Trial, experiment: Experiment, small: Small, states: int) -
         current.evidence.append(searched(result))
 
 
-def _timed_runs(current: Trial, experiment: Experiment, play: Play, name: str, events: int) -> None:
+def _run_timed(current: Trial, experiment: Experiment, play: Play, name: str, events: int) -> None:
     """Run timed simulations for about `events` events. The first run's length determines the run count."""
-    if not _begin_experiment(current, experiment, is_timed=True):
+    if not begin_experiment(current, experiment, is_timed=True):
         return
-    first_seed = _seed(current, 0)
+    first_seed = seed_of_run(current, 0)
     events_per_run, faults = play_one(current, experiment.seeded(first_seed), play, None, reducible=True)
-    runs = 1 if current.replaying else max(1, events // (events_per_run + SETUP))
-    for seed in _seeds(current, runs):
+    runs = 1 if current.replaying else max(1, events // (events_per_run + SETUP_EVENTS))
+    for seed in seeds_to_run(current, runs):
         if seed != first_seed:
             faults += play_one(current, experiment.seeded(seed), play, None, reducible=True).faults
     kinds = ", ".join(map(plural, sorted(faults)))
     current.evidence.append(f"{counted(runs, 'timed run')} {name} ({sum(faults.values()):,} faults: {kinds})")
-
-
-def _seeds(current: Trial, count: int) -> Iterable[str]:
-    """Return this process's share of an experiment's `count` seeds or, in a replay, only the saved seed."""
-    if current.replaying:
-        return [current.replaying.seed]
-    share_index, share_count, _ = share.get()
-    return (_seed(current, number) for number in range(share_index, count, share_count))
-
-
-def _seed(current: Trial, number: int) -> str:
-    if current.replaying is not None:
-        return current.replaying.seed
-    return f"{current.seed}/{current.experiments}/{number}"
-
-
-def _begin_experiment(current: Trial, experiment: Experiment, *, is_timed: bool = False) -> bool:
-    """Number the next experiment and return whether to run it. In a replay, also run the saved schedule."""
-    current.experiments += 1
-    saved = current.replaying
-    if saved is None:
-        _, _, known_failures = share.get()
-        failing_experiment = known_failures.get(current.check.name)
-        return failing_experiment is None or current.experiments <= failing_experiment
-
-    if saved.setup.get("experiment") != current.experiments:
-        return False
-    if saved.setup.get("kind") != "run":  # a timed run is repeated from its seed instead
-        _replay_schedule(current, experiment, saved, is_timed=is_timed)
-    return True
-
-
-def _replay_schedule(
-    current: Trial, experiment: Experiment, saved: Counterexample, *, is_timed: bool
-) -> None:
-    """Run a saved untimed schedule, and end the check with its result.
-
-    This returns only if the result is inconclusive. The caller then repeats the timed run from its seed.
-    """
-    saved_pace = saved.setup.get("pace")
-    pace = Pace(*saved_pace) if saved_pace else None
-    experiment = replace(
-        experiment,
-        seed=saved.seed,
-        pace=pace,
-        duplicates=saved_duplicates(saved.setup),
-        gaps=pace is not None and not pace.lossless,
-    )
-    world, steps_taken, violation = experiment.replay(saved.schedule)
-    current.replayed = Replayed.of_schedule(experiment, saved.schedule)
-    if violation is None:
-        raise NoLongerFails
-    if not is_timed or _holds_with_time(violation, saved, world, pace):
-        fail(current, experiment, violation, steps_taken)
-
-
-def _holds_with_time(violation: Violation, saved: Counterexample, world: World, pace: Pace | None) -> bool:
-    """Whether to fail the check on `violation`, which was found by replaying a timed run without a clock.
-
-    A violation that differs from the saved one may be the same bug with a different error message. It may
-    also be a false positive: the replay has no clock and ends early, but `judge` expects a complete run.
-    """
-    if violation.reads_clock:
-        return False
-    if violation.is_unwritten or violation.rule == saved.rule or violation.what == saved.what:
-        return True
-    return world.violation is not None and pace is not None and fits(world.trace, pace)

@@ -1,7 +1,17 @@
 """Rerun a saved counterexample in full against the current code, for use in the debugger.
 
-A counterexample's ``setup`` says how to repeat it. An untimed run has a *schedule*, the list of its steps. A
-timed run may have a *script* of the check's calls to the simulator, and lists what the minimizer "omitted".
+A counterexample may show only a few steps, but the debugger needs all of them:
+
+    failing_run = reproduce(check, program, counterexample)
+    failing_run.trace      # every event of the run
+    failing_run.violation  # None if the learner has fixed the bug
+
+Normally, the check that found the failure repeats it. The learner does not have the grader's *hidden* checks,
+so their runs are rebuilt from the counterexample's ``setup`` dict, depending on its "kind":
+
+- "schedule": a run without a clock (*untimed*). The counterexample lists all of its steps.
+- "run": a timed simulation. "script", if present, has the check's calls to the simulator, and "omitted" has
+  the faults and operations that were left out to minimize the run.
 """
 
 from __future__ import annotations
@@ -67,12 +77,12 @@ def reproduce(check: Check | None, program: Program, example: Counterexample) ->
     """
     if check is None:
         with watched():
-            return _failing_run(_from_file(program, example), None, example)
+            return _failing_run(_replay_without_check(program, example), None, example)
     current = Trial(check, base_seed_of(example), replaying=example)
     verdict = run_trial(current, program)
     if current.replayed is not None:
         return _failing_run(current.replayed, verdict, verdict.counterexample or example)
-    if steps := last_case_steps(current.taken):
+    if steps := last_case_steps(current.taken):  # the check is a unit test of single nodes
         return _unit_test_run(steps, verdict)
     raise NotReproducible(verdict.what or "no node took a step when this counterexample was replayed")
 
@@ -121,7 +131,7 @@ def _focus(run: Runtime, example: Counterexample) -> int:
     return max((index for index in step_indexes if index <= end), default=0)
 
 
-def _from_file(program: Program, example: Counterexample) -> Replayed:
+def _replay_without_check(program: Program, example: Counterexample) -> Replayed:
     """Repeat a run from the schedule or script saved in `example`, without the check that found it."""
     setup = example.setup
     if "script" not in setup and setup.get("kind", "schedule") != "schedule":
@@ -130,26 +140,38 @@ def _from_file(program: Program, example: Counterexample) -> Replayed:
         )
     try:
         experiment = Experiment(program, System.from_encoded(setup, program.classes), seed=example.seed)
-        if "script" not in setup:
-            is_lossless = Pace(*setup["pace"]).lossless if setup.get("pace") else True
-            experiment = replace(experiment, duplicates=saved_duplicates(setup), gaps=not is_lossless)
-            return Replayed.of_schedule(experiment, example.schedule)
-
-        def rerun(other_program: Program) -> Runtime:
-            script = setup["script"]
-            omitted = setup.get("omitted", ())
-            run = ScriptedSimulation(
-                other_program, experiment.system, seed=example.seed, link=link_of(script), omitted=omitted
-            )
-            if example.rule != STORM:  # the scenario may have raised the limit
-                run.events_max += example.events
-            with closing(run):
-                run.follow(script, program.classes)
-            return run
-
-        run = rerun(program)
+        if "script" in setup:
+            return _replay_script(program, experiment, example)
+        return _replay_schedule(experiment, example)
     except (AttributeError, IndexError, KeyError, TypeError, ValueError) as error:
         raise NotReproducible(f"this counterexample is damaged, or from another lab: {error!r}") from error
+
+
+def _replay_schedule(experiment: Experiment, example: Counterexample) -> Replayed:
+    """Run the saved steps, on a network that may lose and duplicate messages as the original one did."""
+    setup = example.setup
+    is_lossless = Pace(*setup["pace"]).lossless if setup.get("pace") else True
+    experiment = replace(experiment, duplicates=saved_duplicates(setup), gaps=not is_lossless)
+    return Replayed.of_schedule(experiment, example.schedule)
+
+
+def _replay_script(program: Program, experiment: Experiment, example: Counterexample) -> Replayed:
+    """Repeat the check's saved calls on a new simulation."""
+    script = example.setup["script"]
+    omitted = example.setup.get("omitted", ())
+
+    def rerun(other_program: Program) -> Runtime:
+        run = ScriptedSimulation(
+            other_program, experiment.system, seed=example.seed, link=link_of(script), omitted=omitted
+        )
+        # The check may have raised the limit on events. A message storm, though, fails by exceeding it.
+        if example.rule != STORM:
+            run.events_max += example.events
+        with closing(run):
+            run.follow(script, program.classes)
+        return run
+
+    run = rerun(program)
     return Replayed(experiment, run, run.violation, rerun)
 
 
@@ -168,12 +190,12 @@ def _unit_test_run(steps: Sequence[HarnessStep], verdict: Verdict) -> FailingRun
 
     violation = Violation(verdict.check.title, verdict.what) if verdict.status == "failed" else None
     return FailingRun(
-        "by hand",
-        verdict,
-        violation,
-        builder.trace,
-        builder.history,
-        last_step_index,
+        kind="by hand",
+        verdict=verdict,
+        violation=violation,
+        trace=builder.trace,
+        history=builder.history,
+        focus=last_step_index,
         harness_steps=tuple(steps),
     )
 
@@ -214,7 +236,7 @@ class _HarnessTraceBuilder:
             event = event_of(row_of(effect, node_id, record.now_us, message_id=len(rows)))
             if event.kind in ENDS and (node_id, event.id) in self._history_ids:
                 event = event._replace(id=self._history_ids.pop((node_id, event.id)))
-                end_operation = getattr(self.history, event.kind)  # ``ok``, ``fail`` or ``info``
-                result_if_any = effect[2:]
+                end_operation = getattr(self.history, event.kind)  # ``ok``, ``fail`` or ``info`` (unknown)
+                result_if_any = effect[2:]  # after the kind and the id, as in ("ok", id, result)
                 end_operation(event.id, *result_if_any, time_us=record.now_us)
             rows.append(event)

@@ -3,6 +3,13 @@
 Simulated nodes are objects in one process, so they share default arguments, globals, closure variables and
 class attributes. In a real cluster, each node has its own copy. A program must therefore leave all of these
 unchanged during a check. Only the caches of pure functions are exempt.
+
+``Inspector`` uses it like this:
+
+    shared = SharedState(program_globals)
+    ...                     # a check runs, and a node appends to the class attribute Raft.votes
+    shared.take_modified()  # "Raft.votes"
+    shared.take_modified()  # "", since nothing has changed since the last call
 """
 
 from __future__ import annotations
@@ -43,7 +50,7 @@ class SharedState:
         self._namespace = namespace
         self._last_scan = _Scan(namespace)
 
-    def modified(self) -> str:
+    def take_modified(self) -> str:
         """Describe a variable that has changed since the last call, or return "" if none has."""
         if self._last_scan.is_current():
             return ""
@@ -68,14 +75,11 @@ class _Scan:
     """All the variables of a program at one moment, with a snapshot of each."""
 
     def __init__(self, namespace: Mapping[str, Any]) -> None:
-        # The search for variables fills these four in.
-        self.functions: list[FunctionType] = []  # the learner's functions
-        self.cached: dict[str, CachedFunction] = {}  # those under ``lru_cache``
-        self._tables: list[Mapping[str, Any]] = [namespace.get(FILES, {})]  # the dicts that hold variables
-        self._visited_ids: set[int] = set()
-        self.variables = {
-            variable.description: variable for variable in self._variables_in_program(namespace)
-        }
+        collector = _VariableCollector()
+        collector.visit_program(namespace)
+        self.variables = collector.variables
+        self.functions = collector.functions
+        self.cached = collector.cached
 
         self.snapshots: dict[str, list[Any]] = {}
         self._compound: dict[str, Any] = {}  # the values that can change without an assignment
@@ -85,17 +89,18 @@ class _Scan:
             else:
                 self.snapshots[description] = snapshot(variable.value)
                 self._compound[description] = variable.value
-        self._references = self._record_references()
+        self._references = self._record_references(collector.tables)
 
-    def _record_references(self) -> References:
+    def _record_references(self, namespaces: Iterable[Mapping[str, Any]]) -> References:
         """Record which object each variable refers to, so that an assignment is cheap to detect."""
+        tables = list(namespaces)
         cells: list[CellType] = []
         for function in self.functions:
             cells.extend(function.__closure__ or ())
             if function.__kwdefaults__:
-                self._tables.append(function.__kwdefaults__)
+                tables.append(function.__kwdefaults__)
         views: list[Iterable[Any]] = []
-        for table in self._tables:
+        for table in tables:
             views += [table.keys(), table.values()]
         return References([*self.functions, *cells], views)
 
@@ -111,47 +116,63 @@ class _Scan:
             and all(snapshot(value) == self.snapshots[name] for name, value in self._compound.items())
         )
 
-    def _variables_in_program(self, namespace: Mapping[str, Any]) -> Iterator[_Variable]:
+
+class _VariableCollector:
+    """Walks through a program's modules, classes and functions, and collects their variables."""
+
+    def __init__(self) -> None:
+        self.variables: dict[str, _Variable] = {}  # by description
+        self.functions: list[FunctionType] = []  # the learner's functions
+        self.cached: dict[str, CachedFunction] = {}  # those under ``lru_cache``, by description
+        self.tables: list[Mapping[str, Any]] = []  # the dicts that hold the variables
+        self._visited_ids: set[int] = set()
+
+    def visit_program(self, namespace: Mapping[str, Any]) -> None:
+        """Visit every module of the program whose main module has the globals `namespace`."""
+        self.tables.append(namespace.get(FILES, {}))  # the program's modules, by file name
         main_module, *other_modules = namespaces_of(namespace)
         self._visited_ids.update(id(module) for module in (main_module, *other_modules))
-        yield from self._variables_in_namespace("", main_module)
+        self._visit_namespace("", main_module)
         for module in other_modules:
             prefix = file_of(module).removesuffix("py")  # "log.py" gives "log."
-            yield from self._variables_in_namespace(prefix, module)
+            self._visit_namespace(prefix, module)
 
-    def _variables_in_namespace(self, prefix: str, names: Mapping[str, Any]) -> Iterator[_Variable]:
-        """Yield the attributes of a module, class or function, and the variables inside their values."""
-        self._tables.append(names)
+    def _add(self, variable: _Variable) -> None:
+        self.variables[variable.description] = variable
+
+    def _visit_namespace(self, prefix: str, names: Mapping[str, Any]) -> None:
+        """Add the attributes of a module, class or function, and the variables inside their values."""
+        self.tables.append(names)
         for name, value in list(names.items()):
             if not (name.startswith("__") and name.endswith("__")):  # Python adds some of these itself
-                yield _Variable(prefix + name, name, value)
-                yield from self._variables_inside(prefix + name, value)
+                self._add(_Variable(prefix + name, name, value))
+                self._visit_value(prefix + name, value)
             elif type(value) is FunctionType and name != "__annotate_func__":  # such as a helper's __init__
-                yield from self._variables_inside(prefix + name, value)
+                self._visit_value(prefix + name, value)
 
-    def _variables_inside(self, name: str, value: Any) -> Iterator[_Variable]:
-        """Yield the variables that belong to a class, a function or the module of the given code."""
+    def _visit_value(self, name: str, value: Any) -> None:
+        """If `value` is a class, a function or the module that the lab provides, add its variables."""
         if type(value) in SCALARS or id(value) in self._visited_ids:
             return
         self._visited_ids.add(id(value))
         if isinstance(value, type):
             if is_in_program(value) and not issubclass(value, Enum):
-                yield from self._variables_in_namespace(f"{name}.", vars(value))
+                self._visit_namespace(f"{name}.", vars(value))
         elif isinstance(value, ModuleType):
             if value.__name__.startswith("labkit_given"):
-                yield from self._variables_in_given_code(name, value)
+                self._visit_lab_module(name, value)
         elif type(value) is not FunctionType or is_learners(value.__globals__):
-            yield from self._variables_in_function(name, value)
+            self._visit_functions(name, value)  # another object, such as a property, may wrap functions
 
-    def _variables_in_given_code(self, module_name: str, module: ModuleType) -> Iterator[_Variable]:
-        """Yield the globals of the code that the lab provides, without looking inside them."""
-        self._tables.append(vars(module))
+    def _visit_lab_module(self, module_name: str, module: ModuleType) -> None:
+        """Add the globals of the code that the lab provides, without looking inside them."""
+        self.tables.append(vars(module))
         for name, value in vars(module).items():
             if not name.startswith("__"):
-                yield _Variable(f"{module_name}.{name}", name, value)
+                self._add(_Variable(f"{module_name}.{name}", name, value))
 
-    def _variables_in_function(self, name: str, value: Any) -> Iterator[_Variable]:
-        """Yield the variables of each of the learner's functions that `value` is or wraps."""
+    def _visit_functions(self, name: str, value: Any) -> None:
+        """Add the variables of each of the learner's functions that `value` is or wraps."""
         inner = value.__func__ if isinstance(value, staticmethod | classmethod) else value
         wrapped = getattr(inner, "__dict__", {}).get("__wrapped__")
         if isinstance(wrapped, CachedFunction):
@@ -160,10 +181,10 @@ class _Scan:
         for function in functions_in(value.func if isinstance(value, partial) else value):
             if is_learners(function.__globals__) and function not in self.functions:
                 self.functions.append(function)
-                yield from self._variables_in_namespace(f"{name}.", vars(function))
+                self._visit_namespace(f"{name}.", vars(function))
                 for variable in _defaults_and_closure(name, function):
-                    yield variable
-                    yield from self._variables_inside(variable.description, variable.value)
+                    self._add(variable)
+                    self._visit_value(variable.description, variable.value)
 
 
 def _defaults_and_closure(name: str, function: FunctionType) -> Iterator[_Variable]:

@@ -10,8 +10,8 @@ the fault, an *ending* requires progress from the state that the run is in.
 A sweep knows only what nodes send and save, so it fits every design. A phase must not require anything, and
 must limit its waits, because an earlier fault may keep it from its goal.
 
-A ``Case`` is one choice of fault, target and phase. Some cases need several runs, one for each *kind* of step
-or message (see ``sweep_runs``). A run's number encodes both: the case's index times KINDS_MAX, plus the kind.
+A ``Case`` is one choice of fault, target and phase. A case with ``each`` has several *variants*, one for each
+run. For example, ``each="step"`` tries the fault after each kind of handler call in the phase.
 """
 
 from __future__ import annotations
@@ -22,13 +22,14 @@ from itertools import permutations, product
 
 from labkit.judging.driver import Driver
 from labkit.judging.series import Series
-from labkit.judging.sweep_runs import Case, Ending, Phase, SweepRun, suspects
+from labkit.judging.sweep_context import describe_faults
+from labkit.judging.sweep_runs import Case, Ending, Phase, SweepRun
 from labkit.judging.verdict import BUDGETS, trial
 from labkit.runs.network import Stream
 from labkit.runs.runtime import Runtime
 
-KINDS_MAX = 23
-"""A case is repeated for at most this many kinds of step or message.
+VARIANTS_MAX = 23
+"""The most variants of a case to run. A run's number is its case's index times this, plus its variant.
 
 It is prime, so that the runs' numbers spread evenly over parallel tasks.
 """
@@ -67,50 +68,48 @@ class Sweep(Series):
     glitch_ms: float = 100
     first_phase: int = 0
     cases: tuple[Case, ...] = ()
-    _finished_cases: set[int] = field(default_factory=set, init=False)
-    _current_run: SweepRun | None = field(default=None, init=False)
+    _finished_cases: set[int] = field(default_factory=set, init=False)  # those with no variant left to run
+    _current_run: SweepRun | None = field(default=None, init=False)  # set by ``run``, for ``context``
 
     # -- the cases ------------------------------------------------------------------------------
 
     def late_messages(self) -> Sweep:
-        """After each phase, deliver late copies of what a target has been sent so far, in both orders."""
-        newest_first = self._everywhere(SweepRun.deliver_newest_first, self.endings[0])
-        oldest_first = self._everywhere(SweepRun.deliver_oldest_first, self.endings[-1])
+        """After each phase, deliver late copies (duplicates) of the messages to a target, in both orders."""
+        newest_first = self._cases_for(SweepRun.deliver_newest_first, self.endings[0])
+        oldest_first = self._cases_for(SweepRun.deliver_oldest_first, self.endings[-1])
         return self._with_cases([*newest_first, *oldest_first])
 
     def late_kinds(self) -> Sweep:
         """Like ``late_messages``, but with one class of message in each run, so that none masks another."""
-        return self._with_cases(
-            self._everywhere(SweepRun.deliver_newest_first, self.endings[0], each="class")
-        )
+        return self._with_cases(self._cases_for(SweepRun.deliver_newest_first, self.endings[0], each="class"))
 
     def late_at_steps(self) -> Sweep:
         """Like ``late_messages``, but after each kind of step of the target."""
-        return self._with_cases(self._everywhere(SweepRun.deliver_newest_first, self.endings[0], each="step"))
+        return self._with_cases(self._cases_for(SweepRun.deliver_newest_first, self.endings[0], each="step"))
 
     def restarts(self, *, every_ending: bool = True) -> Sweep:
         """Restart a target after each kind of step, and before each save in it."""
         endings = self.endings if every_ending else self.endings[:1]
         cases = []
         for ending in endings:
-            cases += self._everywhere(SweepRun.restart, ending, each="crash point")
+            cases += self._cases_for(SweepRun.restart, ending, each="crash point")
         return self._with_cases(cases)
 
     def late_after_restarts(self) -> Sweep:
         """After each phase, restart a target and deliver late copies to it, and also the other way round."""
-        restart_first = self._everywhere(SweepRun.restart_and_deliver, self.endings[0])
-        deliver_first = self._everywhere(SweepRun.deliver_and_restart, self.endings[0])
+        restart_first = self._cases_for(SweepRun.restart_and_deliver, self.endings[0])
+        deliver_first = self._cases_for(SweepRun.deliver_and_restart, self.endings[0])
         return self._with_cases([*restart_first, *deliver_first])
 
     def one_late_after_restarts(self) -> Sweep:
         """After each phase, restart a target and deliver one late copy to it, of each kind in turn."""
         return self._with_cases(
-            self._everywhere(SweepRun.restart_and_deliver, self.endings[0], each="message")
+            self._cases_for(SweepRun.restart_and_deliver, self.endings[0], each="message")
         )
 
     def glitches(self) -> Sweep:
         """Cut a target off briefly after each kind of step, so that what it has just sent is lost."""
-        return self._with_cases(self._everywhere(self._glitch, self.endings[-1], each="step"))
+        return self._with_cases(self._cases_for(self._glitch, self.endings[-1], each="step"))
 
     def held_links(self) -> Sweep:
         """Let nothing through one link for a phase, and deliver its messages in order after the next one."""
@@ -126,12 +125,13 @@ class Sweep(Series):
         """Isolate a target after each phase, for many timeouts. The others go through the next phase."""
         cases = []
         for phase, target, ending in product(self._swept_phases, self.targets, self.endings):
+            # The links fail during the next phase, and the fault then keeps them down for ``outage_ms``.
             case = Case(self._outage, target, self._next_phase(phase), ending)
             cases.append(replace(case, lost=self._links_of(target), lost_in=range(phase + 1, phase + 2)))
         return self._with_cases(cases)
 
     def combinations(self, count: int) -> Sweep:
-        """Add `count` of the cases so far, each after another one's fault or with a link that fails."""
+        """Add `count` random cases with two faults: an existing case, after a failed link or other fault."""
         random = Stream(count, "combinations")  # the same for every seed, so that the grader runs them too
         simple_cases = [case for case in self.cases if not case.lost]
         # Either one link fails, or all the links of one target do.
@@ -140,7 +140,7 @@ class Sweep(Series):
 
         def with_earlier_fault(case: Case) -> Case:
             earlier_phase = max(0, case.phase - random.between(1, 2))
-            case = replace(case, only=random.below(4))  # a single run, for one of the first few kinds
+            case = replace(case, only=random.below(4))  # a single run, for one of the first few variants
             if random.chance(LOST_LINK_CHANCE):
                 return replace(
                     case, lost=random.choice(link_sets), lost_in=range(earlier_phase, earlier_phase + 2)
@@ -155,7 +155,7 @@ class Sweep(Series):
     def _swept_phases(self) -> range:
         return range(self.first_phase, len(self.phases))
 
-    def _everywhere(self, fault: Callable[[SweepRun], None], ending: Ending, each: str = "") -> list[Case]:
+    def _cases_for(self, fault: Callable[[SweepRun], None], ending: Ending, each: str = "") -> list[Case]:
         """Return a case with this fault for each phase and each target."""
         places = product(self._swept_phases, self.targets)
         return [Case(fault, target, phase, ending, each) for phase, target in places]
@@ -184,26 +184,26 @@ class Sweep(Series):
         random = Stream(current.seed, f"{current.check.name}/{current.experiments}")
         self._finished_cases.clear()
         for case_index, case in enumerate(self.cases):
-            tries_every_kind = case.each and case.only is None
-            for kind in range(KINDS_MAX if tries_every_kind else 1):
-                # Between two yields, ``run`` may find that the case has no further kinds.
+            tries_every_variant = case.each and case.only is None
+            for variant in range(VARIANTS_MAX if tries_every_variant else 1):
+                # Between two yields, ``run`` may find that the case has no further variants.
                 if case_index not in self._finished_cases and random.chance(sampled_fraction):
-                    yield case_index * KINDS_MAX + kind
+                    yield case_index * VARIANTS_MAX + variant
 
     def run(self, driver: Driver, number: int) -> None:
         """Run the case with this number."""
-        case_index, kind = divmod(number, KINDS_MAX)
+        case_index, variant = divmod(number, VARIANTS_MAX)
         case = self.cases[case_index]
         driver.random = Stream(number, "sweep")  # a case is the same under every seed
-        run = SweepRun(driver, case, kind if case.only is None else case.only)
+        run = SweepRun(driver, case, variant if case.only is None else case.only)
         self._current_run = run
         run.disturb(self.phases)
-        if run.is_last_kind:
+        if not run.has_more_variants:
             self._finished_cases.add(case_index)
         case.ending(driver, case.target)
 
     def context(self, run: Runtime) -> str:
         """Name the late messages and the restarts of a failed run, except those of its phases."""
         if self._current_run is None or self._current_run.run is not run:
-            return suspects(run, 0)  # an untimed run, which shrinks a failure
-        return suspects(run, self._current_run.fault_row or 0)
+            return describe_faults(run, 0)  # a replay without a clock, made while a failure is shrunk
+        return describe_faults(run, self._current_run.fault_row or 0)

@@ -1,13 +1,16 @@
 """Run one scenario of a check in the simulator, and turn a failure into a small counterexample.
 
-A failing run is reduced in the first of these ways that applies:
+``randomized_testing`` calls ``play_one`` for each seed. It returns if the run passes, and otherwise raises
+``CheckViolation``. A failing run can have thousands of steps, so it is reduced in the first way that applies:
 
 1. If its steps also fail without a clock, that untimed *schedule* is shrunk (``runs.shrink``).
-2. A *message storm*, in which messages multiply without end, is cut after the first round of its cycle.
+2. A *message storm*, in which messages multiply without end, is stopped after the first round of its cycle.
 3. Otherwise, the run is *minimized*: repeated without some of its faults and operations (``minimize``).
 
-A failure's *cause* identifies the violated invariant or assertion, so that two runs can be compared. A check
-is *reducible* if a correct program passes it with any subset of its faults.
+A minimized run must have the same *signature* as the original: it violates the same invariant or assertion.
+
+The counterexample's ``setup`` dict records the result for a later replay. Its "kind" is "schedule" in the
+first case, and "run" in the others. After minimization, "omitted" lists what was left out.
 """
 
 from __future__ import annotations
@@ -40,7 +43,7 @@ from labkit.runs.shrink import STEPS_MAX, counterexample
 from labkit.runs.simulation import Simulation
 from labkit.runs.timing_feasibility import pace_of
 
-WATCHED_MAX = 15_000
+RECORDED_EVENTS_MAX = 15_000
 """Node states are recorded for the report only if the run has at most this many events.
 
 This applies to in-process runs with the notebook's default budget. For other runs, the limit is STEPS_MAX.
@@ -60,53 +63,60 @@ class Played(NamedTuple):
 def play_one(
     current: Trial, experiment: Experiment, play: Play, link: Link | None, *, reducible: bool = False
 ) -> Played:
-    """Run one scenario, and fail the check if the run contains a violation."""
+    """Run ``play(run)`` on a new simulation, and fail the check if the run contains a violation.
+
+    `current` is the state of the running check, and `experiment` has the program, the system and the seed.
+    `reducible` says that a correct program passes the scenario with any subset of its faults.
+    """
     scenario = TimedScenario(current, experiment, play, link, reducible, random.getstate())
     run = Simulation(
         experiment.program, experiment.system, seed=experiment.seed, link=link, derive=experiment.derive
     )
     with closing(run):
-        violation, cause = scenario.judge(run)
+        violation, signature = scenario.judge(run)
 
-    if saved := current.replaying:
-        current.replayed = Replayed(experiment, run, violation, lambda other: scenario.attempt((), other).run)
+    def rerun(program: Program) -> Simulation:
+        return scenario.attempt(omitted=(), program=program).run
+
+    if saved := current.replaying:  # the check is repeating a saved counterexample
+        current.replayed = Replayed(experiment, run, violation, rerun)
         if saved.setup.get("omitted"):
-            _replay_minimized(scenario, saved, cause)
+            _replay_minimized(scenario, saved, signature)
     if violation:
-        _shrink_and_fail(scenario, run, violation, cause)
+        _shrink_and_fail(scenario, run, violation, signature)
     current.goals.update(run.goals)
     if not run.events:
         raise NotExercised("the scenario ran no events: advance time with run.run(until_ms)")
     return Played(run.events, run.faults)
 
 
-def _replay_minimized(scenario: TimedScenario, saved: Counterexample, cause: object) -> None:
-    """Replay the minimized run, and raise if it fails. `cause` is None if the original run passed.
+def _replay_minimized(scenario: TimedScenario, saved: Counterexample, signature: object) -> None:
+    """Replay the minimized run, and raise if it fails. `signature` is None if the original run passed.
 
     If only the original run fails, the caller reports the failure.
     """
     outcome = scenario.attempt([(kind, first, last) for kind, first, last in saved.setup["omitted"]])
-    if outcome.violation and _shows_bug(scenario, outcome, cause):
-        if outcome.violation.is_unwritten:
+    if outcome.violation and _shows_bug(scenario, outcome, signature):
+        if outcome.violation.is_unwritten:  # the run needs an exercise that has no answer yet
             raise Unwritten(outcome.violation.what)
-        if not scenario.current.explains:
-            _keep_replayed(scenario, outcome)
+        if not scenario.current.explains:  # the caller wants no counterexample
+            _store_for_debugger(scenario, outcome)
             raise failure_of(outcome.violation)
         _record_and_fail(scenario, saved, outcome)
-    if cause is None:
-        _keep_replayed(scenario, outcome._replace(violation=None))
+    if signature is None:
+        _store_for_debugger(scenario, outcome._replace(violation=None))
 
 
-def _shows_bug(scenario: TimedScenario, minimized: Outcome, original_cause: object) -> bool:
+def _shows_bug(scenario: TimedScenario, minimized: Outcome, original_signature: object) -> bool:
     """Whether a minimized run's failure counts. Omissions can make even a correct program fail."""
-    if not minimized.cause:  # the scenario itself raised an unexpected exception
+    if not minimized.signature:  # the scenario itself raised an unexpected exception
         return False
-    if minimized.is_unsafe or minimized.cause == original_cause:
+    if minimized.is_unsafe or minimized.signature == original_signature:
         return True
     return scenario.reducible and all(group_of(kind) == FAULTS for kind, _, _ in minimized.omitted)
 
 
-def _keep_replayed(scenario: TimedScenario, outcome: Outcome) -> None:
+def _store_for_debugger(scenario: TimedScenario, outcome: Outcome) -> None:
     """Store the run as the result of the check's replay, for the debugger."""
 
     def rerun(program: Program) -> Simulation:
@@ -116,18 +126,19 @@ def _keep_replayed(scenario: TimedScenario, outcome: Outcome) -> None:
 
 
 def _shrink_and_fail(
-    scenario: TimedScenario, run: Simulation, violation: Violation, cause: object
+    scenario: TimedScenario, run: Simulation, violation: Violation, signature: object
 ) -> NoReturn:
     """Fail with a short untimed schedule or, if the failure depends on time, a minimized timed run."""
     schedule = schedule_of(run.trace)
     untimed = _with_network_of(run, scenario.experiment)
     example = _shrunk_counterexample(scenario.current, untimed, violation, schedule)
-    outcome = Outcome(run, violation, cause, ())  # type: ignore[arg-type]
+    outcome = Outcome(run, violation, signature, omitted=())  # type: ignore[arg-type]
     is_storm = violation.rule == STORM
     example = replace(example, is_unsafe=outcome.is_unsafe and not is_storm)
 
     fails_without_time = example.setup["kind"] != "run"
-    if fails_without_time or isinstance(scenario.experiment.program, type):
+    is_bare_node_class = isinstance(scenario.experiment.program, type)  # only a ``Program`` can be recorded
+    if fails_without_time or is_bare_node_class:
         raise failure_of(violation, example)
     if is_storm:
         with suppress(Exception):  # a value that cannot be formatted must not change the verdict
@@ -139,9 +150,9 @@ def _shrink_and_fail(
 
 def _with_network_of(run: Simulation, experiment: Experiment) -> Experiment:
     """Return `experiment` with the timing, losses and duplicates of `run`, for an untimed replay."""
-    pace = pace_of(run.trace, run.network.channels)
+    pace = pace_of(run.trace, run.network.channels)  # the bounds on message delays and timers
     duplicates = duplicates_of(run.trace)
-    gaps = experiment.system.fifo and not pace.lossless
+    gaps = experiment.system.fifo and not pace.lossless  # whether a FIFO link may skip messages
     return replace(experiment, gaps=gaps, pace=pace, duplicates=duplicates)
 
 
@@ -156,8 +167,8 @@ def _minimized(
     event_budget = EVENTS[current.budget] if current.minimizes and _is_local(scenario) else 0
     if event_budget <= BUDGET_FACTOR_MIN * len(outcome.run.trace):
         return example, outcome
-    original = scenario.attempt(())
-    if original.cause != outcome.cause:
+    original = scenario.attempt(omitted=())  # unlike the first run, this one lists what it injects
+    if original.signature != outcome.signature:
         return example, outcome
 
     if _is_known_minimal(current.replaying):
@@ -181,7 +192,7 @@ def _is_local(scenario: TimedScenario) -> bool:
 
 def _recording_program(scenario: TimedScenario, events: int) -> Watched:
     """Wrap the program to record a run of `events` events."""
-    limit = WATCHED_MAX if scenario.current.budget == "public" and _is_local(scenario) else STEPS_MAX
+    limit = RECORDED_EVENTS_MAX if scenario.current.budget == "public" and _is_local(scenario) else STEPS_MAX
     return Watched(scenario.experiment.program, with_states=events <= limit)  # type: ignore[arg-type]
 
 
@@ -195,27 +206,27 @@ def _described_storm(
     violation = storm.described(violation, run.events, run.now_ms)
     last_step_number = storm.round[-1].number
 
-    watched = _recording_program(scenario, last_step_number)
-    repeated = scenario.attempt((), watched, stop=(last_step_number, violation))
+    recorder = _recording_program(scenario, last_step_number)
+    repeated = scenario.attempt(omitted=(), program=recorder, stop=(last_step_number, violation))
     if repeated.run.events != last_step_number:  # the program is nondeterministic
         return replace(example, what=violation.what)
-    example = with_report(scenario, example, repeated, violation, watched, storm.numbers)
+    example = with_report(scenario, example, repeated, violation, recorder, storm.numbers)
     return replace(example, events=run.events)
 
 
 def _record_and_fail(scenario: TimedScenario, example: Counterexample, outcome: Outcome) -> NoReturn:
     """Repeat the run to record the node states, and raise CheckViolation with the counterexample."""
     current = scenario.current
-    watched = _recording_program(scenario, outcome.run.events)
-    repeated = scenario.attempt(outcome.omitted, watched)
+    recorder = _recording_program(scenario, outcome.run.events)
+    repeated = scenario.attempt(outcome.omitted, recorder)
     violation = repeated.violation
     # If the failure does not recur, the program is nondeterministic.
-    if violation is None or repeated.cause != outcome.cause or not watched.calls:
+    if violation is None or repeated.signature != outcome.signature or not recorder.calls:
         raise failure_of(outcome.violation or Violation(example.rule, example.what), example)
     if current.replaying:
-        _keep_replayed(scenario, outcome)  # not `repeated`, whose program records every state
+        _store_for_debugger(scenario, outcome)  # not `repeated`, whose program records every state
     with suppress(Exception):  # a value that cannot be formatted must not change the verdict
-        example = with_report(scenario, example, repeated, violation, watched)
+        example = with_report(scenario, example, repeated, violation, recorder)
     raise failure_of(violation, example)
 
 

@@ -1,9 +1,11 @@
-"""Add what a learner reads to the counterexample of a timed run: steps, a summary and the replicas' state.
+"""Turn a failed simulation into the counterexample that a learner reads. ``timed`` calls ``with_report``.
 
-A timed run is too long to show whole, so ``labkit.diagnosis`` chooses an *excerpt* of its steps. That needs
-the nodes' states, which a ``Watched`` program has recorded. A run *stalls* if it stops making progress, and
-ends in a *storm* if its messages multiply without end. A *script* lists the check's calls to the simulator,
-so that the run can be repeated without the check.
+A simulation can have thousands of *steps* (handler calls). If it loses a write, for example, the report has:
+
+- an *excerpt*: the few steps that concern this write, which ``labkit.diagnosis`` chooses;
+- a summary, with the run's faults and the servers that hold the value at the end;
+- a table that compares the replicas' final states;
+- a *script* of the check's calls to the simulator, so that the run can be repeated without the check.
 """
 
 from __future__ import annotations
@@ -34,7 +36,7 @@ from labkit.runs.replica_state import final_comparison
 from labkit.runs.scripted import FAULTS, OPERATIONS, ScriptedSimulation
 from labkit.state.conflicts import Moment
 
-CALLS_MAX = 5_000
+SCRIPT_CALLS_MAX = 5_000
 """A scenario's calls to the simulator are saved for replay only if there are at most this many."""
 
 
@@ -43,104 +45,125 @@ def with_report(
     example: Counterexample,
     outcome: Outcome,
     violation: Violation,
-    watched: Watched,
-    cycle: Sequence[int] = (),
+    recorder: Watched,
+    storm_cycle: Sequence[int] = (),
 ) -> Counterexample:
-    """Return `example` with an excerpt of the recorded run, a summary, and a script that repeats the run.
+    """Return `example` with the report of ``outcome.run``, a run of `scenario` that ended in `violation`.
 
-    The recorded run of a storm ends with the steps of its `cycle`, so its script would not repeat the storm.
+    `recorder` has recorded the nodes' states during that run. If messages multiplied without end (a *storm*),
+    `storm_cycle` has the numbers of the steps that repeat, and the run was stopped after their first round.
     """
     run = outcome.run
-    excerpt = Excerpt(run, steps_of(run.trace, watched), Subjects(run, violation), cycle)
-    evidence = _stall_evidence(scenario, outcome, excerpt)  # comes first, since it adds to the excerpt
+    excerpt = Excerpt(run, steps_of(run.trace, recorder), Subjects(run, violation), storm_cycle)
 
-    setup = dict(example.setup)
-    setup.pop("script", None)
-    ends_with_violation = excerpt.steps[-1:] == [excerpt.violating]
-    setup["broke"] = ends_with_violation
-    setup["summary"] = _summary(run, excerpt, watched, setup.get("original", {}))
-    if outcome.omitted:
-        setup["omitted"] = [list(omission) for omission in outcome.omitted]
-    if not cycle and _can_save_script(scenario, run):
-        with suppress(NotPlainData):
+    stall_evidence: tuple[tuple[str, str], ...] = ()  # rows of (label, text)
+    if excerpt.has_stalled:  # the run stopped making progress
+        stall = Stall(run, excerpt, _nodes_with_lab_code(scenario, run))
+        excerpt.add_key_steps(stall.origins)
+        stall_evidence = tuple(stall.rows(_trace_ignored_inputs(scenario, outcome, stall)))
+
+    setup = _updated_setup(example, outcome, excerpt, recorder)
+    # A storm's run was stopped early, so its script would not repeat the storm.
+    if not storm_cycle and _can_save_script(scenario, run):
+        with suppress(NotPlainData):  # a call has an argument that cannot be serialized
             setup["script"] = run.script()
 
     steps = tuple(formatted_step(step, excerpt) for step in excerpt.steps)
     example = replace(
         example, rule=violation.rule, what=violation.what, steps=steps, events=run.events, setup=setup
     )
-    # Without a script, the servers' state could reveal operations of a hidden check that no step shows.
-    if "script" not in setup and scenario.current.budget != "public":
+
+    # The servers' state could reveal the operations of a grader's secret check, unless the script has them.
+    may_show_state = "script" in setup or scenario.current.budget == "public"
+    if not may_show_state:
         return example
 
     last_step = excerpt.all[-1]
     failing_step = (steps[-1].step, last_step.state_before) if last_step is excerpt.violating else None
-    moments = (Moment(step.number, step.row, step.node, step.state) for step in excerpt.all)
-    replicas = final_comparison(
-        run, scenario.experiment.judge, violation, watched.final, moments, failing_step
+    states_over_time = (Moment(step.number, step.row, step.node, step.state) for step in excerpt.all)
+    replica_table = final_comparison(
+        run, scenario.experiment.judge, violation, recorder.final, states_over_time, failing_step
     )
-    if replicas and cycle:
-        replicas = replicas._replace(title="Replicas after the first round of the cycle")
-    return replace(example, replicas=replicas, evidence=evidence)
+    if replica_table and storm_cycle:
+        replica_table = replica_table._replace(title="Replicas after the first round of the cycle")
+    return replace(example, replicas=replica_table, evidence=stall_evidence)
+
+
+def _updated_setup(
+    example: Counterexample, outcome: Outcome, excerpt: Excerpt, recorder: Watched
+) -> dict[str, Any]:
+    """Return a copy of ``example.setup``, the JSON data that is saved with the steps, for this run.
+
+    - "broke": whether the last step that is shown violated an invariant.
+    - "original": the numbers of faults and operations before the run was minimized. It is only read here.
+    - "omitted": the faults and operations that minimization removed.
+    """
+    setup = dict(example.setup)
+    setup.pop("script", None)  # a replayed counterexample has the script of its earlier run
+    setup["broke"] = excerpt.steps[-1:] == [excerpt.violating]
+    setup["summary"] = _summary(outcome.run, excerpt, recorder, setup.get("original", {}))
+    if outcome.omitted:
+        setup["omitted"] = [list(omission) for omission in outcome.omitted]
+    return setup
 
 
 def _can_save_script(scenario: TimedScenario, run: ScriptedSimulation) -> bool:
-    # A script cannot recreate a wrapper around the program, such as Byzantine.
+    # A script cannot recreate a wrapper around the program, such as the one that makes nodes Byzantine.
     is_wrapped = scenario.experiment.program is not scenario.current.program
-    return not is_wrapped and run.calls <= CALLS_MAX
+    return not is_wrapped and run.calls <= SCRIPT_CALLS_MAX
 
 
 def _summary(
-    run: ScriptedSimulation, excerpt: Excerpt, watched: Watched, original: dict[str, int]
+    run: ScriptedSimulation, excerpt: Excerpt, recorder: Watched, original_counts: dict[str, int]
 ) -> dict[str, Any]:
-    """Return the data for the report's summary. `original` counts the unminimized faults and operations."""
+    """Return the text of the report's summary, and the numbers of the steps to emphasize."""
+    is_storm = bool(excerpt.cycle)
+    final_states = recorder.final
     summary = {
-        "minimized": _reduction(original, run),
+        "minimized": _describe_minimization(original_counts, run),
         "faults": fault_lines(run, excerpt),
-        AT_THE_END: "" if excerpt.cycle else whereabouts(run, excerpt, watched.final),
-        "key steps": [step.number for step in excerpt.key_steps],
-        "focus": excerpt.focus.number,
-        "ranking": [step.number for step in excerpt.ranked],
+        AT_THE_END: "" if is_storm else whereabouts(run, excerpt, final_states),  # who holds the values
+        "key steps": [step.number for step in excerpt.key_steps],  # shown at the top of the report
+        "focus": excerpt.focus.number,  # the step to look at first
+        "ranking": [step.number for step in excerpt.ranked],  # most relevant first, in case not all fit
     }
-    if excerpt.cycle:
-        summary[STATE_THEN] = storm_state_lines(excerpt, watched.final)
+    if is_storm:
+        summary[STATE_THEN] = storm_state_lines(excerpt, final_states)
     return summary
 
 
-def _stall_evidence(
-    scenario: TimedScenario, outcome: Outcome, excerpt: Excerpt
-) -> tuple[tuple[str, str], ...]:
-    """Describe a stall, and add the origin of what was left over to the excerpt's key steps."""
-    if not excerpt.has_stalled:
-        return ()
+def _nodes_with_lab_code(scenario: TimedScenario, run: ScriptedSimulation) -> list[str]:
+    """Return the nodes that run none of the learner's code. This is known only for nodes in this process."""
     program = scenario.experiment.program
-    given_nodes = []  # the nodes that run the lab's code, not the learner's
-    if isinstance(program, LocalProgram):
-        given_nodes = [
-            node_id for node_id, role in outcome.run.system.members if is_given_class(program.role(role))
-        ]
-    stall = Stall(outcome.run, excerpt, given_nodes)
-    excerpt.add_key_steps(stall.origins)
-    return tuple(stall.rows(_conditions(scenario, outcome, stall)))
+    if not isinstance(program, LocalProgram):
+        return []
+    return [node_id for node_id, role in run.system.members if is_given_class(program.role(role))]
 
 
-def _conditions(scenario: TimedScenario, outcome: Outcome, stall: Stall) -> Evaluated:
-    """If the nodes run in this process, repeat the run to see the conditions in the ignored steps."""
+def _trace_ignored_inputs(scenario: TimedScenario, outcome: Outcome, stall: Stall) -> Evaluated:
+    """Find out why the servers of a stalled run ignored some inputs, such as a client's retries.
+
+    This repeats the run under a tracer, which works only for nodes in this process. It returns the conditions
+    that the handlers of those inputs evaluated, by step number.
+    """
     program = scenario.experiment.program
     if not (stall.ignored and isinstance(program, LocalProgram)):
         return {}
-    traced = Traced(program, chain.from_iterable(ignored.numbers for ignored in stall.ignored))
+    step_numbers = chain.from_iterable(ignored.numbers for ignored in stall.ignored)
+    traced = Traced(program, step_numbers)
     repeated = scenario.attempt(outcome.omitted, traced)
-    return traced.conditions if repeated.run.events == outcome.run.events else {}
+    if repeated.run.events != outcome.run.events:  # the program is nondeterministic
+        return {}
+    return traced.conditions
 
 
-def _reduction(original: dict[str, int], run: ScriptedSimulation) -> str:
+def _describe_minimization(original_counts: dict[str, int], run: ScriptedSimulation) -> str:
     """Say how much the minimizer omitted, as in "from 12 faults to 2; ...", or return "" for nothing."""
     parts = []
     for group, noun in ((FAULTS, "fault"), (OPERATIONS, "operation")):
         remaining = len(run.injected_of(group))
-        if remaining < original.get(group, 0):
-            parts.append(f"from {counted(original[group], noun)} to {remaining:,}")
+        if remaining < original_counts.get(group, 0):
+            parts.append(f"from {counted(original_counts[group], noun)} to {remaining:,}")
     if not parts:
         return ""
     return ", and ".join(parts) + "; the same check still fails"

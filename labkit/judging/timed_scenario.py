@@ -1,7 +1,13 @@
-"""A check's scenario in the simulator: run it, judge the run, and repeat it with omissions.
+"""Run a check's scenario in the simulator, and repeat it without some of its faults and operations.
 
-A failure's *cause* is a value that is equal for two runs that fail in the same way. For a failed assertion,
-it is the call stack. For any other violation, it is the rule's name and the origin of its exception, if any.
+``timed`` uses this to minimize a failure:
+
+    violation, signature = scenario.judge(run)             # the first run fails
+    outcome = scenario.attempt([("crash", 0, 500_000)])    # repeat it without the first 500 ms of crashes
+    outcome.signature == signature                         # if so, the failure does not need those crashes
+
+A *signature* is equal for two runs that fail in the same way. For a failed assertion, it is the call stack.
+For any other violation, it is the invariant's name and the location of its exception, if any.
 """
 
 from __future__ import annotations
@@ -54,9 +60,10 @@ class TimedScenario:
         program: Program | None = None,
         stop: tuple[int, Violation] | None = None,
     ) -> Outcome:
-        """Repeat the run without the `omitted` faults and operations. ``ScriptedSimulation`` explains `stop`.
+        """Repeat the run without the `omitted` faults and operations.
 
-        If the scenario raises an unexpected exception, the outcome's ``cause`` is None.
+        `program` replaces the scenario's own. `stop` ends the run after that many events with that violation.
+        If the scenario raises an unexpected exception, the outcome's ``signature`` is None.
         """
         experiment = self.experiment
         random.setstate(self.random_state)
@@ -72,19 +79,19 @@ class TimedScenario:
         token = printing.sample.set(None)  # only the first run's printed output is reported
         try:
             with closing(run), stops.ignored():
-                violation, cause = self.judge(run)
+                violation, signature = self.judge(run)
         except Exception as error:
             violation = Violation(self.current.check.title, str(error))
-            cause = None
+            signature = None
         finally:
             printing.sample.reset(token)
-        return Outcome(run, violation, cause, tuple(omitted))
+        return Outcome(run, violation, signature, tuple(omitted))
 
     def judge(self, run: Simulation) -> tuple[Violation | None, object]:
-        """Run the scenario and return (violation, cause). Both values are None if the run passes."""
+        """Run the scenario and return (violation, signature). Both values are None if the run passes."""
         try:
             self.play(run)
-        except GoalMissed:  # the run is incomplete, so only safety violations count
+        except GoalMissed:  # the scenario gave up waiting for a state, so only safety violations count
             if not self._is_unsafe(run):
                 return None, None
         except Exception as error:
@@ -92,9 +99,9 @@ class TimedScenario:
                 assertion_type = AssertionError if self.current.is_own_test else CheckViolation
                 if not isinstance(error, assertion_type):
                     raise
-                return self._violation(error), _call_stack(error)
+                return self._violation_of_assertion(error), _call_stack(error)
 
-        violation = self._hidden_by_storm(run) or self.experiment.verdict(run)
+        violation = self._safety_violation_in_storm(run) or self.experiment.verdict(run)
         if not violation:
             return None, None
         return violation, (violation.rule, origin(violation.what))
@@ -104,15 +111,15 @@ class TimedScenario:
         violation = self.experiment.verdict(run)
         return bool(violation and (run.violation or violation.safety))
 
-    def _hidden_by_storm(self, run: Simulation) -> Violation | None:
-        """If a message storm ended the run, return a safety violation that the judge finds in it."""
+    def _safety_violation_in_storm(self, run: Simulation) -> Violation | None:
+        """If the run was stopped for sending too many messages, return a safety violation in it, if any."""
         if run.violation and run.violation.rule == STORM and self.experiment.judge:
             with suppress(Exception):  # a judge may expect a complete run
                 violation = self.experiment.judge(run)
                 return violation if violation and violation.safety else None
         return None
 
-    def _violation(self, error: AssertionError) -> Violation:
+    def _violation_of_assertion(self, error: AssertionError) -> Violation:
         """Convert a failed assertion. In a learner's own test, the message also shows the failing line."""
         message = assertion_text(error) if self.current.is_own_test else str(error)
         if not isinstance(error, CheckViolation):

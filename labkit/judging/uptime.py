@@ -2,6 +2,11 @@
 
 A specification promises progress only under a premise, such as a connected majority. A check reads that
 premise from the trace before it reports missing progress.
+
+    uptime = Uptime(run, start, healthy_delay_ms=10)
+    uptime.stopped  # {"n2"}, if only n2 was down at some point since row `start` of the trace
+
+The *trace* has a row for each event: (time_us, kind, node, peer, data, id).
 """
 
 from __future__ import annotations
@@ -62,7 +67,7 @@ class Uptime:
                 stopped.add(node)
             elif kind in ("start", "resume"):
                 stopped.discard(node)
-            elif kind == "net" and index in run.fault_details:
+            elif kind == "net" and index in run.fault_details:  # the cut links and the clocks from now on
                 cuts, clocks = run.fault_details[index]
         record_current_faults()
 

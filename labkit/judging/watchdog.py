@@ -1,9 +1,16 @@
 """A watchdog that interrupts handlers that never return.
 
-No message can arrive while a handler runs, so a handler that polls for a message never returns. The limit
-applies to the CPU time of a single call, so a slow or suspended machine cannot fail a correct answer. The
-watchdog is disabled in a browser and outside the main thread. In those cases, the notebook's stop button
-still shows which line the program was executing.
+No message can arrive while a handler runs, so a learner's ``while not self.reply: pass`` would hang forever:
+
+    with watched():
+        run.run(1_000)  # raises StillRunning("n1's on_start does not return: ...")
+
+A periodic alarm *samples* the main thread's stack. If it keeps finding the same call, it raises
+``NeverReturned`` inside that call, and ``watched`` converts this to ``StillRunning``.
+
+The limit applies to the CPU time of a single call, so a slow or suspended machine cannot fail a correct
+answer. The watchdog is disabled in a browser and outside the main thread. In those cases, the notebook's stop
+button still shows which line the program was executing.
 """
 
 from __future__ import annotations
@@ -30,7 +37,7 @@ CPU_S = 2.0
 LOOK_S = 0.5
 """The sampling period, in seconds."""
 
-SOON_S = 0.002
+RETRY_S = 0.002
 """The delay before retrying a postponed interrupt, in seconds."""
 
 SLEEPS = 4
@@ -39,8 +46,8 @@ SLEEPS = 4
 IDLE_S = 0.001
 """A call is considered blocked if it uses less than IDLE_S seconds of CPU time between two samples."""
 
-WAITS = "no message arrives while a handler runs. Store what you are waiting for in self, and return"
-CALLS = (handle.LocalHandle._run.__code__, LocalProgram.call.__code__)
+HANDLER_ADVICE = "no message arrives while a handler runs. Store what you are waiting for in self, and return"
+ENTRY_POINTS = (handle.LocalHandle._run.__code__, LocalProgram.call.__code__)
 """The kit's entry points into the learner's code."""
 
 
@@ -61,7 +68,7 @@ class StillRunning(ProgramError):
     _render_traceback_ = Stopped._render_traceback_
 
 
-class _Watch:
+class _Watchdog:
     """Samples the running call at every alarm, and interrupts it if it is stuck."""
 
     def __init__(self) -> None:
@@ -76,13 +83,14 @@ class _Watch:
         self.alarm = (
             SignalAlarm(self.on_alarm, LOOK_S)
             if HAS_SIGALRM
-            else ThreadAlarm(self.on_alarm, LOOK_S, self._is_stuck)
+            else ThreadAlarm(self.on_alarm, LOOK_S, self._sample_waiting_thread)
         )
 
-    def _is_stuck(self, frame: FrameType) -> bool:
+    def _sample_waiting_thread(self, frame: FrameType) -> bool:
         """Record that the main thread is waiting in `frame`, and return whether it has waited too long.
 
-        If so, ``ThreadAlarm`` wakes the thread, and the next call of ``on_alarm`` raises NeverReturned.
+        On Windows, ``on_alarm`` cannot run during a wait, so the alarm's own thread calls this instead. If it
+        returns True, the alarm wakes the main thread, and the next call of ``on_alarm`` raises NeverReturned.
         """
         call = _call_of(frame)
         if frame is not self._waiting_frame:
@@ -103,23 +111,24 @@ class _Watch:
         cpu_s = time.thread_time()
         was_idle = cpu_s - self._last_sample_cpu_s < IDLE_S
         self._last_sample_cpu_s = cpu_s
-        if call is None or call is not self._call:
+        if call is None or call is not self._call:  # the last sample's call has returned, so start again
             self._call = call
             self._first_sample_cpu_s = cpu_s
             self._blocked_samples = 0
             return
 
-        if cpu_s - self._first_sample_cpu_s <= CPU_S:
+        is_within_cpu_limit = cpu_s - self._first_sample_cpu_s <= CPU_S
+        if is_within_cpu_limit:
             calls_sleep = frame is not None and "sleep" in frame.f_code.co_names
             if calls_sleep or was_idle:
                 self._blocked_samples += 1
             if self._blocked_samples < SLEEPS:
                 return
         elif _is_library(frame):  # retry soon: this may be a callback whose exceptions Python ignores
-            self.alarm.ring_in(SOON_S)
+            self.alarm.ring_in(RETRY_S)
             return
 
-        if self._interrupted_call is call:
+        if self._interrupted_call is call:  # the learner's code has caught the previous interrupt
             _raise_on_next_line(frame, call)
         self._interrupted_call = call
         raise NeverReturned
@@ -132,7 +141,7 @@ def _call_of(frame: FrameType | None) -> FrameType | None:
     """
     if breakpoints.is_paused(frame):
         return None
-    while frame is not None and frame.f_code not in CALLS:
+    while frame is not None and frame.f_code not in ENTRY_POINTS:
         frame = frame.f_back
     return frame
 
@@ -160,14 +169,18 @@ def _is_library(frame: FrameType | None) -> bool:
 @contextmanager
 def watched() -> Iterator[None]:
     """Raise StillRunning if a call into the program hangs, or Stopped if the user interrupts the block."""
-    alarm = _Watch().alarm
+    alarm = _Watchdog().alarm
     is_started = alarm.start()
     try:
         with blocking.forbidden():
             yield
     except NeverReturned as stuck:
         name, lines = _location(stuck)
-        why = WAITS if running.node else f"it loops forever or blocks, or needs over {CPU_S:g} s of CPU time"
+        why = (
+            HANDLER_ADVICE
+            if running.node
+            else f"it loops forever or blocks, or needs over {CPU_S:g} s of CPU time"
+        )
         raise StillRunning(f"{name} does not return: {why}\n{lines}") from None
     except Stopped:  # from an inner block, which knew the location
         raise
@@ -183,7 +196,7 @@ def watched() -> Iterator[None]:
 def _location(interrupt: KeyboardInterrupt) -> tuple[str, str]:
     """Return the name of the interrupted call, such as "n1's on_message", and the learner's traceback."""
     trace = interrupt.__traceback__
-    while trace is not None and trace.tb_frame.f_code not in CALLS:
+    while trace is not None and trace.tb_frame.f_code not in ENTRY_POINTS:
         trace = trace.tb_next
     if trace is None or trace.tb_next is None:
         return "", ""

@@ -4,6 +4,10 @@ They are name clashes with the kit or the lab, and methods whose bodies never ru
 of them, so they explain a failure, but never cause one. ``Node.__init_subclass__`` refuses the mistakes that
 cannot work.
 
+``judging.inspector`` reports the first one after a check has failed, as in:
+
+    Raft.send replaces the kit's method send (raft.py, line 40). Give your method another name.
+
 "The kit" is labkit, which defines ``Node`` and ``Client``. The *given code* comes with a lab.
 """
 
@@ -42,7 +46,7 @@ def class_mistakes(namespace: Mapping[str, Any]) -> Iterator[str]:
     for cls in _node_classes(namespace):
         for name, function in _learners_methods(cls):
             tree, first_line = syntax_tree(function.__code__)
-            for mistake in _in_method(cls, name, function, tree):
+            for mistake in _method_mistakes(cls, name, function, tree):
                 file = label_of(function.__code__.co_filename)
                 line = first_line + mistake.line - 1
                 yield f"{cls.__name__}.{name} {mistake.problem} ({file}, line {line}). {mistake.advice}"
@@ -67,7 +71,9 @@ def _learners_methods(cls: type) -> Iterator[tuple[str, FunctionType]]:
                     yield name, function
 
 
-def _in_method(cls: type, name: str, function: FunctionType, tree: ast.Module) -> Iterator[_MethodMistake]:
+def _method_mistakes(
+    cls: type, name: str, function: FunctionType, tree: ast.Module
+) -> Iterator[_MethodMistake]:
     if not tree.body:  # the source is unavailable
         return
     if inspect.iscoroutinefunction(function) and "asyncio" not in function.__globals__:
@@ -78,12 +84,12 @@ def _in_method(cls: type, name: str, function: FunctionType, tree: ast.Module) -
     is_handler = name.startswith("on_")  # nothing uses the value that a handler returns
     for node in ast.walk(tree):
         if isinstance(node, ast.Expr) or (isinstance(node, ast.Return) and is_handler):
-            yield from _in_unused_result(cls, function, node)
+            yield from _discarded_call_mistakes(cls, function, node)
         elif isinstance(node, _Assignment):
-            yield from _in_assignment(cls, node)
+            yield from _assignment_mistakes(cls, node)
 
 
-def _in_unused_result(
+def _discarded_call_mistakes(
     cls: type, caller: FunctionType, statement: ast.Expr | ast.Return
 ) -> Iterator[_MethodMistake]:
     """Report a call that only creates a coroutine or a generator, which is then discarded."""
@@ -94,7 +100,7 @@ def _in_unused_result(
         yield _MethodMistake(statement.lineno, problem, advice)
 
 
-def _in_assignment(cls: type, statement: _Assignment) -> Iterator[_MethodMistake]:
+def _assignment_mistakes(cls: type, statement: _Assignment) -> Iterator[_MethodMistake]:
     for attribute in _assigned_attributes(statement):
         if owner := _owner_if_clash(cls, attribute, statement):
             problem = f"overwrites self.{attribute}, which belongs to {owner}"
@@ -122,7 +128,7 @@ def _replaces_kit_method(cls: type, name: str, function: FunctionType, tree: ast
 
     # A method that extends the kit's calls it on something other than self, as in ``super().send(...)``.
     receivers = _receivers(tree, name)
-    if name == "broadcast":  # a loop over self.send is a complete implementation
+    if name == "broadcast":  # a loop over self.send is a complete implementation, so only recursion is wrong
         return receivers == {"self"}
     return name in ACTIONS and receivers <= {"self"}
 
@@ -151,7 +157,7 @@ def _owner_if_clash(cls: type, name: str, statement: _Assignment) -> str:
     """Return who defines the attribute `name` if assigning to it is a clash, or else ""."""
     member = inspect.getattr_static(cls, name, None)
     is_slot_of_node = isinstance(member, MemberDescriptorType) and member.__objclass__ is Node
-    if is_slot_of_node:
+    if is_slot_of_node:  # such as self.id or self.peers
         return "" if _keeps_meaning(name, statement) else "the kit"
 
     is_read_only_property = isinstance(member, property) and member.fset is None
@@ -167,6 +173,6 @@ def _keeps_meaning(name: str, statement: _Assignment) -> bool:
     """Whether assigning an attribute of ``Node`` is harmless, as ``self.peers = list(self.peers)`` is."""
     value = ast.unparse(statement.value) if statement.value else f"self.{name}"
     if name == "peers":
-        adds_own_id = "self.id]" in value
+        adds_own_id = "self.id]" in value  # as in ``[*self.peers, self.id]``
         return "self.peers" in value and not adds_own_id
     return name == "random" and "Random(" in value

@@ -1,8 +1,14 @@
-"""Static analysis of node classes for nondeterminism and shared state.
+"""Static analysis of a learner's node classes for nondeterminism and shared state.
 
 Two runs with the same seed can differ if a node uses real clocks, unseeded randomness, threads, sockets or
-set iteration. Globals and mutable class attributes let simulated nodes share memory, unlike real nodes. Only
-definite problems are reported. The model checker (``runs.states``) finds others by running transitions twice.
+set iteration. Globals and mutable class attributes let simulated nodes share memory, unlike real nodes.
+
+Checks call ``findings_in`` on a class, and the notebook calls ``advice_on`` on an exercise's answer. If a
+handler calls ``time.time()``, the finding reads:
+
+    Raft.on_timer uses time (line 12). Use timers, or self.now_ms.
+
+Only definite problems are reported. The model checker finds others by running transitions twice.
 """
 
 from __future__ import annotations
@@ -22,27 +28,47 @@ from typing import Any
 
 from labkit.nodes.namespaces import file_of, namespaces_of
 
-# What to use instead of randomness, of the wall clock, and of concurrency or networking.
-DICE = "a timer range, or self.random"
-CLOCK = "timers, or self.now_ms"
-ELSEWHERE = "messages and timers; the runtime does the rest"
+CLOCK_MODULES = ("time", "datetime")
+RANDOM_MODULES = ("random", "secrets")
+CONCURRENCY_MODULES = (
+    "threading",
+    "_thread",
+    "asyncio",
+    "concurrent",
+    "multiprocessing",
+    "subprocess",
+    "socket",
+)
+FILE_MODULES = ("os", "pathlib", "io", "tempfile")
 
-MODULES = {
-    "time": CLOCK, "datetime": CLOCK, "random": DICE, "secrets": DICE, "uuid": "self.id and a counter",
-    "threading": ELSEWHERE, "_thread": ELSEWHERE, "asyncio": ELSEWHERE, "concurrent": ELSEWHERE,
-    "multiprocessing": ELSEWHERE, "subprocess": ELSEWHERE, "socket": ELSEWHERE,
-    "os": "self.storage", "pathlib": "self.storage", "io": "self.storage", "tempfile": "self.storage",
-}  # fmt: skip
+FORBIDDEN_MODULES = {
+    **dict.fromkeys(CLOCK_MODULES, "timers, or self.now_ms"),
+    **dict.fromkeys(RANDOM_MODULES, "a timer range, or self.random"),
+    **dict.fromkeys(CONCURRENCY_MODULES, "messages and timers; the runtime does the rest"),
+    **dict.fromkeys(FILE_MODULES, "self.storage"),
+    "uuid": "self.id and a counter",
+}
 """The modules that a node must not use, each with its alternative."""
-BUILTINS = {
+FORBIDDEN_BUILTINS = {
     "id": "an explicit identifier: id() differs between processes",
     "hash": "hashlib: hash() differs between processes",
     "open": "self.storage",
     "input": "a message",
 }
 """The built-in functions that a node must not call, each with its alternative."""
-MUTABLE = (list, dict, set, bytearray)
-CHANGING = {"append", "extend", "insert", "add", "update", "setdefault", "pop", "remove", "discard", "clear"}
+MUTABLE_TYPES = (list, dict, set, bytearray)
+MUTATING_METHODS = {
+    "append",
+    "extend",
+    "insert",
+    "add",
+    "update",
+    "setdefault",
+    "pop",
+    "remove",
+    "discard",
+    "clear",
+}
 """The methods that modify a collection in place."""
 
 
@@ -50,17 +76,14 @@ CHANGING = {"append", "extend", "insert", "add", "update", "setdefault", "pop", 
 class Finding:
     """A lint finding: its location, the problem, and a suggested alternative."""
 
-    where: str
+    where: str  # such as "Raft.on_timer"
     line: int
-    what: str
+    what: str  # such as "uses time"
     instead: str
     file: str = ""
     """The file that contains `line`, if the program has several."""
-
-    @property
-    def is_observable(self) -> bool:
-        """Whether a check notices this problem when the code runs: the clock, randomness or shared state."""
-        return self.instead in (CLOCK, DICE, "self") or self.instead.endswith("in on_start")
+    is_observable: bool = False
+    """Whether a check also notices the problem when the code runs: the clock, randomness or shared state."""
 
     def __str__(self) -> str:
         place = f"{self.file}, line" if self.file else "line"
@@ -69,22 +92,18 @@ class Finding:
 
 def findings_in(cls: type) -> list[Finding]:
     """Lint the methods of `cls` and the functions that they call by name."""
-    findings = [*_shared_attributes(cls)]
-    seen: set[types.CodeType] = set()
+    findings = list(_lint_class_attributes(cls))
+    linter = _BytecodeLinter()
     for owner in cls.__mro__:
-        if _top_package(owner.__module__) not in ("labkit", "builtins") or _is_learners(owner):
-            for name, function in _methods(owner):
-                findings += _in_code(f"{cls.__name__}.{name}", function.__code__, function.__globals__, seen)
+        if _top_package(owner.__module__) in ("labkit", "builtins"):  # such as ``Node`` and ``object``
+            continue
+        for name, function in _methods(owner):
+            findings += linter.lint(f"{cls.__name__}.{name}", function.__code__, function.__globals__)
     return findings
 
 
 def _top_package(module: str) -> str:
     return module.partition(".")[0]
-
-
-def _is_learners(owner: type) -> bool:
-    """Whether the class is from a loaded program, whose modules have names like ``labkit_program_3``."""
-    return owner.__module__.startswith("labkit_")
 
 
 def _methods(owner: type) -> Iterator[tuple[str, types.FunctionType]]:
@@ -95,9 +114,9 @@ def _methods(owner: type) -> Iterator[tuple[str, types.FunctionType]]:
             yield name, function
 
 
-def _shared_attributes(cls: type) -> Iterator[Finding]:
+def _lint_class_attributes(cls: type) -> Iterator[Finding]:
     """Find mutable class attributes that a method modifies. Read-only tables are fine."""
-    shared = {name: value for name, value in vars(cls).items() if isinstance(value, MUTABLE)}
+    shared = {name: value for name, value in vars(cls).items() if isinstance(value, MUTABLE_TYPES)}
     file = file_of(getattr(sys.modules.get(cls.__module__), "__dict__", {}))
     if not shared:
         return
@@ -105,7 +124,8 @@ def _shared_attributes(cls: type) -> Iterator[Finding]:
         if name in shared:
             collection = shared.pop(name)  # each attribute is reported once
             problem = f"is one {type(collection).__name__} that all nodes would share"
-            yield Finding(f"{cls.__name__}.{name}", line, problem, f"self.{name} = ... in on_start", file)
+            instead = f"self.{name} = ... in on_start"
+            yield Finding(f"{cls.__name__}.{name}", line, problem, instead, file, is_observable=True)
 
 
 def _in_place_updates(cls: type) -> Iterator[tuple[str, int]]:
@@ -113,11 +133,18 @@ def _in_place_updates(cls: type) -> Iterator[tuple[str, int]]:
     for _, function in _methods(cls):
         tree, first_line = syntax_tree(function.__code__)
         for node in ast.walk(tree):
-            by_call = isinstance(node, ast.Attribute) and node.attr in CHANGING
-            by_index = isinstance(node, ast.Subscript) and not isinstance(node.ctx, ast.Load)
-            target = getattr(node, "value", None) if by_call or by_index else None
+            target = _modified_collection(node)
             if isinstance(target, ast.Attribute):
                 yield target.attr, first_line + target.lineno - 1
+
+
+def _modified_collection(node: ast.AST) -> ast.expr | None:
+    """Return the ``x`` of ``x.append``, ``x[1] = ...`` or ``del x[1]``, or None for any other node."""
+    if isinstance(node, ast.Attribute) and node.attr in MUTATING_METHODS:
+        return node.value
+    if isinstance(node, ast.Subscript) and not isinstance(node.ctx, ast.Load):
+        return node.value
+    return None
 
 
 def advice_on(function: types.FunctionType) -> list[Finding]:
@@ -126,41 +153,72 @@ def advice_on(function: types.FunctionType) -> list[Finding]:
     Such a loop is harmless if the order does not matter, so the finding is advisory and never fails a check.
     """
     name = function.__name__
-    return [*_in_code(name, function.__code__, function.__globals__, set()), *_set_loops(name, function)]
+    findings = _BytecodeLinter().lint(name, function.__code__, function.__globals__)
+    return [*findings, *_lint_set_loops(name, function)]
 
 
-def _in_code(
-    where: str, code: types.CodeType, scope: dict[str, Any], seen: set[types.CodeType]
-) -> Iterator[Finding]:
-    """Lint a function's bytecode, unless it is in `seen`. `where` names it, and `scope` holds its globals."""
-    if code in seen:
-        return
-    seen.add(code)
-    for finding in _in_instructions(where, code, scope, seen):
-        yield replace(finding, file=finding.file or file_of(scope))
+class _BytecodeLinter:
+    """Finds forbidden modules, forbidden built-ins and assignments to globals in functions.
+
+    It reads bytecode, which tells globals from local variables, and follows calls to the learner's other
+    functions. In each method, `where` names the function in findings, and `scope` holds its globals.
+    """
+
+    def __init__(self) -> None:
+        self._visited: set[types.CodeType] = set()
+
+    def lint(self, where: str, code: types.CodeType, scope: dict[str, Any]) -> Iterator[Finding]:
+        """Yield the findings in a function, unless this linter has already visited it."""
+        if code in self._visited:
+            return
+        self._visited.add(code)
+
+        for finding in self._lint_instructions(where, code, scope):
+            yield replace(finding, file=finding.file or file_of(scope))
+        for constant in code.co_consts:
+            if isinstance(constant, types.CodeType):  # a nested function, lambda or comprehension
+                yield from self.lint(where, constant, scope)
+
+    def _lint_instructions(
+        self, where: str, code: types.CodeType, scope: dict[str, Any]
+    ) -> Iterator[Finding]:
+        previous_global = None  # the value of the global that the previous instruction read, if it read one
+        for instruction in dis.get_instructions(code):
+            line = _line_of(instruction)
+            name = instruction.argval
+            reads_global = instruction.opname in ("LOAD_GLOBAL", "LOAD_NAME")
+            if instruction.opname == "STORE_GLOBAL":
+                problem = f"changes the global {name!r}, which all nodes share"
+                yield Finding(where, line, problem, instead="self", is_observable=True)
+            elif instruction.opname == "IMPORT_NAME" and _top_package(name) in FORBIDDEN_MODULES:
+                yield _forbidden_module_finding(where, line, f"imports {name}", module=name)
+            elif reads_global:
+                yield from self._lint_global(where, name, line, scope)
+            elif _is_program_module_with(previous_global, name):
+                # ``log.trim()`` takes two instructions: one reads the module, and this one its attribute.
+                yield from self._lint_global(where, name, line, vars(previous_global))
+            previous_global = scope.get(name) if reads_global else None
+
+    def _lint_global(self, where: str, name: str, line: int, scope: dict[str, Any]) -> Iterator[Finding]:
+        """Lint one use of a global or built-in name. If it is a learner's function, lint that function."""
+        if name not in scope:
+            if name in FORBIDDEN_BUILTINS and hasattr(builtins, name):
+                yield Finding(where, line, f"calls {name}()", instead=FORBIDDEN_BUILTINS[name])
+            return
+
+        value = scope[name]
+        module = value.__name__ if isinstance(value, types.ModuleType) else _defining_module(value)
+        if _top_package(module) in FORBIDDEN_MODULES:
+            problem = f"uses {name}" if name == module else f"uses {name} of {module}"
+            yield _forbidden_module_finding(where, line, problem, module)
+        elif isinstance(value, types.FunctionType) and _is_in_same_program(value, scope):
+            yield from self.lint(f"{where}, through {name},", value.__code__, value.__globals__)
 
 
-def _in_instructions(
-    where: str, code: types.CodeType, scope: dict[str, Any], seen: set[types.CodeType]
-) -> Iterator[Finding]:
-    previous_global = None  # the value of the global that the previous instruction read, if it read one
-    for instruction in dis.get_instructions(code):
-        line = _line_of(instruction)
-        name = instruction.argval
-        reads_global = instruction.opname in ("LOAD_GLOBAL", "LOAD_NAME")
-        if instruction.opname == "STORE_GLOBAL":
-            yield Finding(where, line, f"changes the global {name!r}, which all nodes share", "self")
-        elif instruction.opname == "IMPORT_NAME" and _top_package(name) in MODULES:
-            yield Finding(where, line, f"imports {name}", MODULES[_top_package(name)])
-        elif reads_global:
-            yield from _in_global(where, name, line, scope, seen)
-        elif _is_program_module_with(previous_global, name):  # as in ``log.trim()``
-            yield from _in_global(where, name, line, vars(previous_global), seen)
-        previous_global = scope.get(name) if reads_global else None
-
-    for constant in code.co_consts:
-        if isinstance(constant, types.CodeType):  # a nested function, lambda or comprehension
-            yield from _in_code(where, constant, scope, seen)
+def _forbidden_module_finding(where: str, line: int, problem: str, module: str) -> Finding:
+    package = _top_package(module)
+    is_observable = package in CLOCK_MODULES or package in RANDOM_MODULES
+    return Finding(where, line, problem, instead=FORBIDDEN_MODULES[package], is_observable=is_observable)
 
 
 def _line_of(instruction: dis.Instruction) -> int:
@@ -173,24 +231,6 @@ def _line_of(instruction: dis.Instruction) -> int:
 def _is_program_module_with(value: object, name: str) -> bool:
     """Whether `value` is one of the learner's modules, and defines `name`."""
     return isinstance(value, types.ModuleType) and bool(file_of(vars(value))) and name in vars(value)
-
-
-def _in_global(
-    where: str, name: str, line: int, scope: dict[str, Any], seen: set[types.CodeType]
-) -> Iterator[Finding]:
-    """Lint one use of a global or built-in name. If it is a function of the program, lint that function."""
-    if name not in scope:
-        if name in BUILTINS and hasattr(builtins, name):
-            yield Finding(where, line, f"calls {name}()", BUILTINS[name])
-        return
-    value = scope[name]
-    module = value.__name__ if isinstance(value, types.ModuleType) else _defining_module(value)
-    instead = MODULES.get(_top_package(module))
-    if instead is not None:
-        problem = f"uses {name}" if name == module else f"uses {name} of {module}"
-        yield Finding(where, line, problem, instead)
-    elif isinstance(value, types.FunctionType) and _is_in_same_program(value, scope):
-        yield from _in_code(f"{where}, through {name},", value.__code__, value.__globals__, seen)
 
 
 def _is_in_same_program(function: types.FunctionType, scope: dict[str, Any]) -> bool:
@@ -224,7 +264,7 @@ def syntax_tree(code: types.CodeType) -> tuple[ast.Module, int]:
         return ast.Module([], []), 0
 
 
-def _set_loops(where: str, function: types.FunctionType) -> Iterator[Finding]:
+def _lint_set_loops(where: str, function: types.FunctionType) -> Iterator[Finding]:
     tree, first_line = syntax_tree(function.__code__)
     for node in ast.walk(tree):
         if isinstance(node, ast.For | ast.comprehension) and _is_set(node.iter):

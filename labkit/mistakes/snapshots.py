@@ -1,6 +1,14 @@
 """Comparable snapshots of arbitrary objects, for detecting that something has modified them.
 
 ``judging.shared`` uses them to find the globals that a learner's program changes during a check.
+
+>>> votes = {"n1": []}
+>>> before = snapshot(votes)
+>>> votes["n1"].append("n2")
+>>> snapshot(votes) == before
+False
+
+A deep copy would not do: generators cannot be copied, and most objects do not equal their copies.
 """
 
 from __future__ import annotations
@@ -31,6 +39,8 @@ RESULTS_MAX = 1_000
 def snapshot(value: Any) -> list[Any]:
     """Return a list that equals a later snapshot of `value` unless the value has been modified.
 
+    The list covers everything that the value holds, at any depth. An immutable value stands for itself, and
+    any other object is recorded as (its identity, its own state, its parts or their number).
     Classes, functions, loggers and the objects of other libraries are only compared by identity.
     """
     entries: list[Any] = []
@@ -43,7 +53,7 @@ def snapshot(value: Any) -> list[Any]:
         elif id(current) not in visited_ids:
             visited_ids.add(id(current))
             own_state, parts = _contents(current)
-            if SCALARS.issuperset(map(type, parts)):
+            if SCALARS.issuperset(map(type, parts)):  # a shortcut: scalars need no visit of their own
                 entries.append((id(current), own_state, parts))
             else:
                 entries.append((id(current), own_state, len(parts)))
@@ -62,7 +72,7 @@ def _contents(value: Any) -> tuple[Any, list[Any]]:
         frame = value.gi_frame
         if frame is None:  # the generator has finished
             return None, []
-        return frame.f_lasti, list(frame.f_locals.values())
+        return frame.f_lasti, list(frame.f_locals.values())  # where it is suspended, and its variables
     if kind in _BOUND_METHODS:
         return None, [value.__self__]
     if kind in _WRAPPERS or kind.__module__ == "itertools":
@@ -102,13 +112,15 @@ def _is_cached_property(kind: type, name: str) -> bool:
 
 
 class References:
-    """A record of what some `objects` refer to directly, and of the items of some `collections`.
+    """Detects assignments: it records what `objects` refer to directly, and the items of `collections`.
 
-    It is much cheaper to compare than snapshots, because no loop runs in Python.
+    For example, ``References([], [table.values()])`` notices ``table["x"] = []``, but not
+    ``table["x"].append(1)``. It is much cheaper to compare than snapshots, because no loop runs in Python.
     """
 
     def __init__(self, objects: Iterable[Any], collections: Iterable[Iterable[Any]]) -> None:
-        separator = (object(),)  # without it, an item could move to the next object unnoticed
+        # All references go into one flat list. Without a separator, [a, b], [] would look like [a], [b].
+        separator = (object(),)
         self._objects = _each_followed_by(separator, objects)
         self._collections = _each_followed_by(separator, collections)
         self._before = self._current()
@@ -140,7 +152,11 @@ def is_logging(value: object) -> bool:
 
 
 class CachedFunction:
-    """A function under ``functools.lru_cache``. It remembers its mutable results, which callers share."""
+    """A function under ``functools.lru_cache``. It remembers its mutable results, which callers share.
+
+    If a cached function returns a list, every node gets the same list, so none may modify it.
+    ``loading.substitutes`` puts this wrapper between the cache and the learner's function.
+    """
 
     __wrapped__: Callable[..., Any]
 
@@ -151,7 +167,7 @@ class CachedFunction:
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
         result = self.__wrapped__(*args, **kwargs)
         if type(result) not in SCALARS and len(self.results) < RESULTS_MAX:
-            # The result for an object, such as a node, is not shared unless that object is.
+            # If an argument is an object such as a node, only the callers that have it can get this result.
             owner_types = (type(arg) for arg in args if not (is_message(arg) or isinstance(arg, Enum)))
             if not any(map(is_in_program, owner_types)):
                 self.results.append((result, snapshot(result)))

@@ -2,6 +2,8 @@
 
 Where processes are not available (in a browser, or with LABKIT_CLUSTER=recorded), the cell shows a
 recorded run that ships with the lab, and prints a notice.
+
+A lab's author creates that recording by running the cell with LABKIT_RECORD=1.
 """
 
 from __future__ import annotations
@@ -14,14 +16,14 @@ from pathlib import Path
 from typing import Any
 
 from labkit.cluster.interrupts import interruptible
-from labkit.cluster.waiting import waiting
 from labkit.loading.bundle import Bundle
 from labkit.nodes.node import Client, Node
 from labkit.nodes.system import System
 from labkit.notebook.course.lab import CourseError, current_lab_id, load_lab
 from labkit.notebook.program.exercise import current_bundle
 from labkit.notebook.program.project import ProjectError
-from labkit.runs.network import Link, Network
+from labkit.notebook.recorded_cluster import Recorded as Recorded
+from labkit.runs.network import Link
 
 
 @interruptible()
@@ -53,7 +55,7 @@ def start_cluster(
     system = System.of(nodes, node.__name__, client=client_role, workload=workload, gap_ms=gap_ms, fifo=fifo)
     recording_path = Path("recorded") / f"{recorded}.json"
     if not has_processes():
-        return _recorded(recording_path)
+        return _load_recorded_cluster(recording_path)
     cluster = only_cluster(
         _program(node),
         system,
@@ -136,7 +138,7 @@ def _as_given(bundle: dict[str, Any]) -> dict[str, Any]:
     return stripped
 
 
-def _recorded(path: Path) -> Recorded:
+def _load_recorded_cluster(path: Path) -> Recorded:
     if not path.is_file():
         raise CourseError(
             "this cell needs real processes, which are not available here; skip it, no later cell needs it"
@@ -148,101 +150,3 @@ def _recorded(path: Path) -> Recorded:
         "Nodes are shown in their final state, and commands such as crash() have no effect."
     )
     return Recorded(load_recording(path))
-
-
-class Recorded:
-    """A recording with the interface of a ``Cluster``. It can be inspected, and ignores all commands."""
-
-    def __init__(self, recording: Any) -> None:
-        self._recording = recording
-        self.system = recording.system
-        self.trace = recording.trace
-        self.history = recording.history
-        self.violation = recording.violation
-        self.finished = True
-
-        # The control panel reads these.
-        self.now_ms = 0.0
-        self.network = Network("recorded")
-        self.lag_ms = 0.0
-        self.is_closed = True
-        self.is_on_ray = False
-        self.link_changes: list[Any] = []
-
-    @waiting
-    async def until(self, _condition: Callable[[], Any], timeout_s: float = 30) -> bool:
-        """Return True immediately, since the run is over."""
-        return True
-
-    @waiting
-    async def run(self, _until_ms: float) -> Recorded:
-        """Return immediately, since the run is over."""
-        return self
-
-    def at(self, _time_ms: float, _action: Callable[..., Any], *_given: Any) -> Recorded:
-        """Ignore the action, since the run is over."""
-        return self
-
-    def observe(self, id: str) -> dict[str, Any]:
-        """Return a node's final observable state."""
-        state: dict[str, Any] = self._recording.observations.get(id, {})
-        return state
-
-    def observations(self, *ids: str) -> dict[str, dict[str, Any]]:
-        """Return the final observable state for each of `ids` (by default, every node and client)."""
-        return {node_id: self.observe(node_id) for node_id in ids or self._recording.observations}
-
-    def storage(self, id: str) -> dict[str, Any]:
-        """Return a node's final storage. It is empty in the recordings of projects."""
-        return dict(self._recording.storage(id))
-
-    def recording(self) -> Any:
-        """Return the underlying recording."""
-        return self._recording
-
-    def unread_events(self, positions: dict[str, int]) -> list[Any]:
-        """Return the recorded events in the first call with these `positions`, and then none."""
-        # A recording is a single stream, so it keeps one read position, under the key "".
-        events = list(self.trace)[positions.get("", 0) :]
-        positions[""] = len(self.trace)
-        return events
-
-    def events_since(self, time_ms: float) -> list[Any]:
-        """Return the recorded events from `time_ms` on."""
-        return [event for event in self.trace if event.time_us >= time_ms * 1000]
-
-    def pid_of(self, _id: str) -> None:
-        """Return None, since a recording has no processes."""
-
-    def host_of(self, _id: str) -> str:
-        """Return the loopback address, since recordings are made on one machine."""
-        return "127.0.0.1"
-
-    def is_paused(self, _id: str) -> bool:
-        """Return False: no node is paused once the run is over."""
-        return False
-
-    def is_up(self, id: str) -> bool:
-        """Whether the node was running at the end of the recording."""
-        return bool(self._recording.observations.get(id))
-
-    def __getattr__(self, name: str) -> Any:
-        if name in {
-            "close",
-            "crash",
-            "crash_within",
-            "cut",
-            "heal",
-            "invoke",
-            "isolate",
-            "partition",
-            "pause",
-            "restart",
-            "resume",
-            "save_recording",
-            "set_clock",
-            "set_link",
-            "slow",
-        }:
-            return lambda *_, **__: None
-        raise AttributeError(name)
