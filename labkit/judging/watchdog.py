@@ -17,13 +17,13 @@ from __future__ import annotations
 
 import math
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from types import FrameType
 from typing import Any
 
 from labkit.judging.alarms import SignalAlarm, ThreadAlarm
+from labkit.judging.idleness import ThreadUsage, thread_usage
 from labkit.mistakes import blocking
 from labkit.nodes import breakpoints, handle, running
 from labkit.nodes.program import LocalProgram, ProgramError
@@ -42,9 +42,6 @@ RETRY_S = 0.002
 
 SLEEPS = 4
 """A blocked call uses no CPU time, so it is interrupted after SLEEPS samples have found it blocked."""
-
-IDLE_S = 0.001
-"""A call is considered blocked if it uses less than IDLE_S seconds of CPU time between two samples."""
 
 HANDLER_ADVICE = "no message arrives while a handler runs. Store what you are waiting for in self, and return"
 ENTRY_POINTS = (handle.LocalHandle._run.__code__, LocalProgram.call.__code__)
@@ -74,7 +71,7 @@ class _Watchdog:
     def __init__(self) -> None:
         self._call: FrameType | None = None  # the call into the learner's code that the last sample found
         self._first_sample_cpu_s = 0.0
-        self._last_sample_cpu_s = 0.0
+        self._last_usage = ThreadUsage()
         self._blocked_samples = 0
         self._interrupted_call: FrameType | None = None
         # Only the thread of a ``ThreadAlarm`` uses these two.
@@ -108,19 +105,19 @@ class _Watchdog:
     def on_alarm(self, _signal: int, frame: FrameType | None) -> None:
         """Handle an alarm: raise NeverReturned if the running call is blocked or over its CPU time limit."""
         call = _call_of(frame)
-        cpu_s = time.thread_time()
-        was_idle = cpu_s - self._last_sample_cpu_s < IDLE_S
-        self._last_sample_cpu_s = cpu_s
+        usage = thread_usage()
+        was_blocked = usage.was_blocked_since(self._last_usage)
+        self._last_usage = usage
         if call is None or call is not self._call:  # the last sample's call has returned, so start again
             self._call = call
-            self._first_sample_cpu_s = cpu_s
+            self._first_sample_cpu_s = usage.cpu_s
             self._blocked_samples = 0
             return
 
-        is_within_cpu_limit = cpu_s - self._first_sample_cpu_s <= CPU_S
+        is_within_cpu_limit = usage.cpu_s - self._first_sample_cpu_s <= CPU_S
         if is_within_cpu_limit:
             calls_sleep = frame is not None and "sleep" in frame.f_code.co_names
-            if calls_sleep or was_idle:
+            if calls_sleep or was_blocked:
                 self._blocked_samples += 1
             if self._blocked_samples < SLEEPS:
                 return
