@@ -1,7 +1,14 @@
 """Parse the settings in ``course.toml`` that adapt the course: its title, optional notebooks and points.
 
-A lab's *weights* are its optional notebooks, which are not graded, and the questions whose points the
-instructor has changed. Its *scale* is a factor for all its points.
+For example, this leaves notebook 05c ungraded, and makes question 5.1 worth 3 points::
+
+    [course]
+    optional = ["05c"]
+
+    [points]
+    "5.1" = 3
+
+Together, these two settings are the *weights* of lab 05. A lab's *scale* is a factor for all its points.
 """
 
 from __future__ import annotations
@@ -77,7 +84,10 @@ def _flattened(points: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
 
 
 def _nearest_lab(root: Path, name: str) -> str:
-    """Return the lab whose number is closest to the first number in a notebook's name or a question's id."""
+    """Return the lab whose number is closest to the first number in a notebook's name or a question's id.
+
+    Even a mistyped name gets a lab in this way, so that the error can suggest a similar name from that lab.
+    """
     number = re.search(r"[0-9]{1,2}", name)
     if not number:
         raise ValueError(f'{name!r} is neither a notebook, such as "05c", nor a question, such as "5.1"')

@@ -1,7 +1,11 @@
 """Find the answers in a submitted notebook's cells, and repair common editing mistakes.
 
-Answers are recognised by their ``@exercise`` decorator, not by the cell that they are in. Restoring a cell
-type or a decorator produces a flag, which is a message that asks the instructor to review the grade.
+An answer is recognised by a decorator such as ``@exercise("1.2")``, whichever cell it is in. If a student has
+turned that cell into Markdown by accident, `repaired` turns it back, and adds the *flag* "exercise 1.2 is in
+a Markdown cell; it was graded as code". A flag asks the instructor to review the grade.
+
+The id of a cell that was handed out, such as "ex-01-2", gives its kind (``kind_of``) and its exercise
+(``exercise_of``). Any other id has the kind ``OWN``, which means that the student added the cell.
 """
 
 from __future__ import annotations
@@ -61,7 +65,7 @@ class Repaired:
     cells: tuple[Cell, ...]
     flags: tuple[str, ...]
     program: tuple[tuple[str, str], ...] = ()
-    """A (milestone id, program source) pair per project milestone. Empty if there is no project program."""
+    """If the student writes one whole program for the lab: (question id, its source) for each question."""
 
     @property
     def written(self) -> dict[tuple[str, str], str]:
@@ -90,7 +94,7 @@ def repaired(lab: CourseLab, cells: Iterable[Cell]) -> Repaired:
     if size > SOURCE_CHARS_MAX:
         raise ValueError(f"it has {size:,} characters of code; the limit is {SOURCE_CHARS_MAX:,}")
 
-    flags = list(_restore_cell_types(result))
+    flags = _restore_cell_types(result)
     if not lab.project:
         flags += _restore_decorators(lab, result)
     flags += syntax_errors(result)
@@ -117,8 +121,9 @@ def _with_released_id(lab: CourseLab, cell: Cell) -> Cell:
     return replace(cell, id=lab.ids_by_digest.get(cell_digest(cell.source), cell.id))
 
 
-def _restore_cell_types(cells: list[Cell]) -> Iterator[str]:
-    """Turn each text cell that has an otherwise missing answer into code, and yield a flag for it."""
+def _restore_cell_types(cells: list[Cell]) -> list[str]:
+    """Turn each text cell that has an otherwise missing answer into code, in place. Return the flags."""
+    flags = []
     written = _written(cells)
     for number, cell in enumerate(cells):
         is_student_text = cell.cell_type != "code" and kind_of(cell.id) != "text" and not is_embedded(cell)
@@ -132,15 +137,17 @@ def _restore_cell_types(cells: list[Cell]) -> Iterator[str]:
             cells[number] = code
             exercise, _ = min(recovered)
             kind = "Markdown" if cell.cell_type == "markdown" else "raw"
-            yield f"exercise {exercise} is in a {kind} cell; it was graded as code"
+            flags.append(f"exercise {exercise} is in a {kind} cell; it was graded as code")
+    return flags
 
 
-def _restore_decorators(lab: CourseLab, cells: list[Cell]) -> Iterator[str]:
-    """Restore deleted ``@exercise`` decorators in `cells`, and yield a flag for each repair.
+def _restore_decorators(lab: CourseLab, cells: list[Cell]) -> list[str]:
+    """Restore deleted ``@exercise`` decorators in `cells`, in place. Return a flag for each repair.
 
     A function is skipped if the notebook already contains a decorated answer with the same name for that
     exercise.
     """
+    flags = []
     written = _written(cells)
     for number, cell in enumerate(cells):
         if cell.cell_type != "code" or kind_of(cell.id) not in PROGRAM_KINDS:
@@ -149,15 +156,18 @@ def _restore_decorators(lab: CourseLab, cells: list[Cell]) -> Iterator[str]:
         functions = [use.statement for use in uses(cell.source) if isinstance(use.statement, Definition)]
         lines = parsed(cell.source).text.split("\n")
         for function in reversed(functions):  # bottom up, so that the other line numbers stay valid
-            exercise = "" if marked_exercise(function) else _exercise_with(lab, function, cell)
+            exercise = "" if marked_exercise(function) else _exercise_answered_by(lab, function, cell)
             if exercise and (exercise, function.name) not in written:
                 original = exercise_functions(lab.exercises[exercise])[function.name]
                 lines.insert(first_line(function) - 1, f"@{ast.unparse(original.decorator_list[0])}")
                 cells[number] = replace(cell, source="\n".join(lines))
-                yield f"exercise {exercise} lost its @exercise line; it was graded with that line restored"
+                flags.append(
+                    f"exercise {exercise} lost its @exercise line; it was graded with that line restored"
+                )
+    return flags
 
 
-def _exercise_with(lab: CourseLab, function: Definition, cell: Cell) -> str:
+def _exercise_answered_by(lab: CourseLab, function: Definition, cell: Cell) -> str:
     """Return the id of the exercise that an undecorated function answers, or "" if that is unclear.
 
     Prefer the exercise that the cell belongs to, if that exercise defines a function with the same name.

@@ -1,8 +1,15 @@
-"""Incremental grading of a class: grade the changed submissions, then rebuild the tables from all records.
+"""Grade a class incrementally: grade the changed submissions, then rebuild the tables for everybody.
 
-A record is one student's result for one lab. The policy (due dates, extensions and manual points) is
-reapplied to every record on each run, without rerunning the checks.
-A record's flags ask the instructor to review it. A ``Key`` is the pair (student, assignment).
+The ``grade`` command creates a `ClassRun`, and calls its `grade` and then its `write_tables`. Suppose that,
+since the last run, Ada has resubmitted and Bo has been given an extension:
+
+1. `grade` runs the checks only for Ada, because only the digest of her inputs has changed. It appends her new
+   *record*, one student's result for one lab, to the store under the ``Key`` (student, assignment).
+2. `write_tables` reapplies the *policy* (due dates, extensions and manual points) to every stored record,
+   which lifts Bo's late penalty. It also adds the *marks*, the grades that staff have entered in CSV sheets
+   for work such as an oral check.
+
+A record's *flags* are messages that ask the instructor to review it.
 """
 
 from __future__ import annotations
@@ -76,26 +83,26 @@ class ClassRun:
         self.store = Store(worker.grading.out)
         self.outcome = Outcome()
 
+        # The instructor's entries and the mark sheets name students, who may have submitted in any run.
         self.students = _all_students(self.store, locations)
         self.policy = Policy(settings, self.students)
         self.sheets = Sheets.read(settings.marks_folder) if settings.all_items else Sheets()
         student_ids = (student for student, _ in (*self.store.history, *self._locations))
         self._marks = Marks(settings, self.sheets, student_ids, self.students)
-        self._locate_adjusted(locations)
+        self._add_placeholders(locations)
 
+        # Digests of the checks, by lab, and of the submitted files show when a record is out of date.
         labs = {location.lab for location in locations if location.lab}
         self._check_digests = {lab: fingerprints.of_checks(open_lab(lab, worker.root)) for lab in labs}
         self._file_digests: dict[Key, str] = {}
         self._staleness = Staleness(settings, worker.root, self._check_digests)
+
         self._details = RunDetails.read(worker.grading.out)
+        """What later commands, such as ``export``, need to know about this run."""
         self._regraded: set[Key] = set()
 
-        # A student's remaining slip days (penalty-free late days) depend on their other submissions.
         if settings.late_policy.slip_days:
-            for key in self.store.history:
-                record = self.store.read(key)
-                if self._has_row(record):
-                    self.policy.register(record)
+            self._register_stored_records()
 
     def grade(self, students: Collection[str], *, force: bool, jobs: int, ray: str | None) -> None:
         """Grade `students`, or all students if the collection is empty.
@@ -103,7 +110,11 @@ class ClassRun:
         An interruption loses only the results of the submissions that are being graded.
         """
         selected = self._locations_of(students)
-        inputs = {key: self._input_digest(location) for key, location in selected.items()}
+        inputs = {}
+        for key, location in selected.items():
+            self._file_digests[key] = location.problem or fingerprints.of_files(location.folder)
+            inputs[key] = self._input_digest(location, self._file_digests[key])
+
         pending = []
         for key, location in selected.items():
             if not location.problem:
@@ -122,7 +133,7 @@ class ClassRun:
         try:
             with closing(records), progress_bar(len(pending)) as progress:
                 for record in records:
-                    self._add(record, inputs[record["student"], record["assignment"]])
+                    self._store_new_record(record, inputs[record["student"], record["assignment"]])
                     progress.update()
         except (KeyboardInterrupt, WorkerLost) as error:
             done = self.outcome.graded
@@ -151,8 +162,18 @@ class ClassRun:
         """Apply the policy to each submission's latest record, and write the grade tables."""
         grading = self._worker.grading
         details = self._details
+        # One record of each lab, as a template for students who have manual points but no submission.
         templates: dict[str, Record] = {}
-        write_views(self._counted(self._final_records(), templates), grading.out, grading.settings)
+
+        def rows() -> Iterator[Record]:
+            """Stream the records, so that they are not all in memory at once."""
+            for record in self._refresh_records():
+                if record["max_score"]:
+                    templates[lab_of(record)] = record
+                self._count_row(record)
+                yield record
+
+        write_views(rows(), grading.out, grading.settings)
 
         details.title = grading.settings.adaptation.title
         details.warnings = self.policy.warnings
@@ -164,6 +185,13 @@ class ClassRun:
                 details.without_submission.append(record | {"origin": self._identity(record["student"])})
         details.write(grading.out)
 
+    def _register_stored_records(self) -> None:
+        """Show the policy all earlier submissions, which may have used slip days (penalty-free late days)."""
+        for key in self.store.history:
+            record = self.store.read(key)
+            if self._has_row(record):
+                self.policy.register(record)
+
     def _locations_of(self, students: Collection[str]) -> dict[Key, Location]:
         """Return the submissions of `students`, or all submissions if the collection is empty."""
         if not students:
@@ -173,7 +201,7 @@ class ClassRun:
     def _stored_keys(self, student: str) -> list[Key]:
         return [(owner, assignment) for owner, assignment in self.store.history if owner == student]
 
-    def _locate_adjusted(self, locations: Sequence[Location]) -> None:
+    def _add_placeholders(self, locations: Sequence[Location]) -> None:
         """Add a placeholder submission wherever a student has manual points or a mark, but no submission."""
         labs = {location.assignment: location.lab for location in locations if location.lab}
         student_folders = {location.student: location.folder.parent for location in locations if location.lab}
@@ -189,17 +217,15 @@ class ClassRun:
                 return {name: value for name, value in origin.items() if name in PERSONAL}
         return {}
 
-    def _input_digest(self, location: Location) -> str:
+    def _input_digest(self, location: Location, files_digest: str) -> str:
         """Return a digest of the submitted files, checks and settings. A new digest triggers a regrade."""
         grading = self._worker.grading
         settings = self._settings
         options = (grading.host, grading.budget, grading.nbval, settings.limits, settings.scale(location.lab))
-        files = location.problem or fingerprints.of_files(location.folder)
-        self._file_digests[location.student, location.assignment] = files
 
         parts = [
             self._check_digests.get(location.lab, ""),
-            files,
+            files_digest,
             location.folder.name,
             str(settings.timezone),
         ]
@@ -215,7 +241,7 @@ class ClassRun:
             return False  # keep the earlier grade if the submission is now missing or cannot be graded
         return force or not self.store.is_current(key, inputs)
 
-    def _add(self, record: Record, inputs: str) -> None:
+    def _store_new_record(self, record: Record, inputs: str) -> None:
         """Store and print a new record, with the digests that will show when it is out of date."""
         key = record["student"], record["assignment"]
         location = self._locations[key]
@@ -224,7 +250,7 @@ class ClassRun:
         record["scale"] = self._settings.scale(location.lab)
         record["checks_digest"] = self._check_digests.get(location.lab, "")
         record["settings_digest"] = settings_digest(self._settings)
-        record = self._with_policy(record, self._last_graded(key))
+        record = self._apply_policy_and_marks(record, self._last_graded(key))
         self.store.add(record)
 
         self._regraded.add(key)
@@ -233,7 +259,7 @@ class ClassRun:
         tqdm.write(summary(record))
         sys.stdout.flush()
 
-    def _with_policy(self, record: Record, previous: Record | None) -> Record:
+    def _apply_policy_and_marks(self, record: Record, previous: Record | None) -> Record:
         return self._marks.apply(self.policy.apply(record, previous), previous)
 
     def _last_graded(self, key: Key) -> Record | None:
@@ -254,7 +280,7 @@ class ClassRun:
         is_in_this_run = (record["student"], record["assignment"]) in self._locations
         return bool(record["max_score"]) or is_waived(record) or is_in_this_run
 
-    def _final_records(self) -> Iterator[Record]:
+    def _refresh_records(self) -> Iterator[Record]:
         """Yield each row's record under the current settings. If that changes the record, store it too."""
         for key in sorted(self.store.history):
             stored = self.store.read(key)
@@ -262,10 +288,12 @@ class ClassRun:
             if not self._has_row(rescaled):
                 continue
 
-            record = self._with_policy(rescaled, stored)
+            record = self._apply_policy_and_marks(rescaled, stored)
+            # A grade without a submission has no name or ID ("origin") for the export, so use another lab's.
             is_by_hand = has_manual_points(record) or self._marks.is_marked(lab_of(record), record["student"])
             if is_by_hand and not record["questions"] and not record.get("origin"):
                 record["origin"] = self._identity(record["student"])
+
             location = self._locations.get(key)
             self._staleness.mark(record, stored, is_present=bool(location and not location.problem))
 
@@ -295,26 +323,21 @@ class ClassRun:
                     line += f"   (was {note})"
             self.outcome.reports.append(line)
 
-    def _counted(self, records: Iterable[Record], templates: dict[str, Record]) -> Iterator[Record]:
-        """Yield the records, and count them in ``self.outcome``.
+    def _count_row(self, record: Record) -> None:
+        """Add one row of the tables to the totals in ``self.outcome``."""
+        self.outcome.rows += 1
+        if record["flags"]:
+            self.outcome.flagged += 1
 
-        Also save one record per lab in `templates`, as a template for students who have no submission.
-        """
-        for record in records:
-            if record["max_score"]:
-                templates[lab_of(record)] = record
-            is_in_this_run = (record["student"], record["assignment"]) in self._locations
-            if is_in_this_run and is_waived(record) and "outdated" not in record:
-                self.outcome.waived_labs.add(lab_of(record))
-
-            self.outcome.rows += 1
-            if record["flags"]:
-                self.outcome.flagged += 1
-            if is_in_this_run and record.get("failed"):
-                self.outcome.failed += 1
-            if is_in_this_run and (record.get("digest") or record.get("failed")):
-                self.outcome.gradable += 1
-            yield record
+        is_in_this_run = (record["student"], record["assignment"]) in self._locations
+        if not is_in_this_run:
+            return
+        if is_waived(record) and "outdated" not in record:
+            self.outcome.waived_labs.add(lab_of(record))
+        if record.get("failed"):
+            self.outcome.failed += 1
+        if record.get("digest") or record.get("failed"):  # only readable code has a digest
+            self.outcome.gradable += 1
 
 
 def _all_students(store: Store, locations: Iterable[Location]) -> Directory:

@@ -1,5 +1,11 @@
 """``labkit-grader diff``: list the scores that changed in the last regrade, and why, and changed marks.
 
+For example::
+
+    ada/09_raft: 63 -> 70 (the settings changed)
+      late penalty: 7 -> 0
+    Points changed in 1 of 1 regraded submission.
+
 The store keeps every version of a submission's grade record. A score depends on the automatic checks and on
 the *policy*: late penalties and manual points. A *mark* is given by hand, for an item such as an oral check.
 """
@@ -130,6 +136,7 @@ def _checks(record: Record) -> dict[tuple[str, str], CheckResult]:
 
 
 def _cause(old: Record, new: Record, has_other_verdicts: bool) -> str:
+    """Say which inputs differ. New code or checks are named only if some check's points have changed."""
     causes = {"digest": "the submission", "checks_digest": "the checks"} if has_other_verdicts else {}
     causes["timestamp"] = "the submission time"
     changed = [name for key, name in causes.items() if old.get(key) != new.get(key)]

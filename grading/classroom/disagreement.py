@@ -1,9 +1,14 @@
 """Flag questions that fail in the grader although they passed, or may have passed, on the student's machine.
 
-A flag asks the instructor to review a grade. *Local results* are the statuses of the checks on the student's
-machine, which are handed in with the notebook. An *obstacle* is a line that the grader's Python cannot run.
+Such a failure may not be the student's fault, so ``Grading`` adds a *flag*, a request to review the grade::
 
-A hidden check that finds a protocol bug is no disagreement, because the student could not run it.
+    passed on the student's machine (Python 3.13.1), but not in the grader (Python 3.11.9): <likely cause>
+
+The *local results*, the statuses of the checks on the student's machine, are handed in with the notebook.
+A *verdict* is the grader's result for one check, and ``verdict.what`` is its message. ``cause_of(verdict)``
+is "" for an ordinary wrong answer, and otherwise names a problem such as a missing module.
+
+A bug that only the grader's hidden checks find is no disagreement, because the student could not run them.
 """
 
 from __future__ import annotations
@@ -22,17 +27,18 @@ from labkit.notebook.program.newer_syntax import RUNNING
 from labkit.notebook.program.portability import obstacles_in
 
 LOAD_FAILURES = frozenset({Cause.NOT_LOADED, Cause.PARTLY_LOADED, Cause.MISSING_FUNCTION})
-OF_VERSION = re.compile(r"\b(?:Syntax|Name|Import|ModuleNotFound|Attribute|Type)Error: ")
+VERSION_ERROR = re.compile(r"\b(?:Syntax|Name|Import|ModuleNotFound|Attribute|Type)Error: ")
 """Matches the exceptions that another version of Python can cause."""
-OF_SANDBOX = re.compile(r"\b(?:Import|Permission|OS|FileNotFound|Recursion)Error: |can't start new thread")
+SANDBOX_ERROR = re.compile(r"\b(?:Import|Permission|OS|FileNotFound|Recursion)Error: |can't start new thread")
 """Matches the exceptions that the grader's packages, sandbox or processes can cause."""
 
 
 class Disagreement(NamedTuple):
-    """The text of a question's flag, and the cause (see ``flags.cause_of``) whose own flag it replaces."""
+    """The flag for one question."""
 
     text: str
     replaces: str
+    """The ``cause_of`` the failure that `text` explains. That cause needs no flag of its own."""
 
 
 def disagreement(
@@ -64,13 +70,15 @@ class _LocalComparison:
         self._failures = [verdict for verdict in verdicts if not verdict.passed]
         self._all_failed = len(self._failures) == len(verdicts)
         self._version_errors = list(filter(_may_depend_on_version, self._failures))
-        self._obstacle = _obstacle(program(), self._student_minor) if self._version_errors else ""
+        self._unsupported_line = (
+            _unsupported_line(program(), self._student_minor) if self._version_errors else ""
+        )
 
     def version_suspects(self) -> list[Verdict]:
         """Return the failures that the grader's version of Python may have caused."""
         has_other_python = self._student_minor not in (None, RUNNING)
         may_have_passed = self._all_passed_locally or not self._local_statuses
-        if self._obstacle or (has_other_python and may_have_passed):
+        if self._unsupported_line or (has_other_python and may_have_passed):
             return self._version_errors
         return []
 
@@ -79,9 +87,11 @@ class _LocalComparison:
         contradicted = list(filter(self._passed_locally, self._failures))
         if self._all_passed_locally:
             return list(filter(_has_known_cause, self._failures)) + contradicted
+        # If nothing passes here although several checks passed there, a rare bug is an unlikely explanation.
         if self._all_failed and len(contradicted) > 1:
             return contradicted
-        # The program has a known bug, which the grader's seeds may reveal in more of the checks.
+        # A program that already failed locally may fail more checks with the grader's random seeds. That is
+        # surprising only if the failure does not look like an ordinary wrong answer.
         return [verdict for verdict in contradicted if cause_of(verdict) or _may_depend_on_version(verdict)]
 
     def where_it_fails(self, verdict: Verdict) -> str:
@@ -102,8 +112,8 @@ class _LocalComparison:
     def likely_cause(self, verdict: Verdict) -> str:
         """Return the second half of the flag, which explains the failure."""
         message = verdict.what.partition("\n")[0][:FLAG_CHARS_MAX]
-        if self._obstacle:
-            return f"{self._obstacle} ({message})"
+        if self._unsupported_line:
+            return f"{self._unsupported_line} ({message})"
 
         cause = cause_of(verdict) or f"{verdict.check.title}: {message}"
         if self._passed_locally(verdict) and not _has_known_cause(verdict):
@@ -116,14 +126,14 @@ class _LocalComparison:
 
 def _has_known_cause(verdict: Verdict) -> bool:
     """Whether the failure needs review in any case, or may come from the sandbox."""
-    return bool(cause_of(verdict) or OF_SANDBOX.search(verdict.what))
+    return bool(cause_of(verdict) or SANDBOX_ERROR.search(verdict.what))
 
 
 def _may_depend_on_version(verdict: Verdict) -> bool:
-    return not LOAD_FAILURES.isdisjoint(verdict.causes) or bool(OF_VERSION.search(verdict.what))
+    return not LOAD_FAILURES.isdisjoint(verdict.causes) or bool(VERSION_ERROR.search(verdict.what))
 
 
-def _obstacle(program: Bundle, student_minor: int | None) -> str:
+def _unsupported_line(program: Bundle, student_minor: int | None) -> str:
     """Describe the first line that this Python cannot run, but that the student's Python may have run."""
     for obstacle in obstacles_in(program):
         if RUNNING not in obstacle.versions and (student_minor is None or student_minor in obstacle.versions):

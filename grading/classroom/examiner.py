@@ -1,8 +1,13 @@
-"""Run the checks of one question (a graded exercise or notebook part) on a student's code.
+"""Run the checks of one question, such as exercise 1.2, on a student's code, for ``Grading``.
 
-A failure may come from the notebook's layout rather than from the answer, so the checks are retried up to
-twice. The first retry also loads the cells below the check cell. The second removes scratch code: top-level
-experiments that modify variables used by the answers.
+A correct answer may fail because of the other cells in the notebook, so there are up to three attempts:
+
+1. Run the code that the check cell sees when the notebook is run from top to bottom.
+2. Include the changes that cells below it make, such as a corrected helper. This counts if it scores higher.
+3. Remove *scratch code*: top-level experiments, such as ``table.clear()``, that modify what the answers use.
+   This counts only if every check then passes.
+
+``Work`` builds each of these programs. A ``LabJudge`` runs checks on one, and returns a verdict per check.
 """
 
 from __future__ import annotations
@@ -34,7 +39,9 @@ class Examiner:
     budget: str
     seed: Seed
     _needed_solutions: dict[Check, frozenset[str]] = field(default_factory=dict)
+    """For each check, the later exercises without which it cannot run."""
     _passes_when_empty: dict[Check, bool] = field(default_factory=dict)
+    """For each check, whether an answer that does nothing passes it."""
 
     def verdicts(self, judge: LabJudge, work: Work, checks: Sequence[Check]) -> list[Verdict]:
         """Run one question's checks and return their verdicts.
@@ -48,6 +55,8 @@ class Examiner:
         if retry_reason or _all_pass(verdicts):
             return verdicts
 
+        # Look for explanations of the failure: a helper that is defined twice, or an *omission*, which is
+        # a statement that the answer needs but that was left out of the graded program.
         order = work.order(question)
         work.flags += [f"{question}: {message}" for message in order.replaced_helpers(question)]
         omissions = list(order.misplaced())
@@ -122,6 +131,7 @@ class Examiner:
         passed = [check for check in lab.checks if check.name in names]
         if not passed or len(passed) == len(verdicts):
             return False
+        # Consult the cache first, to avoid starting processes.
         if any(self._passes_when_empty.get(check) is False for check in passed):
             return False
 
@@ -141,7 +151,7 @@ class Examiner:
 
         needed: frozenset[str] = frozenset()
         work = reference_work(lab)
-        while True:
+        while True:  # each run reveals at most one missing exercise
             program = work.program(check.exercise, needed)
             (verdict,) = LabJudge(lab, None).verdicts(program, {check.name}, self.seed, self.budget)
             missing_exercise = verdict.awaits

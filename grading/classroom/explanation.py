@@ -42,9 +42,8 @@ def for_student(record: Record) -> Record:
 def counterexample_of(check: CheckResult) -> Counterexample | None:
     """Decode a check's counterexample. Return None if it is missing or invalid.
 
-    The counterexample's messages and enums are decoded into placeholder classes, so that no student code has
-    to run. A placeholder's ``short_form`` is the message's text in the record or, in an older
-    record, its values without their names.
+    A stored message has only its class name and its values, as in ``{"message": ["Vote", 3]}``. The real
+    class may be the student's, whose code must not run here, so a placeholder class is generated instead.
     """
     if "counterexample" not in check:
         return None
@@ -54,6 +53,9 @@ def counterexample_of(check: CheckResult) -> Counterexample | None:
         example = Counterexample.from_encoded(check["counterexample"], classes)
     except ValueError:
         return None
+
+    # A placeholder would print its invented field names, as in Vote(field0=3). Give it a ``short_form``
+    # method that returns the text stored during grading, or "Vote(3)" if an older record has none.
     texts: dict[Any, str] = dict(zip(messages_of(example), check.get("messages", ()), strict=False))
 
     def short_form(message: Any) -> str:
@@ -66,7 +68,7 @@ def counterexample_of(check: CheckResult) -> Counterexample | None:
     for name, (kind, _) in shapes.items():
         if kind == "message":
             classes[name].short_form = short_form  # type: ignore[attr-defined]
-            setattr(classes[name], UNNAMED, True)
+            setattr(classes[name], UNNAMED, True)  # always display it with ``short_form``
     return example
 
 
@@ -80,7 +82,11 @@ def messages_of(example: Counterexample) -> list[Any]:
 
 
 def _class_shapes(steps: Any) -> dict[str, Any]:
-    """Describe the classes in encoded steps as ``read_classes`` expects: {name: [kind, members]}."""
+    """Describe the classes in encoded steps as ``read_classes`` expects: {name: [kind, members]}.
+
+    >>> _class_shapes([{"message": ["Vote", 3, {"enum": ["Role", "LEADER"]}]}])
+    {'Vote': ['message', ['field0', 'field1']], 'Role': ['enum', [['LEADER', 'LEADER']]]}
+    """
     shapes: dict[str, Any] = {}
     for kind, name, members in _classes_in(steps):
         _, known_members = shapes.get(name, [kind, []])

@@ -1,8 +1,13 @@
-"""Grade one submission, independently of all others, and produce its grade record.
+"""Grade one submission, independently of all others. Each worker process calls ``Grading.grade``.
 
-A record is plain JSON. The ``report`` module derives the output tables from the records. Points are awarded
-per question: either an exercise (1.2) or a part (1.A), which tests all the answers of a notebook together.
-Each of a question's checks gives a verdict. A flag asks the instructor to review the record.
+Points are awarded per *question*: an exercise (1.2), or a *part* (1.A), which tests all the answers of a
+notebook together. ``Work`` extracts the student's code, ``Examiner`` runs each question's checks on it, and
+``Scorer`` converts their verdicts to points. The result is a *record*, a dict that is stored as JSON::
+
+    {"student": "ada", "assignment": "09_raft", "score": 71.0, "questions": {...}, "flags": [], ...}
+
+A *flag* is a message that asks the instructor to review the record. In a *project* lab, the student writes
+one whole program, which is ``work.code``.
 """
 
 from __future__ import annotations
@@ -19,23 +24,22 @@ from functools import cached_property, partial
 from pathlib import Path
 
 from grading.classroom.disagreement import disagreement
-from grading.classroom.examiner import NO_CREDIT, Examiner
-from grading.classroom.explanation import messages_of
+from grading.classroom.examiner import Examiner
 from grading.classroom.flags import REVIEW, cause_of, flags_for, grouped
-from grading.classroom.leaks import LeakFilter, WithheldVerdict
+from grading.classroom.leaks import LeakFilter
 from grading.classroom.local_results import read_local_results
 from grading.classroom.nbval_cross_check import run_nbval
-from grading.classroom.record import CheckResult, CodeCell, QuestionResult, Record, checks_of
+from grading.classroom.record import CodeCell, QuestionResult, Record, checks_of
+from grading.classroom.scoring import Scorer
 from grading.classroom.settings import Settings
 from grading.classroom.submissions import Submission
-from grading.classroom.weights import DIGITS
 from grading.classroom.work import Work
 from grading.content.course import CourseLab
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import LabJudge, judging
 from grading.untrusted.limits import NOT_LOADED
 from labkit.command.update.cells import cell_digest
-from labkit.judging.explanation import fix_first, look_at, problem, reference, safety_first
+from labkit.judging.explanation import fix_first
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
@@ -44,25 +48,25 @@ from labkit.notebook.course.document import PROSE_CHARS_MAX, Document
 from labkit.notebook.course.settings import is_settings_note
 from labkit.notebook.program.hand_in_file import LocalResults, kit_version
 from labkit.notebook.program.project_file import embedded_in, embedded_modules, is_embedded
-from labkit.state.text import brief
 
 __all__ = ["PROSE_CHARS_MAX", "REVIEW", "Grading", "Record", "answers_digest", "save_counterexamples"]
 
 
 @dataclass(frozen=True)
 class Grading:
-    """Grades submissions, and writes their counterexample files to the folder `out`.
-
-    `host` says where student code runs: "sandbox", "process" or "local". `budget` selects how many runs each
-    check makes. `public_only` leaves out the hidden checks.
-    """
+    """Grades submissions."""
 
     settings: Settings
     out: Path
+    """The folder for the counterexample files, with which a failed check can be replayed."""
     host: str = "process"
+    """Where student code runs: "sandbox", "process" or "local"."""
     budget: str = "hidden"
+    """The name of the preset that sets how many runs each check makes."""
     nbval: bool = False
+    """Whether to also run the notebooks in a Jupyter kernel, and flag results that differ."""
     public_only: bool = False
+    """Whether to run only the checks that students have, and leave out the hidden ones."""
 
     def grade(self, submission: Submission) -> Record:
         """Grade one submission. A grader error is reported in the record instead of being raised.
@@ -71,9 +75,12 @@ class Grading:
         days (penalty-free late days).
         """
         record = self._empty_record(submission)
-        is_lab_waived = "weights" in record and not record["max_score"]  # the settings leave it no points
+
+        # Skip a lab that the instructor's settings leave no points. The pytest plugin, which sets
+        # `public_only`, reports each verdict even then.
+        is_lab_waived = "weights" in record and not record["max_score"]
         if is_lab_waived and not self.public_only:
-            return record | {"digest": answers_digest(submission)}  # nbval still reports each verdict
+            return record | {"digest": answers_digest(submission)}
         if submission.lab is None or submission.problem:
             return record | {"flags": [*filter(None, [submission.problem, submission.doubt])]}
 
@@ -112,7 +119,7 @@ class Grading:
             record["has_unreadable_time"] = True
         return record
 
-    def _points(self, lab: CourseLab) -> dict[str, float]:
+    def _question_points(self, lab: CourseLab) -> dict[str, float]:
         return self.settings.weights(lab.id).question_points(lab, public_only=self.public_only)
 
     @cached_property
@@ -123,10 +130,12 @@ class Grading:
         """Run the checks, and return a copy of the empty `record` with their results."""
         work = work_of(submission, lab)
         verdicts = self._verdicts(lab, work)
-        questions = self._score_questions(lab, verdicts)
+        scorer = Scorer(self.settings, self._examiner)
+        questions = scorer.score_questions(lab, verdicts)
         if work.code and work.code.problem:
             _mark_not_loaded(questions.values())
 
+        # The results of the checks on the student's own machine. They never affect the points.
         local = {notebook.number: read_local_results(notebook.path) for notebook in submission.notebooks}
         flags = [submission.doubt] if submission.doubt else []
         flags += _failure_flags(work, verdicts, local)
@@ -137,7 +146,7 @@ class Grading:
         if self.nbval:
             flags += run_nbval(submission, lab, questions, self.out, self.settings.weights(lab.id))
 
-        score = self._total(lab, [question["points"] for question in questions.values()])
+        score = scorer.total(lab, [question["points"] for question in questions.values()])
         return record | {
             "digest": _digest(work),
             "code": list(_own_code(submission, lab)),
@@ -152,9 +161,9 @@ class Grading:
         verdicts: dict[str, list[Verdict]] = {}
         leaks = LeakFilter(lab, [*work.sections, *work.modules])
         with judging(lab, self.host, self.settings.limits) as judge:
-            for question in self._points(lab):
+            for question in self._question_points(lab):
                 verdicts[question] = self._run_question(judge, work, question, leaks)
-        return {question: _with_blame(lab, question, verdicts) for question in verdicts}
+        return {question: _with_fix_first_advice(lab, question, verdicts) for question in verdicts}
 
     def _run_question(self, judge: LabJudge, work: Work, question: str, leaks: LeakFilter) -> list[Verdict]:
         """Return one question's verdicts. `leaks` removes details that could reveal a reference solution."""
@@ -181,91 +190,6 @@ class Grading:
         """Return the check's seed. All students share it, so identical answers get identical grades."""
         return self.settings.seed(check.exercise, check.name)
 
-    def _score_questions(
-        self, lab: CourseLab, verdicts: Mapping[str, list[Verdict]]
-    ) -> dict[str, QuestionResult]:
-        """Return the result of each question, in the order of `verdicts`."""
-        results: dict[str, QuestionResult] = {}
-        credited: set[str] = set()
-        # Score the exercises first, because a part earns points only if one of its exercises does.
-        for question in sorted(verdicts, key=lambda question: question not in lab.exercises):
-            earns_points = self._earns_points(lab, question, verdicts[question], credited)
-            results[question] = self._question_result(lab, verdicts[question], earns_points)
-            if earns_points and any(verdict.passed for verdict in verdicts[question]):
-                credited.add(question)
-        return {question: results[question] for question in verdicts}
-
-    def _earns_points(
-        self, lab: CourseLab, question: str, verdicts: list[Verdict], credited: set[str]
-    ) -> bool:
-        """Return True if the question's passed checks should earn their points.
-
-        A partly correct answer earns nothing if an empty answer would pass the same checks. A part earns
-        points only if one of its exercises is in `credited`, the set of questions that have earned points.
-        """
-        if question not in lab.exercises and credited.isdisjoint(lab.exercises_of(question)):
-            return False
-        return not self._examiner.is_no_better_than_nothing(lab, verdicts)
-
-    def _question_result(
-        self, lab: CourseLab, verdicts: Iterable[Verdict], earns_points: bool
-    ) -> QuestionResult:
-        checks = [
-            self._check_result(lab, verdict, rank)
-            for rank, verdict in enumerate(safety_first(list(verdicts)))
-        ]
-        checks.sort(key=lambda check: lab.column_order.index(check["name"]))
-        for check in checks:
-            if check["status"] == "passed" and not earns_points:
-                check.update({"points": 0.0, "what": NO_CREDIT})
-
-        points = self._total(lab, [check["points"] for check in checks])
-        maximum = self._total(lab, [check["max"] for check in checks])
-        return {"points": points, "max": maximum, "checks": checks}
-
-    def _check_result(self, lab: CourseLab, verdict: Verdict, rank: int) -> CheckResult:
-        """Convert a verdict to its stored form. Feedback shows the failure with the lowest `rank` first."""
-        check = next(check for check in lab.checks if check.name == verdict.check.name)
-        maximum = self.settings.weights(lab.id).check_points(lab, self.settings.scale(lab.id))[check.name]
-        result: CheckResult = {
-            "name": check.name,
-            "title": check.title,
-            "public": check.name in lab.public,
-            "status": verdict.status,
-            "what": verdict.what,
-            "source": check.source,
-            "points": maximum if verdict.passed else 0.0,
-            "max": maximum,
-            "column": lab.column(check),
-        }
-
-        if verdict.status == "failed":
-            result["rank"] = rank
-            if not isinstance(verdict, WithheldVerdict):
-                _add_explanation(result, verdict)
-        if verdict.counterexample is not None:
-            file = f"{verdict.counterexample.name}.json"
-            result["counterexample"] = verdict.counterexample.encoded()
-            result["messages"] = [brief(message) for message in messages_of(verdict.counterexample)]
-            result["file"] = file
-            result["replay"] = f'replay("{check.exercise}", file="{file}")'
-        return result
-
-    def _total(self, lab: CourseLab, points: Sequence[float]) -> float:
-        """Add up points. Reweighted checks have fractions, whose sum must be exactly the points set."""
-        return round(sum(points), DIGITS) if self.settings.weights(lab.id) else sum(points)
-
-
-def _add_explanation(result: CheckResult, verdict: Verdict) -> None:
-    """Add a failure's explanation and advice to `result`. ``CheckResult`` describes the keys."""
-    result["source"] = reference(verdict)
-    if problem(verdict):
-        result["problem"] = problem(verdict)
-    elif verdict.check.title != result["title"]:
-        result["rule"] = verdict.check.title
-    if look_at(verdict):
-        result["look_at"] = look_at(verdict)
-
 
 def _mark_not_loaded(questions: Iterable[QuestionResult]) -> None:
     """Note in every check that the project's program could not be loaded."""
@@ -283,6 +207,7 @@ def _with_student_python(record: Record, local: Iterable[LocalResults]) -> Recor
 
 
 def _with_document(record: Record, document: Document) -> Record:
+    """Add the student's own text and pictures, such as a design document, for grading by hand."""
     if document.prose:
         record = record | {"prose": document.prose}
     if document.figures:
@@ -290,7 +215,9 @@ def _with_document(record: Record, document: Document) -> Record:
     return record
 
 
-def _with_blame(lab: CourseLab, question: str, verdicts: Mapping[str, list[Verdict]]) -> list[Verdict]:
+def _with_fix_first_advice(
+    lab: CourseLab, question: str, verdicts: Mapping[str, list[Verdict]]
+) -> list[Verdict]:
     """Return a question's verdicts. A failed part advises the student to fix its first failing exercise."""
     if question in lab.exercises:
         return verdicts[question]
@@ -309,13 +236,17 @@ def _with_blame(lab: CourseLab, question: str, verdicts: Mapping[str, list[Verdi
 def _failure_flags(
     work: Work, verdicts: Mapping[str, Sequence[Verdict]], local: Mapping[int, LocalResults]
 ) -> list[str]:
-    """Return the flags for failed checks. `local` has each notebook's results on the student's machine."""
+    """Return the flags for failed checks. `local` has each notebook's results on the student's machine.
+
+    If a question may have passed there, one flag says so and names the likely cause. Failures with that same
+    cause get no second flag.
+    """
     lab = work.lab
     disagreements = []
     unflagged: list[Verdict] = []
     for question, question_verdicts in verdicts.items():
         notebook = lab.parts.index(lab.part_of(question))
-        results = local.get(notebook, LocalResults("", "", {}))
+        results = local.get(notebook, LocalResults(python="", labkit="", results={}))
         flag = disagreement(question_verdicts, results, partial(work.program, question, whole=True))
         if flag:
             disagreements.append((question, flag.text))

@@ -22,6 +22,7 @@ from labkit.nodes.message import canonical
 
 MODULES = frozenset({"ctypes", "dis", "gc", "inspect", "linecache", "marshal"})
 ATTRIBUTES = frozenset({"__code__", "__globals__", "__closure__", "_getframe", "f_back", "tb_frame"})
+"""Code that uses one of these attributes, or imports one of ``MODULES``, counts as using introspection."""
 BY_NAME = r"(\w+\.)*(__import__|import_module|modules)\b"
 """Matches a dynamic import, such as ``__import__("gc")``.
 

@@ -1,7 +1,8 @@
 """Read what a submission says about the student's machine: its versions, and the results of the checks there.
 
-The student controls these data, so they can only cause flags. They are in the manifest of the hand-in file,
-which is saved next to each notebook that is unpacked from that file.
+These *local results* are in the *manifest*, a JSON file in the zip file that the student hands in. It is
+saved next to each notebook that is unpacked from there. The student controls these data, so they never
+affect the points. They can only cause a warning for the instructor.
 """
 
 from __future__ import annotations
@@ -59,9 +60,9 @@ def read_local_results(notebook: Path) -> LocalResults:
 
     try:
         kernel_version = json.loads(data)["metadata"]["language_info"]["version"]
-        return LocalResults(python_version(kernel_version), "", {})
+        return LocalResults(python=python_version(kernel_version), labkit="", results={})
     except (ValueError, LookupError, TypeError, RecursionError):
-        return LocalResults("", "", {})
+        return LocalResults(python="", labkit="", results={})
 
 
 def _manifest_path(notebook: Path) -> Path:

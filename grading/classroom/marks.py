@@ -1,11 +1,15 @@
-"""Validate the marks in the mark sheets, and add them to the grade records.
+"""Validate the marks that staff give by hand, and add them to the grade records, for ``ClassRun``.
 
-An item is something that is marked by hand, such as a design document or an oral check. ``course.toml``
-declares it for a lab, but its mark is never part of that lab's score. A doubtful mark is reported and left
-out.
+``course.toml`` declares a lab's *items*, such as a design document or an oral check. A marker enters the
+points for an item in a *mark sheet*, a CSV file with one row per student. If Ada has 17 in the sheet of the
+item ``24-oral``, `Marks.apply` adds this to her *record*, her stored result for lab 24::
 
-A mark sheet is a CSV file in which a marker enters marks and comments, one row per student. A record is one
-student's result for one lab, and its flags ask the instructor to review it.
+    "items": {"oral": {"title": "Lab 24 oral", "max": 20.0, "points": 17.0, "basis": "<digest>"}}
+
+The "basis" identifies the work that the marker saw. If Ada resubmits other work, her record gets a *flag*,
+which asks the instructor to review it.
+
+A mark is never part of the lab's score. A doubtful mark is reported and left out.
 """
 
 from __future__ import annotations
@@ -18,7 +22,7 @@ from typing import NamedTuple
 from grading.classroom.fingerprints import digest
 from grading.classroom.identity import Directory
 from grading.classroom.mark_sheets import MisplacedSheet, Row, Sheets, item_of, lab_of_folder
-from grading.classroom.matching import comparable
+from grading.classroom.person import comparable
 from grading.classroom.record import EXCUSED, ItemResult, Record, add_policy_flags, has_manual_points, lab_of
 from grading.classroom.settings import Item, Settings
 from grading.classroom.tables import number
@@ -57,13 +61,16 @@ class Marks:
         """The marks that have a row on a sheet, even a blank one."""
         self._applied: set[_MarkKey] = set()
         """The marks for which `apply` has seen a record."""
-        self._problems: list[_SheetProblem] = []
+        self._sheet_problems: list[_SheetProblem] = []
+        self._index(sheets)
 
+    def _index(self, sheets: Sheets) -> None:
+        """Group the rows by item and student, and note the sheets and rows that cannot be used."""
         for sheet, error in sheets.unread.items():
             item_id = "" if isinstance(error, MisplacedSheet) else item_of(sheet)
-            self._problems.append(_SheetProblem(item_id, f"{sheet.parent}: {error}"))
+            self._sheet_problems.append(_SheetProblem(item_id, f"{sheet.parent}: {error}"))
         for row in sheets.rows:
-            with suppress(ValueError):
+            with suppress(ValueError):  # `_add` reports an unknown student, unless the row is blank
                 self._listed.add(_MarkKey(row.item, self.student_of(row)))
             if not row.is_blank:
                 self._add(row)
@@ -88,7 +95,10 @@ class Marks:
         return any(_MarkKey(item.id, student) in self._filled_rows for item in self._settings.items(lab))
 
     def apply(self, record: Record, previous: Record | None) -> Record:
-        """Add the marks to a record that has just come from the policy. `previous` is its last version."""
+        """Add the marks and their flags to `record` in place, and return it.
+
+        Call this after ``Policy.apply``, which removes the old marks. `previous` is the last stored version.
+        """
         if not record["max_score"]:
             return record
 
@@ -97,7 +107,8 @@ class Marks:
             self._applied.add(key)
             result, flags = _combine_rows(item, self._filled_rows.get(key, []))
             if key in self._listed:
-                basis = _basis(item, result, record, previous)
+                basis = _marked_work_digest(item, result, record, previous)
+                # Without a mark, the basis is needed only once the work differs from what the marker got.
                 if "points" in result or basis != _work_digest(record):
                     result["basis"] = basis
             if "points" in result:
@@ -114,7 +125,7 @@ class Marks:
         are skipped, because that lab may be graded into another folder.
         """
         graded_items = {key.item_id for key in self._applied}
-        for item_id, message in dict.fromkeys(self._problems):
+        for item_id, message in dict.fromkeys(self._sheet_problems):
             if item_id in graded_items:
                 yield item_id, message
             elif item_id not in self._items:
@@ -123,7 +134,7 @@ class Marks:
         for key, rows in self._filled_rows.items():
             item = self._items[key.item_id]
             if key in self._applied:
-                if problem := _problem(item, rows):
+                if problem := _why_unusable(item, rows):
                     yield item.id, f"{item.id}: {key.student}: {problem}"
             elif item.id in graded_items:
                 sheet = rows[0].sheet.name
@@ -136,7 +147,7 @@ class Marks:
             self._require_declared_item(row)
             key = _MarkKey(row.item, self.student_of(row))
         except ValueError as error:
-            self._problems.append(_SheetProblem(row.item, f"{row.sheet}: {error}"))
+            self._sheet_problems.append(_SheetProblem(row.item, f"{row.sheet}: {error}"))
         else:
             self._filled_rows.setdefault(key, []).append(row)
 
@@ -162,7 +173,7 @@ def _id_key(text: str) -> str:
 def _combine_rows(item: Item, rows: Sequence[Row]) -> tuple[ItemResult, list[str]]:
     """Combine one student's rows into a result, and return it with its flags."""
     result: ItemResult = {"title": item.title, "max": item.maximum}
-    if problem := _problem(item, rows):
+    if problem := _why_unusable(item, rows):
         return result, [f"{problem}, so there is no mark"]
 
     flags = []
@@ -193,7 +204,7 @@ def _is_excused(row: Row) -> bool:
     return row.mark.upper() in (EXCUSED, "EXCUSED")
 
 
-def _problem(item: Item, rows: Sequence[Row]) -> str:
+def _why_unusable(item: Item, rows: Sequence[Row]) -> str:
     """Return the reason why one student's rows give no usable mark, or ""."""
     marked = [row for row in rows if row.mark]
     for row in marked:
@@ -235,7 +246,7 @@ def _text_digest(record: Record) -> str:
     return digest([*code, *record.get("prose", ())])
 
 
-def _basis(item: Item, result: ItemResult, record: Record, previous: Record | None) -> str:
+def _marked_work_digest(item: Item, result: ItemResult, record: Record, previous: Record | None) -> str:
     """Return a digest of the work that a marker is taken to have read.
 
     That is the work at the time when the student was put on a sheet. Editing a mark or its comment confirms

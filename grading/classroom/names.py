@@ -35,7 +35,10 @@ class Strength(IntEnum):
 
 
 def word_characters(text: str) -> str:
-    r"""Return ``\w`` plus the marks in `text`, for a character class. ``\w`` alone splits words at marks."""
+    r"""Return ``\w`` plus the combining marks (accents, vowel signs) in `text`, for a regex character class.
+
+    ``\w`` alone would split words at these marks.
+    """
     return r"\w" + "".join(sorted(filter(_is_mark, set(text))))
 
 
@@ -92,6 +95,7 @@ def compare_names(one: str, other: str) -> Strength:
     is_same_order = "".join(words(one)) == "".join(words(other))
     # A single word may come from a Canvas file name, which concatenates the family name and the given name.
     if len(words(one)) == 1 or len(words(other)) == 1:
+        # A comma shows that the family name comes first there too, so the order must be the same.
         if "," in one + other:
             return Strength.SPELLING if is_same_order else Strength.GUESS
         return Strength.SPELLING if len(words(one)) == len(words(other)) else Strength.UNORDERED

@@ -1,7 +1,12 @@
-"""Identify submitted notebooks by their content, regardless of their file names.
+"""Decide which files in a student's folder to grade, by their content rather than their names.
 
-A hand-in archive is the zip file of notebooks that a student creates with ``hand_in()``. A flag is a message
-that asks the instructor to review a grade.
+``submissions.read_submission`` calls `choose`. Suppose that the folder has two *copies* of the lab's first
+notebook: an untouched ``05a.ipynb``, and ``final (2).ipynb`` with three answers. `choose` recognizes both by
+their cell ids, and selects the second. If the lab has another notebook with points, it also returns the
+*flag* "missing from the submission: ...", a message that asks the instructor to review the grade.
+
+Notebooks may also come in a *hand-in archive*, the zip file that a student creates with ``hand_in()``.
+A *project* is a lab in which the student writes one whole program, possibly in separate Python files.
 """
 
 from __future__ import annotations
@@ -17,13 +22,14 @@ from pathlib import Path
 from tempfile import mkdtemp
 
 from grading.classroom.answer_cells import Repaired, repaired, syntax_errors
+from grading.classroom.check_cells import changed_checks
 from grading.classroom.local_results import save_manifest
 from grading.classroom.optional import is_ungraded
 from grading.classroom.project_files import copy_python_files, python_files, with_project_file
 from grading.classroom.unread_files import NAMES_SHOWN, other_files, unread_files, wrong_format
 from grading.content.course import CourseLab
-from labkit.command.update.cells import cell_digest, cells_of, was_released_as
-from labkit.notebook.course.cells import Cell, exercise_of, kind_of, lab_in, read_notebook, written_in
+from labkit.command.update.cells import cell_digest
+from labkit.notebook.course.cells import Cell, lab_in, read_notebook, written_in
 from labkit.notebook.course.links import without_links
 from labkit.notebook.course.settings import is_settings_note
 from labkit.notebook.program.hand_in_file import unpacked
@@ -40,7 +46,8 @@ class Notebook:
     path: Path
     number: int
     content: Repaired
-    storage: _Storage | None = field(default=None, compare=False)
+    """Its cells, with editing mistakes repaired. ``content.written`` has the student's answers."""
+    storage: _ExtractionFolder | None = field(default=None, compare=False)
     """Keeps the temporary file `path` alive if the notebook was extracted from a hand-in archive."""
 
     @property
@@ -49,7 +56,7 @@ class Notebook:
         return self.storage.archive if self.storage else None
 
 
-class _Storage:
+class _ExtractionFolder:
     """A temporary folder that is deleted when this object is garbage-collected."""
 
     def __init__(self, archive: Path) -> None:
@@ -75,7 +82,7 @@ def read(lab: CourseLab, path: Path) -> Notebook:
     if number is None:
         raise ValueError(f"{path.name} has none of the cells or exercises of lab {lab.id}")
 
-    if changed := _changed_checks(lab, path, number, content.cells):
+    if changed := changed_checks(lab, path, _released_name(lab, number), content.cells):
         flag = f"check cells were edited or deleted ({', '.join(changed)}); the originals were used"
         content = Repaired(content.cells, (*content.flags, flag))
     if lab.project:
@@ -94,7 +101,7 @@ def choose(lab: CourseLab, folder: Path, uncollected: str = "") -> tuple[list[No
     if not copies:
         if uncollected:
             flags.append(uncollected)
-        flags += _other_formats(lab, folder)
+        flags += _wrong_format_flags(lab, folder)
         raise ValueError("; ".join(flags) or f"nothing handed in: there is no notebook in {folder.name}")
 
     chosen = []
@@ -105,8 +112,8 @@ def choose(lab: CourseLab, folder: Path, uncollected: str = "") -> tuple[list[No
 
     if not lab.project:  # ``with_project_file`` flags a project that has only the starter code
         if not any(notebook.content.written for notebook in chosen):
-            flags += _other_formats(lab, folder, only_scripts=True)  # the answers may be in an export
-        flags += _unanswered(lab, chosen)
+            flags += _wrong_format_flags(lab, folder, only_scripts=True)  # the answers may be in an export
+        flags += _unanswered_flags(lab, chosen)
     return chosen, flags
 
 
@@ -118,7 +125,7 @@ def _read_copies(lab: CourseLab, folder: Path) -> tuple[dict[int, list[Notebook]
         flags.append(f"only the first {NOTEBOOKS_MAX} of {len(paths)} notebooks were read")
 
     copies: dict[int, list[Notebook]] = {}
-    for path, storage in _unpacked(paths[:NOTEBOOKS_MAX], flags):
+    for path, storage in _extract_archives(paths[:NOTEBOOKS_MAX], flags):
         try:
             if storage and lab.project:
                 copy_python_files(folder, storage.folder)
@@ -142,7 +149,7 @@ def _best_copy(copies: Sequence[Notebook], released_name: str) -> Notebook:
 def _notebook_flags(lab: CourseLab, best: Notebook, copies: Sequence[Notebook]) -> Iterator[str]:
     """Yield the flags of the chosen copy of a notebook, and name the `copies` that have other answers."""
     if all(is_ungraded(lab, copy.number, copy.content.cells) for copy in copies):
-        return
+        return  # an optional notebook needs no review
     yield from best.content.flags
     for other in copies:
         if _may_be_intended(lab, other, best):
@@ -159,12 +166,14 @@ def _may_be_intended(lab: CourseLab, other: Notebook, best: Notebook) -> bool:
     has_other_answers = not answers.items() <= best_answers.items()
     if has_other_answers or not own_work(lab, other).issubset(own_work(lab, best)):
         return True
+
+    # `other` has nothing that `best` lacks, but its file name suggests that it is the student's main copy.
     has_released_name = other.path.name == _released_name(lab, best.number)
     return has_released_name and len(answers) < len(best_answers)
 
 
 def _is_edited(lab: CourseLab, cell: Cell) -> bool:
-    """Whether the cell's text is in no release of the lab."""
+    """Whether the cell's text is in no version of the lab that was ever handed out."""
     return cell_digest(cell.source) not in lab.ids_by_digest
 
 
@@ -177,7 +186,7 @@ def _answered_exercises(lab: CourseLab, notebooks: Iterable[Notebook]) -> set[st
     return answered
 
 
-def _unanswered(lab: CourseLab, chosen: Sequence[Notebook]) -> Iterator[str]:
+def _unanswered_flags(lab: CourseLab, chosen: Sequence[Notebook]) -> Iterator[str]:
     """Yield flags that name the notebooks with points that are missing, or that have no answers."""
     submitted = {notebook.number: notebook for notebook in chosen}
     answered = _answered_exercises(lab, chosen)
@@ -192,7 +201,7 @@ def _unanswered(lab: CourseLab, chosen: Sequence[Notebook]) -> Iterator[str]:
             continue
         if number not in submitted:
             missing.append(name)
-        elif not any(syntax_errors(submitted[number].content.cells)):
+        elif not any(syntax_errors(submitted[number].content.cells)):  # those have their own flag
             blank.append(submitted[number].path.name)
 
     if missing:
@@ -201,7 +210,7 @@ def _unanswered(lab: CourseLab, chosen: Sequence[Notebook]) -> Iterator[str]:
         yield UNANSWERED.format(", ".join(blank))
 
 
-def _other_formats(lab: CourseLab, folder: Path, *, only_scripts: bool = False) -> Iterator[str]:
+def _wrong_format_flags(lab: CourseLab, folder: Path, *, only_scripts: bool = False) -> Iterator[str]:
     """Yield flags that name the other files of a submission. `only_scripts` keeps only Python files."""
     programs = [path.name for path in python_files(folder)] if lab.project else []
     if programs:
@@ -222,7 +231,10 @@ def _other_formats(lab: CourseLab, folder: Path, *, only_scripts: bool = False) 
 
 
 def own_work(lab: CourseLab, notebook: Notebook) -> set[str]:
-    """Return a notebook's answers, its documents, and the other code cells that the student changed."""
+    """Return what the student contributed, as a set, to test whether one copy has all the work of another.
+
+    It has the edited code cells, a project's design document, and the names of the written answers.
+    """
     code_cells = (cell for cell in notebook.content.cells if cell.cell_type == "code")
     work = {cell.source.strip() for cell in code_cells if _is_edited(lab, cell)}
     work.update(own_documents(lab, notebook))
@@ -253,7 +265,9 @@ def gradable_files(folder: Path) -> list[Path]:
     return notebook_files(folder, (".ipynb", ".zip"))
 
 
-def _unpacked(paths: Iterable[Path], problems: list[str]) -> Iterator[tuple[Path, _Storage | None]]:
+def _extract_archives(
+    paths: Iterable[Path], problems: list[str]
+) -> Iterator[tuple[Path, _ExtractionFolder | None]]:
     """Yield (path, temporary storage) for each file, replacing hand-in archives with their notebooks.
 
     An error message is appended to `problems` for each invalid archive.
@@ -268,7 +282,8 @@ def _unpacked(paths: Iterable[Path], problems: list[str]) -> Iterator[tuple[Path
             problems.append(str(error))
             continue
         for name, data in notebooks.items():
-            storage = _Storage(path)
+            storage = _ExtractionFolder(path)
+            # The student chose both names, so limit their characters and their length.
             safe_name = re.sub(r"[^\w.-]", "_", f"{path.stem[:60]}-{name[-80:]}", flags=re.ASCII)
             copy = storage.folder / safe_name
             copy.write_bytes(data)
@@ -282,7 +297,7 @@ def lab_of_folder(folder: Path) -> str | None:
         return None
 
     labs = set()
-    for path, _storage in _unpacked(gradable_files(folder)[:NOTEBOOKS_MAX], problems=[]):
+    for path, _storage in _extract_archives(gradable_files(folder)[:NOTEBOOKS_MAX], problems=[]):
         try:
             if stat.S_ISREG(path.lstat().st_mode):
                 labs.add(lab_in(read_notebook(path)))
@@ -304,40 +319,3 @@ def _notebook_number(lab: CourseLab, content: Repaired) -> int | None:
         return None
     number, _count = votes.most_common(1)[0]
     return number
-
-
-def _changed_checks(lab: CourseLab, path: Path, number: int, cells: Sequence[Cell]) -> list[str]:
-    """Return the ids of the questions whose check cell was edited or deleted.
-
-    A missing cell counts as deleted only if it was in the notebook's first release. A cell that was added
-    later may never have been in the student's copy.
-    """
-    history = lab.history.get(_released_name(lab, number))
-    expected_ids = list(history.first_ids) if history else []
-    expected_ids += [cell.id for cell in cells]
-
-    intact_ids = {cell.id for cell in cells if _is_original_code(lab, cell)}
-    intact_ids -= set(_with_changed_metadata(path))
-
-    changed = []
-    for cell_id in dict.fromkeys(expected_ids):
-        is_current_check = kind_of(cell_id) == "check" and cell_id in lab.released
-        if is_current_check and cell_id not in intact_ids:
-            changed.append(str(exercise_of(cell_id)))
-    return changed
-
-
-def _is_original_code(lab: CourseLab, cell: Cell) -> bool:
-    """Whether this is a code cell that was released with the same text and id."""
-    return cell.cell_type == "code" and lab.ids_by_digest.get(cell_digest(cell.source)) == cell.id
-
-
-def _with_changed_metadata(path: Path) -> Iterator[str]:
-    """Yield the ids of check cells with an invalid nbgrader checksum. The checksum also covers the points."""
-    for cell in cells_of(path):
-        if (
-            kind_of(cell.id) == "check"
-            and "checksum" in cell.nbgrader
-            and not was_released_as(cell, cell.source)
-        ):
-            yield cell.id

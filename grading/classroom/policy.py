@@ -1,10 +1,14 @@
 """Apply the course policy (due dates, extensions, slip days and manual points) without rerunning checks.
 
-Slip days are a student's allowance of penalty-free late days. An adjustment is an entry in ``course.toml``
-with which the instructor changes a student's points manually.
+``ClassRun`` passes every *record*, one student's result for one lab, to `Policy.apply`. Suppose that Ada has
+80 points, is 3 days late at 10% a day, and has 2 *slip days* (penalty-free late days) left. The result is::
 
-A record is one student's result for one lab, and its flags ask the instructor to review it. The LMS is the
-learning management system, such as Canvas, which may list a due date for each student.
+    {"days_late": 3, "slip_days": 2, "slip_days_left": 0, "penalty": 8.0, ...}
+
+Slip days are shared by all labs, so a `Policy` remembers each submission that it has seen.
+
+An *adjustment* is an entry in ``course.toml`` that changes a student's points manually. A *flag* asks the
+instructor to review a record.
 """
 
 from __future__ import annotations
@@ -54,6 +58,7 @@ class Policy:
         self._has_unknown_slip_days: dict[tuple[str, str], bool] = {}
         """By (lab, student): whether the grader failed, or the submission may be late but has no time."""
         self._due_in_lms: dict[tuple[str, str], datetime | None] = {}
+        """By (lab, student): their due date in the learning management system (LMS), such as Canvas."""
 
     @property
     def notes(self) -> list[str]:
@@ -63,7 +68,7 @@ class Policy:
     @property
     def warnings(self) -> list[str]:
         """Warnings about settings that have no effect, given the records seen so far."""
-        return [*self._entries.warnings, *self._incomplete_settings()]
+        return [*self._entries.warnings, *self._ineffective_setting_warnings()]
 
     def register(self, record: Record) -> None:
         """Store a submission's time and score for the slip day calculation. `apply` stores them too."""
@@ -92,7 +97,9 @@ class Policy:
             result["slip_days"] = lateness.slip_days
             result["slip_days_left"] = slip_days_left
         if has_manual_points(result) and not record.get("failed"):
-            result["adjustment_basis"] = _basis(self._entries.adjustment(lab, student), record, previous)
+            result["adjustment_basis"] = _adjustment_basis(
+                self._entries.adjustment(lab, student), record, previous
+            )
 
         flags = [
             *time_flags(result, self._settings, due, extension),
@@ -119,7 +126,7 @@ class Policy:
 
         for student, adjustment in self._entries.adjustments(lab):
             if student not in self._submissions.get(lab, {}):
-                record = _with_adjustment(blank | {"student": student}, adjustment)
+                record = _add_adjustment(blank | {"student": student}, adjustment)
                 add_policy_flags(record, list(adjustment_flags(record)))
                 yield record
 
@@ -127,7 +134,7 @@ class Policy:
         """Return a copy of the record with its current manual points, and remember its time and score."""
         lab = lab_of(record)
         student = record["student"]
-        result = _with_adjustment(without_policy(record), self._entries.adjustment(lab, student))
+        result = _add_adjustment(without_policy(record), self._entries.adjustment(lab, student))
 
         zone = self._settings.timezone
         submission = _TimedScore(submitted_at(result, zone), earned_score(result))
@@ -163,6 +170,7 @@ class Policy:
         late = self._settings.late_policy
         lateness = Lateness()
         slip_days_left = late.slip_days
+        # Spend the slip days in the order of the due dates. The last iteration is for `lab` itself.
         for lab_id in (*self._labs_before(lab), lab):
             submitted, score = self._submissions.get(lab_id, {}).get(student, _TimedScore())
             usable = min(slip_days_left, self._settings.max_slip_days(lab_id))
@@ -171,6 +179,7 @@ class Policy:
         return lateness, slip_days_left
 
     def _slip_day_flags(self, lab: str, student: str, lateness: Lateness) -> Iterator[str]:
+        """Yield flags if this lab used slip days that an earlier lab may already have spent."""
         if not lateness.slip_days:
             return
         earlier = self._labs_before(lab)
@@ -181,7 +190,7 @@ class Policy:
         if unknown:
             yield f"the slip days that lab {unknown} used are unknown, so none were counted; see its flags"
 
-    def _incomplete_settings(self) -> Iterator[str]:
+    def _ineffective_setting_warnings(self) -> Iterator[str]:
         late = self._settings.late_policy
         has_late_table = late != LatePolicy()
         if has_late_table and not late.percent_per_day:
@@ -196,8 +205,11 @@ class Policy:
             yield from self._entries.unused(lab, submissions)
 
 
-def _basis(adjustment: Adjustment, record: Record, previous: Record | None) -> AdjustmentBasis:
-    """Return the state of the grade when the instructor last edited the adjustment."""
+def _adjustment_basis(adjustment: Adjustment, record: Record, previous: Record | None) -> AdjustmentBasis:
+    """Return the state of the grade when the instructor last edited the adjustment.
+
+    If a regrade changes that state, the manual points may no longer be meant, so the record is flagged.
+    """
     entry = digest([json.dumps(adjustment, sort_keys=True)])
     earlier = previous.get("adjustment_basis") if previous else None
     if earlier and earlier["entry"] == entry:
@@ -209,7 +221,8 @@ def _basis(adjustment: Adjustment, record: Record, previous: Record | None) -> A
     return basis
 
 
-def _with_adjustment(record: Record, adjustment: Adjustment) -> Record:
+def _add_adjustment(record: Record, adjustment: Adjustment) -> Record:
+    """Copy an adjustment's points and comment into `record`, and return that same record."""
     if "points" in adjustment:
         record["adjustment"] = float(adjustment["points"])
     if comment := adjustment.get("comment"):

@@ -1,6 +1,15 @@
-"""Resolve the names in the extensions and adjustments of ``course.toml`` to students.
+"""Resolve the names in the extensions and adjustments of ``course.toml`` to students, for ``Policy``.
 
-An extension gives one student a later due date. An adjustment changes one student's points manually.
+An extension gives one student a later due date. An adjustment changes one student's points manually::
+
+    [labs.09.extensions]
+    "Okafor, Ada" = 2027-03-08
+
+    [labs.09.adjustments]
+    "bo@uni.edu" = { points = 2 }
+
+The first entry also matches a student called Ada Okafor. A match that needs the words in another order, as
+with Li Wei and Wei Li, is only a *guess*: it is applied, but the instructor is asked to confirm it.
 """
 
 from __future__ import annotations
@@ -21,7 +30,9 @@ ADJUSTMENTS = "adjustments"
 PER_STUDENT = (EXTENSIONS, ADJUSTMENTS)
 """The tables of a lab whose keys name students."""
 SIMILARITY_MIN = 0.7
+"""The ``difflib`` ratio from which an unmatched name counts as a possible misspelling of a student's."""
 ROSTER_ONLY = " It is not in the tables or the feedback; only export canvas and export moodle can apply it."
+"""Ends the warning about an adjustment for a student without a submission, whom only a roster lists."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -36,6 +36,7 @@ def submitted_at(record: Record, zone: tzinfo | None = None) -> datetime | None:
     """
     when = datetime.fromisoformat(record["timestamp"]) if record["timestamp"] else None
     if when and is_whole_day(when):
+        # A date without a time is stored as the last microsecond of that day.
         return when.astimezone(zone or UTC) - timedelta(days=1, microseconds=-1)
     return when
 
@@ -62,7 +63,11 @@ def _canvas_says_on_time(record: Record) -> bool:
 def time_flags(
     record: Record, settings: Settings, due: datetime | None, extension: datetime | None
 ) -> Iterator[str]:
-    """Yield flags for a late penalty that may be wrong. `due` is the student's own deadline."""
+    """Yield flags for a late penalty that may be wrong.
+
+    `due` is the deadline that was applied: the latest of the class's due date, the student's `extension` in
+    ``course.toml``, and their date in the LMS. It is None if the lab has no due date.
+    """
     late = settings.late_policy
     submitted = submitted_at(record, settings.timezone)
     if not late.percent_per_day or not has_grade(record) or record.get("has_unreadable_time"):
@@ -101,13 +106,14 @@ def _ignored_extension(
 
 
 def _contradicted_by_canvas(record: Record, class_due: datetime, days_late: int) -> Iterator[str]:
-    if _canvas_says_late(record) and _latest(record) < class_due:
+    if _canvas_says_late(record) and _latest_possible_time(record) < class_due:
         yield "Canvas marked it late, but its time is before the due date; is the times file current?"
     if _canvas_says_on_time(record) and days_late:
         yield "its time is after the due date, but Canvas did not mark it late"
 
 
 def _wrong_year_or_zone(late: LatePolicy, due: datetime, submitted: datetime) -> Iterator[str]:
+    """Flag a probably mistyped year, and a penalty that depends on a time zone that was never set."""
     if abs(submitted - due) > PLAUSIBLE:
         yield f"its time ({submitted:%Y-%m-%d}) is far from the due date ({due:%Y-%m-%d}); check both years"
     if due.tzinfo is ASSUMED_UTC:
@@ -124,7 +130,7 @@ def _uncertain_dates(
     `configured` is the student's deadline according to ``course.toml``.
     """
     late = settings.late_policy
-    latest = _latest(record)
+    latest = _latest_possible_time(record)
     days_late = late.days(due, latest)
     lms_due_text = record.get("origin", {}).get("due")
     earliest = submitted_at(record, settings.timezone) or latest
@@ -140,7 +146,7 @@ def _uncertain_dates(
         yield f"this student's due date in the LMS, {lms_due_text!r}, is not a time and was ignored"
 
 
-def _latest(record: Record) -> datetime:
+def _latest_possible_time(record: Record) -> datetime:
     """Return the submission time, or 23:59 if only the day is known. That is how deadlines end a day."""
     when = datetime.fromisoformat(str(record["timestamp"]))
     return when.replace(second=0, microsecond=0) if is_whole_day(when) else when

@@ -1,9 +1,16 @@
 """Choose which program to grade for a project, a lab in which the student writes one whole program.
 
-The program may be in the notebook's cells, in a file that ``hand_in()`` embedded in the notebook, or in a
-file next to the notebook. The first two take precedence, because ``hand_in()`` checked them. If the
-candidates differ, the grade is flagged for the instructor to review. Likewise, an embedded module takes
-precedence over a file of the same name.
+``notebooks.read`` calls `with_project_file`, which takes the first of these that the student has worked on:
+
+1. The notebook's code cells.
+2. The *embedded* file: a copy of the program's file that the student's ``hand_in()`` saved in the notebook.
+3. A Python file next to the notebook. It comes last, because ``hand_in()`` has not checked it.
+
+If the candidates differ, a *flag* asks the instructor to review the grade. The functions here that take a
+list of `flags` append to it.
+
+A *module* is another of the student's files, which the program imports. Its embedded copy takes precedence
+too. A *milestone* is one of the project's graded questions.
 """
 
 from __future__ import annotations
@@ -41,10 +48,9 @@ class _SubmittedProgram(NamedTuple):
 def with_project_file(
     project: Project, content: Repaired, folder: Path, lab_folder: Path | None = None
 ) -> Repaired:
-    """Select the program to grade, and return `content` updated with that program and any new flags.
+    """Return the notebook's `content` with the chosen program and any new flags.
 
-    The order of precedence is: the notebook's cells, the copy that ``hand_in()`` embedded, a file in
-    `folder`. The selected files replace any embedded copies. `lab_folder` holds the lab's own files.
+    `folder` holds the submitted files, and `lab_folder` holds the lab's own.
     """
     flags = list(content.flags)
     embedded = _embedded_program(project, content.cells, flags)
@@ -61,6 +67,7 @@ def with_project_file(
         )
         file_source = ""
 
+    # Replace the embedded copies with the chosen files, so that grading needs only the notebook's cells.
     cells = [replace(cell, source="") if is_embedded(cell) else cell for cell in content.cells]
     code = project.code(cells, file_source, files.read)
     _flag_code_problems(project, code, flags)

@@ -17,32 +17,38 @@ EXCUSED = "EX"
 
 
 class CheckResult(TypedDict):
-    """The verdict of one check.
-
-    `what` is the verdict's message, `look_at` is advice for the student, and `column` is the check's heading
-    in ``grades.csv``. A failure has a `rule` if `title` does not state the rule that was broken, and a
-    `problem` if something else, such as an exception, stopped the check. Failures are shown in the order of
-    their `rank`, which puts the most specific one first.
-    """
+    """The verdict of one check."""
 
     name: str
     title: str
     public: bool
+    """Whether students can run the check themselves."""
     status: str
+    """A ``verdict.Status``, such as "passed", "failed" or "unwritten"."""
     what: str
+    """The verdict's message."""
     source: str
+    """A citation for the property that is checked, or ""."""
     points: float
     max: float
     column: NotRequired[str]
+    """The check's heading in ``grades.csv``."""
     rank: NotRequired[int]
+    """A failure's position in the feedback, which shows the most specific failure first."""
     rule: NotRequired[str]
+    """The property that was violated, if `title` does not state it."""
     problem: NotRequired[str]
+    """What stopped the check, such as an exception, if it was not a violation."""
     look_at: NotRequired[str]
+    """Advice for the student on where to look for the bug."""
     counterexample: NotRequired[dict[str, Any]]
+    """The encoded steps that lead to the failure."""
     messages: NotRequired[list[str]]
     """The text of each message in the counterexample, whose encoding lacks the names of their fields."""
     file: NotRequired[str]
+    """The name of the file in which the counterexample is saved."""
     replay: NotRequired[str]
+    """The line of Python that replays that file."""
 
 
 class QuestionResult(TypedDict):
@@ -109,6 +115,7 @@ class PolicyFields(TypedDict, total=False):
     has_extension: bool
     days_late: int
     slip_days: int
+    """How many of the student's penalty-free late days this submission used."""
     slip_days_left: int
     penalty: float
     overrides: dict[str, Override]
@@ -116,6 +123,7 @@ class PolicyFields(TypedDict, total=False):
     adjustment_basis: AdjustmentBasis
     comment: str
     items: dict[str, ItemResult]
+    """The results of work that is marked by hand, such as an oral check, by name."""
     outdated: list[str]
     """Why the record must be graded again before it is exported, as keys of ``staleness.CAUSES``."""
     policy_flags: list[str]
@@ -161,6 +169,7 @@ class Record(PolicyFields):
     """True if the grader itself failed."""
     has_unreadable_time: NotRequired[bool]
     scale: NotRequired[float]
+    """The factor by which the lab's points were multiplied."""
     weights: NotRequired[StoredWeights]
     digest: NotRequired[str]
     """A digest of the student's own code."""

@@ -82,6 +82,7 @@ def write_views(records: Iterable[Record], out: Path, settings: Settings) -> Non
         checks = csv.writer(checks_file)
         checks.writerow(CHECK_COLUMNS)
         for record in records:
+            # Write the JSON array one element at a time.
             file.write(",\n" if rows else "[\n")
             file.write(textwrap.indent(json.dumps(record, indent=1, sort_keys=True), " "))
             rows.append(_grades_row(record, settings))

@@ -1,7 +1,13 @@
 """Load the final grades for ``export``, ``feedback`` and ``overview``, and reject them if they are stale.
 
-The ``grade`` command writes a record for each student and lab to the grades folder, called `out` here. It
-also notes its inputs there, so that a later change to the settings, marks or submissions can be detected.
+For example, if the instructor adds an extension to ``course.toml`` and exports without grading again,
+`read_results` raises "course.toml has changed since these grades were computed". It reads three files that
+the ``grade`` command leaves in the grades folder, called `out` here:
+
+- ``grades.json`` has a *record*, the result of one student for one lab, for every submission.
+- ``LAST_RUN``, written by `note_run`, has the paths of the run's inputs, and digests of the settings and of
+  the *mark sheets*, the CSV files in which staff enter points by hand.
+- ``DETAILS`` has the `RunDetails`.
 """
 
 from __future__ import annotations
@@ -58,7 +64,9 @@ class RunDetails:
         # In a copy of a class folder, refer to the copied submissions.
         with suppress(OSError, ValueError, KeyError, TypeError):
             old_out = json.loads((out / LAST_RUN).read_bytes())["out"]
-            details.folders = {key: str(_moved(path, old_out, out)) for key, path in details.folders.items()}
+            details.folders = {
+                key: str(_current_path(path, old_out, out)) for key, path in details.folders.items()
+            }
         return details
 
     def write(self, out: Path) -> None:
@@ -102,12 +110,12 @@ def read_results(out: Path, lab: str = "", students: Sequence[str] = ()) -> list
     chosen = {one_student(students_of(records), text) for text in students}
 
     chosen_records = [record for record in records if not chosen or record["student"] in chosen]
-    problems = list(_outdated(chosen_records))
+    problems = list(_outdated_messages(chosen_records))
     if submissions:
         # Slip days (penalty-free late days) make a late penalty depend on the submissions for other labs.
         uses_slip_days = any(record.get("days_late") and "slip_days" in record for record in records)
         relevant = all_records if uses_slip_days else records
-        problems += _ungraded(submissions, RunDetails.read(out), relevant, chosen)
+        problems += _ungraded_messages(submissions, RunDetails.read(out), relevant, chosen)
     if problems:
         raise CourseError(_stale_message(problems))
     return records
@@ -210,8 +218,8 @@ def _require_current(out: Path) -> Path | None:
     """
     try:
         run = json.loads((out / LAST_RUN).read_bytes())
-        settings = _moved(run["settings"], run.get("out"), out)
-        submissions = _moved(run["submissions"], run.get("out"), out)
+        settings = _current_path(run["settings"], run.get("out"), out)
+        submissions = _current_path(run["submissions"], run.get("out"), out)
         is_complete = run["complete"]
     except (OSError, ValueError, KeyError, TypeError):  # earlier releases wrote no such file
         return None
@@ -223,7 +231,7 @@ def _require_current(out: Path) -> Path | None:
             f"{settings.name} has changed since these grades were computed. "
             "Run grade again; it does not regrade unchanged submissions."
         )
-    marks = _moved(run["marks"], run.get("out"), out) if "marks" in run else None
+    marks = _current_path(run["marks"], run.get("out"), out) if "marks" in run else None
     if marks and marks.exists() and Sheets.read(marks).digest() != run["marks_digest"]:
         raise CourseError(
             f"The sheets in {marks} have changed since these grades were computed. "
@@ -232,23 +240,28 @@ def _require_current(out: Path) -> Path | None:
     return submissions / "submitted" if (submissions / "submitted").is_dir() else submissions
 
 
-def _moved(path: str, old_out: str | None, out: Path) -> Path:
-    """Return the current location of `path`, which may have been moved or copied with the grades folder."""
+def _current_path(path: str, old_out: str | None, out: Path) -> Path:
+    """Return the current location of `path`, which may have been moved or copied with the grades folder.
+
+    If the grades were in ``/old/grades`` and are now in ``/new/grades``, then ``/old/course.toml`` becomes
+    ``/new/course.toml``, provided that it exists.
+    """
     moved = (out.resolve() / os.path.relpath(path, old_out)).resolve() if old_out else Path(path)
     return moved if moved.exists() else Path(path)
 
 
-def _outdated(records: Sequence[Record]) -> Iterator[str]:
-    marked = [record for record in records if record.get("outdated")]
-    for record in marked:
+def _outdated_messages(records: Sequence[Record]) -> Iterator[str]:
+    """Yield a message for each record that was graded with other checks or settings than the current."""
+    outdated = [record for record in records if record.get("outdated")]
+    for record in outdated:
         first_cause = record["outdated"][0]
         yield f"{label(record)} was graded with {CAUSES[first_cause]}."
-    if not marked:  # earlier releases did not write "outdated", so compare the maximum scores
+    if not outdated:  # earlier releases did not write "outdated", so compare the maximum scores
         for lab, groups in differing(records, lambda record: f"out of {record['max_score']:g}"):
             yield f"Lab {lab} was graded {groups}."
 
 
-def _ungraded(
+def _ungraded_messages(
     submissions: Path, details: RunDetails, records: Sequence[Record], students: Collection[str] = ()
 ) -> Iterator[str]:
     """Yield a message for each new or changed submission of these `students`, by default of all."""

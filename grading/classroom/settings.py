@@ -3,6 +3,9 @@
 The file configures the secret for random seeds, due dates, the late policy, manual adjustments, items that
 are marked by hand, time limits, hints, the roster, and the course's title, optional notebooks and points.
 ``settings_tables`` validates the individual tables.
+
+`read_settings` reads everything. The other readers serve commands that need only one setting, and tolerate an
+invalid file that does not mention it. In all of them, `root` is the folder of the course's sources.
 """
 
 from __future__ import annotations
@@ -59,6 +62,7 @@ __all__ = [
 NO_SECRET = b"this course has no secret"
 MARKS = "marks"
 LATE = ("none", "zero")
+"""The values of ``late`` in ``[grading]``: late work loses nothing, or gets zero points."""
 TOML_ADVICE = "Each [table] and each key may appear only once, and strings need quotes."
 ABOUT_HINTS = re.compile(rb"(?i)hint|handout|with+[eo]ld")
 """Matches a line that appears to configure hints, even in a file that is not valid TOML."""
@@ -130,7 +134,7 @@ class Settings:
 
     @property
     def all_items(self) -> list[Item]:
-        """The items of every lab."""
+        """Everything in the course that is marked by hand, such as design documents and oral checks."""
         return [item for lab, _ in self.labs for item in self.items(lab)]
 
     def items(self, lab: str) -> list[Item]:
@@ -169,7 +173,7 @@ def read_settings(root: Path, seed_file: Path | None = None, file: Path | None =
         limits = parse_limits(raw.get("limits", {}))
         hints = parse_hints(raw.get("handout", {}), labs)
 
-    configured_secret = _beside(root, path, secret)
+    configured_secret = _resolve_path(root, path, secret)
     secret_file = seed_file
     if not secret_file and configured_secret.is_file():
         secret_file = configured_secret
@@ -182,8 +186,8 @@ def read_settings(root: Path, seed_file: Path | None = None, file: Path | None =
         late_policy=late_policy,
         timezone=zone,
         hints=hints,
-        marks_folder=_beside(root, path, MARKS),
-        roster=_beside(root, path, roster) if roster else None,
+        marks_folder=_resolve_path(root, path, MARKS),
+        roster=_resolve_path(root, path, roster) if roster else None,
         adaptation=adaptation,
     )
 
@@ -213,6 +217,7 @@ def configured_roster(root: Path, file: Path | None = None) -> Path | None:
     Settings that do not mention a roster are not validated, because some commands need none of them.
     """
     path = file or settings_file(root)
+    # Drop zero bytes, so that the search also works on a file saved as UTF-16.
     content = path.read_bytes().replace(b"\0", b"") if path.is_file() else b""
     if not re.search(rb"(?mi)^[^#\n]*roster", content):
         return None
@@ -283,10 +288,10 @@ def named_secret(root: Path, file: Path) -> Path | None:
     """Return the path of the secret file configured in the settings `file`, or None if none is set."""
     read_settings(root, file=file)  # raises CourseError if the file is invalid
     name = tomllib.loads(file.read_text(encoding="utf-8-sig")).get("grading", {}).get("secret")
-    return _beside(root, file, name) if name else None
+    return _resolve_path(root, file, name) if name else None
 
 
-def _beside(root: Path, file: Path, name: str) -> Path:
+def _resolve_path(root: Path, file: Path, name: str) -> Path:
     """Resolve a path in the settings `file`. Those in a checkout's default file start at its `root`."""
     folder = root if file == root / "grading" / "course.toml" else file.parent
     return folder / name

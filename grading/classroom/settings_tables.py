@@ -3,8 +3,15 @@
 An invalid value raises ValueError with a message for the instructor. The parameters `name` and `where` say
 where the value is in the file, for that message.
 
-An *extension* is one student's later due date. An *adjustment* changes one student's points manually, and
-may *override* the points of single questions. *Slip days* are penalty-free late days.
+The table of a lab is the most deeply nested::
+
+    [labs.09]
+    due = 2027-03-01
+    max_slip_days = 2                                 # penalty-free late days
+    items.oral = { max = 20 }                         # an item is marked by hand
+    extensions.ada = 2027-03-08                       # one student's later due date
+    adjustments.bo.points = -1.5                      # added to one student's total
+    adjustments.bo.questions."9.1" = { points = 1 }   # an override replaces a question's points
 """
 
 from __future__ import annotations
@@ -27,7 +34,7 @@ from grading.classroom.weights import Weights
 from grading.content.course import open_lab
 from grading.untrusted.limits import Limits
 
-PLACES = {
+MISPLACED_KEY_ADVICE = {
     "title": "the course's title belongs in [course]",
     "optional": "optional notebooks belong in [course]",
     "points": "a question's points belong in [points]",
@@ -58,7 +65,7 @@ def require_table(name: str, table: Any, keys: Collection[str] | None = None) ->
         if keys and key not in keys:
             similar = difflib.get_close_matches(key.lower(), keys, 1)
             advice = f"did you mean {similar[0]!r}?" if similar else f"its keys are {', '.join(keys)}"
-            advice = PLACES.get(key, advice)
+            advice = MISPLACED_KEY_ADVICE.get(key, advice)
             raise ValueError(f"{name} has the unknown key {key!r}; {advice}")
     return table
 
@@ -215,11 +222,11 @@ def parse_course_and_points(root: Path, raw: dict[str, Any], labs: dict[str, dic
                 f"lab {lab_id} has no points left, so it gets no grades, and [labs.{lab_id}.{manual[0]}] "
                 "would be ignored; remove that table, or keep the points of one question"
             )
-        _require_questions(root, lab_id, lab_table, weights)
+        _validate_overrides(root, lab_id, lab_table, weights)
     return adaptation
 
 
-def _require_questions(root: Path, lab: str, lab_table: dict[str, Any], weights: Weights) -> None:
+def _validate_overrides(root: Path, lab: str, lab_table: dict[str, Any], weights: Weights) -> None:
     """Raise ValueError if a manual override names an unknown question or its points are out of range."""
     adjustments = lab_table.get("adjustments", {})
     entries = {student: entry["questions"] for student, entry in adjustments.items() if "questions" in entry}

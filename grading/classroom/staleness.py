@@ -1,7 +1,9 @@
 """Detect records that were graded with outdated settings or checks, for example after a partial regrade.
 
-A record is one student's result for one lab. A lab's *weights* are its optional notebooks and the questions
-whose points the instructor has changed.
+A record is one student's result for one lab. If the instructor doubles a lab's points and regrades only Ada,
+``ClassRun`` uses `Staleness.mark` to set "outdated" in the other graded records, which blocks their export.
+
+A lab's *weights* are its optional notebooks and the questions whose points the instructor has changed.
 """
 
 from __future__ import annotations
@@ -43,12 +45,12 @@ class Staleness:
     settings: Settings
     root: Path
     checks: Mapping[str, str]
-    _totals: dict[str, float | None] = field(default_factory=dict)
+    _max_scores: dict[str, float | None] = field(default_factory=dict)
 
     def rescaled(self, record: Record) -> Record:
         """Update the maximum score of a record that has no graded questions. This needs no regrade."""
         lab = lab_of(record)
-        if record["questions"] or is_waived(record) or not self._changed_points(record):
+        if record["questions"] or is_waived(record) or not self._point_causes(record):
             return record
         maximum = self._maximum(lab)
         weights = self.settings.weights(lab)
@@ -62,13 +64,12 @@ class Staleness:
         return result
 
     def mark(self, record: Record, previous: Record, *, is_present: bool) -> None:
-        """If the record is stale, add a warning and set its "outdated" field, which blocks its export.
+        """If the record is stale, add a warning to it, and usually set "outdated", which blocks its export.
 
-        A changed scale or weight always blocks the export. Other changes do, with two exceptions. The first
-        is a record that predates the "settings_digest" field. The second is a missing submission
-        (`is_present` is False) for a lab in this run. `previous` is the last stored version of the record.
+        `previous` is the record's last stored version. `is_present` says whether this run found the
+        submission.
         """
-        causes = self._changed_points(record)
+        causes = self._point_causes(record)
         has_other_points = bool(causes)
         if self._has_other_settings(record):
             causes.append(SETTINGS)
@@ -78,6 +79,9 @@ class Staleness:
             return
 
         add_policy_flags(record, [f"it was graded with {CAUSES[causes[0]]}; grade it again"])
+
+        # A changed scale or weight always blocks the export. Other changes only warn if the submission is
+        # known to be gone, or if the record is from a release that stored no "settings_digest".
         can_be_regraded = is_present or lab_of(record) not in self.checks
         if has_other_points or (can_be_regraded and "settings_digest" in record):
             record["outdated"] = causes
@@ -92,7 +96,7 @@ class Staleness:
             return CHECKS in previous.get("outdated", ())
         return bool(record["questions"]) and record.get("checks_digest", current) != current
 
-    def _changed_points(self, record: Record) -> list[str]:
+    def _point_causes(self, record: Record) -> list[str]:
         """Return a list of at most one cause for which the lab's points differ from the record's."""
         if self._has_other_weights(record):
             return [WEIGHTS]
@@ -116,7 +120,7 @@ class Staleness:
 
     def _maximum(self, lab: str) -> float | None:
         """Return a lab's current maximum score, or None if the course has no such lab."""
-        if lab not in self._totals:
+        if lab not in self._max_scores:
             is_known = lab in all_labs(self.root)
-            self._totals[lab] = self.settings.maximum(open_lab(lab, self.root)) if is_known else None
-        return self._totals[lab]
+            self._max_scores[lab] = self.settings.maximum(open_lab(lab, self.root)) if is_known else None
+        return self._max_scores[lab]

@@ -1,4 +1,11 @@
-"""Read a submission's ``timestamp.txt``, and parse the times that learning management systems write."""
+"""Read a submission's ``timestamp.txt``, and parse the times that learning management systems write.
+
+They write times in many formats and languages. A misread time could cause a late penalty, so an ambiguous
+one is rejected:
+
+>>> print(written_time("13/02/2027 8:15 PM"), written_time("01/02/2027 8:15 PM"))
+2027-02-13 20:15:00 None
+"""
 
 from __future__ import annotations
 
@@ -36,8 +43,10 @@ MONTHS = (
 FILLER = re.compile(r",|\b(?:at|um|uhr|de|a las?|as|alle|om)\b| a (?=\d)|(?<=\d)(?:st|nd|rd|th|er)\b")
 """Matches what a written time can do without: commas, words such as "at", and the "st" of "1st"."""
 DATE_AND_CLOCK = re.compile(
-    r"(?P<date>\d{4}[-/]\d\d?[-/]\d\d?|.*?\d{4})"
-    r"(?: (?P<hour>\d\d??)(?:(?:[:._]| ?h ?)?(?P<minute>\d\d(?::\d\d)?))? ?(?:(?P<half>[ap])\.? ?m\.?)?)?"
+    r"(?P<date>\d{4}[-/]\d\d?[-/]\d\d?|.*?\d{4})"  # 2027-02-01, or anything that ends in a year
+    r"(?: (?P<hour>\d\d??)"
+    r"(?:(?:[:._]| ?h ?)?(?P<minute>\d\d(?::\d\d)?))?"  # :15, .15, h15 or 15, perhaps with seconds
+    r" ?(?:(?P<half>[ap])\.? ?m\.?)?)?"  # am or p.m.
 )
 """Matches a date with an optional time of day. In file names, Brightspace writes 8:15 PM as "815 PM"."""
 NO_PENALTY = "so no late penalty was applied"
@@ -52,6 +61,7 @@ def submission_time(folder: Path, zone: tzinfo | None = None) -> tuple[datetime 
         if not stat.S_ISREG(path.lstat().st_mode):
             raise OSError("not a regular file")
         with path.open(encoding="utf-8-sig") as file:
+            # Limit the text, because the file may be huge and a warning may quote it.
             return parse_time(file.read(1000).strip()[:100], zone)
     except FileNotFoundError:
         return None, ""
@@ -158,6 +168,7 @@ def _day(text: str) -> datetime | None:
 
 def _english_month(word: str) -> str:
     """Translate a month's name or abbreviation. Return any other word unchanged."""
+    # The leading spaces make `word` match only at the start of a name.
     months = [names.split()[0] for names in MONTHS if f" {word}" in f" {names}"]
     return months[0] if len(months) == 1 and len(word) >= len("jan") else word
 
