@@ -3,6 +3,15 @@
 Earlier versions evaluate an annotation when its definition runs. Here, one that raises becomes a string, as
 if it were in quotes. The others keep their values. ``from __future__ import annotations`` would turn all of
 them into strings, which breaks code that reads annotations or that names a local class in one.
+
+For example, ``leader: Peer = None`` is compiled as::
+
+    try:
+        __annotation_0__ = Peer
+    except Exception:
+        __annotation_0__ = "Peer"
+    leader: __annotation_0__ = None
+    del __annotation_0__
 """
 
 from __future__ import annotations

@@ -1,12 +1,15 @@
 """Bundles: a learner's program serialized as source code, and the loader that runs it.
 
-A bundle holds the code that the lab provides (*given* code), the learner's cells (*sections*), and the
-bundles of earlier labs that it builds on (*bases*). A project's bundle also holds the learner's own *modules*
-that the sections import. An *answer* is a definition marked ``@exercise``.
-
 The notebook, the grader, real clusters and replays all load the same bundle into a fresh module; learner code
-is never pickled. ``selection`` decides which top-level statements run, so that loading does not repeat the
-learner's simulations. If a cell raises, the error is recorded and the next cell is loaded.
+is never pickled. A bundle holds the *given* code, which the lab provides, and a *section* for each cell:
+
+>>> cell = Section("cell 1", "from given import NODES\\nQUORUM = NODES // 2 + 1")
+>>> Bundle(given="NODES = 5", sections=(cell,)).load().namespace["QUORUM"]
+3
+
+Loading never repeats the learner's simulations: loops and calls run only if an *answer* (a definition marked
+``@exercise``) needs them, which ``selection`` decides. If a cell raises, the error is recorded and the next
+cell is loaded.
 """
 
 from __future__ import annotations
@@ -39,11 +42,11 @@ from labkit.loading.sections import (
     run_text,
 )
 from labkit.loading.selection import Choice, select
-from labkit.loading.statements import reachable, uses
+from labkit.loading.statements import uses, without_unrunnable_assignments
 from labkit.loading.substitutes import Substitutes
 from labkit.loading.system_calls import watched_open
 from labkit.loading.undefined_names import undefined_names
-from labkit.mistakes.blocking import forbidden, guarded_input
+from labkit.mistakes import blocking
 from labkit.nodes.handle import GIVEN, explain
 from labkit.nodes.message import canonical, classes_of
 from labkit.nodes.namespaces import file_of, namespaces_of
@@ -61,6 +64,7 @@ LATER_FILE = re.compile(r"^\f# (given_\w+\.py)\n", re.MULTILINE)
 CLASH = "__class_name_clash__"
 """If two classes of a program have the same name, this global holds the error message."""
 
+# Code that is being loaded reads these: ``@exercise`` through ``loading``, ``earlier_lab`` through ``base``.
 _loading: ContextVar[Loaded | None] = ContextVar("loading", default=None)
 _bases: ContextVar[Mapping[str, types.ModuleType] | None] = ContextVar("bases", default=None)
 
@@ -86,13 +90,15 @@ class Loaded:
     ) -> None:
         """Run the sections, then copy in the given code's names.
 
-        `of` is a suffix for section names. The sections can import the learner's `modules`.
+        A section may be a code object, which is how the grader hides the source of a reference solution.
+        `of` is a suffix for section names, such as " of lab 09". The sections can import the learner's
+        `modules`.
         """
         sections = list(sections)
         token = _loading.set(self)
         try:
-            # The program may keep a reference to sys.stderr, as a log handler does.
-            with forbidden(), output_by_step(), recording_deprecations():
+            # Redirect output to the trace already: a log handler keeps the sys.stderr that it sees now.
+            with blocking.forbidden(), output_by_step(), recording_deprecations():
                 if modules:
                     self._run_with_modules(sections, of, modules)
                 else:
@@ -179,13 +185,14 @@ class Loaded:
         answers use.
         """
         missing = undefined_names(self.namespace, self._answer_names())
-        entries = [f"{name} (in {user}{self._origin_of(name)})" for name, user in missing]
-        for module in namespaces_of(self.namespace)[1:]:
-            for name, user in undefined_names(module, module):
+        entries = [f"{name} (in {user}{self._why_undefined(name)})" for name, user in missing]
+        imported_modules = namespaces_of(self.namespace)[1:]  # the first is the program's own namespace
+        for module in imported_modules:
+            for name, user in undefined_names(module, answers=module.keys()):
                 entries.append(f"{name} (in {user}, {file_of(module)})")
         return sorted(entries)
 
-    def _origin_of(self, name: str) -> str:
+    def _why_undefined(self, name: str) -> str:
         return f", made from {self.left_out[name]}" if name in self.left_out else ""
 
 
@@ -224,7 +231,7 @@ class Bundle:
         names = program_builtins({"given": loaded.given} if loaded.given else {})
         guards = {
             "__import__": Substitutes(names["__import__"]),
-            "input": guarded_input,
+            "input": blocking.guarded_input,
             "open": watched_open,
         }
         loaded.namespace["__builtins__"] = names | guards
@@ -293,17 +300,16 @@ def _load_section(
             exec(section, loaded.namespace)
             return
         file = register_source(section.source, name)
-        if name.endswith(".py"):  # in a cell, the kernel has already stopped there
+        # Honour a top-level breakpoint() in a file. One in a cell has already fired, when the cell ran.
+        if name.endswith(".py"):
             choices = {**dict(top_level_breakpoints(section.source)), **choices}
         if not choices and _can_run_whole(section.source, needed, loaded.namespace):
             exec(compiled_cell(section.source, file), loaded.namespace)
             return
-        for omission, missing_by_target in run_statements(
-            file, section.source, choices, needed, loaded.namespace
-        ):
-            if omission:
-                loaded.omissions.append(omission)
-            loaded.left_out |= missing_by_target
+        for skipped in run_statements(file, section.source, choices, needed, loaded.namespace):
+            if skipped.warning:
+                loaded.omissions.append(skipped.warning)
+            loaded.left_out |= skipped.missing_by_target
     except SyntaxError as error:
         loaded.problems.append(f"{name}, line {error.lineno}: {error.msg}")
     except KeyboardInterrupt:
@@ -316,7 +322,7 @@ def _can_run_whole(source: str, needed: Set[str], namespace: Mapping[str, Any]) 
     """Whether a cell has no optional import, and no assignment that reads an undefined name."""
     if any(optional_imports(use, needed) for use in uses(source)):
         return False
-    runnable_source, _ = reachable(source, namespace)
+    runnable_source, _ = without_unrunnable_assignments(source, namespace)
     return runnable_source == source
 
 

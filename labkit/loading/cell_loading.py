@@ -1,7 +1,11 @@
 """Load a notebook cell into a learner's program statement by statement, and report skipped statements.
 
-``selection`` chooses the statements. An *answer* is a definition marked ``@exercise``, and a name is *needed*
-if an answer depends on it.
+The loader uses this when it cannot simply run all of a cell's imports, definitions and assignments. For
+example, ``size = len(run.nodes)`` is skipped if ``run`` came from a simulation, which loading never repeats.
+The learner is warned only if ``size`` is *needed*: if an answer (code marked ``@exercise``) depends on it.
+
+A ``Choice`` is the decision of ``selection`` to run or skip a particular statement, such as a loop. A
+``Uses`` is a top-level statement, with the global names that it defines and reads.
 """
 
 from __future__ import annotations
@@ -14,18 +18,19 @@ import types
 from collections.abc import Callable, Iterable, Iterator, Mapping, Set
 from contextlib import contextmanager
 from functools import lru_cache
-from typing import Any
+from typing import Any, NamedTuple
 
 from labkit.loading.annotations import compile_statements
 from labkit.loading.cell_text import lines_of
-from labkit.loading.mutations import effects_of
-from labkit.loading.selection import COPY_THE_RESULT, SPLIT, Choice
+from labkit.loading.effects import effects_of
+from labkit.loading.load_safety import SPLIT_ADVICE, USE_CONSTANTS_ADVICE
+from labkit.loading.selection import Choice
 from labkit.loading.statements import IMPORTS, Uses, first_line, imported_names, missing_input, parsed
 from labkit.loading.syntax import find_nodes, package_of
 from labkit.nodes.breakpoints import is_paused
-from labkit.nodes.legacy_text import OMISSION as OMISSION  # a released name
+from labkit.nodes.legacy_text import OMISSION as OMISSION  # re-exported for compatibility
 from labkit.nodes.loading_guard import StartedExperiment, is_optional
-from labkit.nodes.loading_guard import refuse_while_loading as refuse_while_loading  # released here
+from labkit.nodes.loading_guard import refuse_while_loading as refuse_while_loading  # likewise
 from labkit.nodes.source_files import label_of
 
 QUOTE_CHARS_MAX = 60
@@ -43,12 +48,21 @@ class Omission(str):
     """A warning that a statement which an answer needs was skipped."""
 
 
+class SkippedStatement(NamedTuple):
+    """A statement that did not run, or that failed and was undone."""
+
+    warning: str
+    """The message for the learner, or "" if no answer needs the statement."""
+    missing_by_target: dict[str, str]
+    """{"y": "x"} if ``y = x + 1`` was skipped because ``x`` is undefined. Empty for any other reason."""
+
+
 def left_out(cell: str, source: str, line: int, reason: str) -> Omission:
     """Format the message for a skipped statement that an answer needs."""
-    return Omission(f"{quoted(cell, source, line)} is left out of the program: {reason}.")
+    return Omission(f"{quote_line(cell, source, line)} is left out of the program: {reason}.")
 
 
-def quoted(cell: str, source: str, line: int) -> str:
+def quote_line(cell: str, source: str, line: int) -> str:
     """Format a cell's source line and its location for use in an error message."""
     text = lines_of(source)[line - 1].strip()
     quote = text if len(text) <= QUOTE_CHARS_MAX else text[: QUOTE_CHARS_MAX - 3] + "..."
@@ -57,11 +71,8 @@ def quoted(cell: str, source: str, line: int) -> str:
 
 def run_statements(
     name: str, source: str, choices: Mapping[int, Choice], needed: Set[str], namespace: dict[str, Any]
-) -> Iterator[tuple[str, dict[str, str]]]:
-    """Run a cell, and yield (message, undefined names) for the statements that are skipped.
-
-    The message is "" if no answer needs the statement. If an assignment is skipped because it reads an
-    undefined name, the dict maps each target to that name: ``y = x + 1`` gives ``{"y": "x"}``.
+) -> Iterator[SkippedStatement]:
+    """Run the cell `name` in `namespace` as the result is iterated. `choices` is keyed by statement index.
 
     An exception in an import, definition or assignment ends the cell. Any other statement that raises
     is undone and left out. So is the import of a missing module that no answer needs.
@@ -78,19 +89,19 @@ def run_statements(
 
     for index, use in enumerate(cell.statements):
         if choice := choices.get(index):
-            reason = _attempt(compiled(choice.run), choice, namespace) if choice.run else choice.reason
+            reason = _run_or_undo(compiled(choice.run), choice, namespace) if choice.run else choice.reason
             reason = reason or _failed_import(use, needed, namespace)
             if reason:
-                yield omission(use, reason), {}
+                yield SkippedStatement(omission(use, reason), missing_by_target={})
         elif id(use) not in always_loaded:
             continue
         elif missing := missing_input(use, namespace):
             missing_by_target = dict.fromkeys(use.defined_names, missing)
             affected = use.defined_names | effects_of(use.statement).filled
             if affected & needed:
-                yield omission(use, _undefined_name_reason(missing)), missing_by_target
+                yield SkippedStatement(omission(use, _undefined_name_reason(missing)), missing_by_target)
             elif missing_by_target:
-                yield "", missing_by_target
+                yield SkippedStatement(warning="", missing_by_target=missing_by_target)
         else:
             _run_ignoring_missing(compiled(use.statement), namespace, optional_imports(use, needed))
 
@@ -130,7 +141,7 @@ def _compiled(body: tuple[ast.stmt, ...], name: str) -> types.CodeType:
 
 
 def _undefined_name_reason(name: str | None) -> str:
-    return f"it needs {name}, {UNDEFINED}. {COPY_THE_RESULT}, or define {name} above it"
+    return f"it needs {name}, {UNDEFINED}. {USE_CONSTANTS_ADVICE}, or define {name} above it"
 
 
 def _failed_import(use: Uses, needed: Set[str], namespace: Mapping[str, Any]) -> str:
@@ -147,17 +158,21 @@ def _failed_import(use: Uses, needed: Set[str], namespace: Mapping[str, Any]) ->
     return ""
 
 
-def _attempt(code: types.CodeType, choice: Choice, namespace: dict[str, Any]) -> str:
-    """Run a statement, and return "" if it succeeds. If it fails, undo its changes and return the reason."""
+def _run_or_undo(code: types.CodeType, choice: Choice, namespace: dict[str, Any]) -> str:
+    """Run a statement, and undo its changes if it fails. Return the reason for a warning, or "" for none.
+
+    A parameter sweep (a loop that only tries out values) is expected to start simulations or to use their
+    results, so these two failures cause no warning.
+    """
     undo = _snapshot(namespace, choice.changed)
-    token = is_optional.set(True)
+    token = is_optional.set(True)  # makes simulations, clusters and checks raise StartedExperiment
     try:
         with time_limit():
             exec(code, namespace)
     except OutOfTime:
         reason = f"it is still running after {CPU_S:g} s of CPU time. Make it finish sooner, or delete it"
     except StartedExperiment:
-        reason = "" if choice.is_sweep else f"it starts a simulation, a cluster or a check. {SPLIT}"
+        reason = "" if choice.is_sweep else f"it starts a simulation, a cluster or a check. {SPLIT_ADVICE}"
     except NameError as error:
         reason = "" if choice.is_sweep else _undefined_name_reason(error.name)
     except (Exception, SystemExit) as error:
@@ -176,7 +191,7 @@ def time_limit() -> Iterator[None]:
     is_running = True
 
     def interrupt(_signal: int, frame: types.FrameType | None) -> None:
-        if is_running and is_paused(frame):
+        if is_running and is_paused(frame):  # the learner is in a debugger, so restart the timer
             signal.setitimer(signal.ITIMER_PROF, CPU_S, TIMER_REPEAT_S)
         elif is_running:
             raise OutOfTime

@@ -2,6 +2,9 @@
 
 They import the real module only when it is needed. An ignored ``set_trace()`` therefore takes no time, and
 works even if the grader does not have that debugger.
+
+Each function that starts a debugger is wrapped in a ``Breakpoint``. That looks up and calls the real function
+if a debugger may open, and otherwise only records a warning.
 """
 
 from __future__ import annotations

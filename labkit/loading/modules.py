@@ -22,6 +22,13 @@ def fresh_module(name: str) -> types.ModuleType:
     return module
 
 
+def copy_module(module: types.ModuleType, **replaced: Any) -> types.ModuleType:
+    """Return a shallow copy of `module`, with some members replaced."""
+    duplicate = types.ModuleType(module.__name__)
+    vars(duplicate).update(vars(module), **replaced)
+    return duplicate
+
+
 def program_builtins(known: Mapping[str, types.ModuleType]) -> dict[str, Any]:
     """Return builtins in which imports resolve to the `known` modules first, and ``print`` is captured.
 

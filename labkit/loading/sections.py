@@ -65,7 +65,11 @@ def compiled_cell(source: str, name: str) -> types.CodeType:
 
 
 def precompiled(sections: Sequence[Section]) -> list[Section | types.CodeType]:
-    """Replace reference solutions with code objects, and clear the caches that may hold their source."""
+    """Replace reference solutions with code objects, and clear the caches that may hold their source.
+
+    The grader calls this before it forks the processes that run a learner's code, which must not be able
+    to read a solution's source from memory.
+    """
     result: list[Section | types.CodeType] = [
         compiled_cell(section.source, section.name) if section.name.startswith(REFERENCE) else section
         for section in sections

@@ -1,26 +1,38 @@
 """Program slicing: decide which top-level statements of a learner's cells run when the program is loaded.
 
-An *answer* is a definition marked ``@exercise``, and a name is *needed* if an answer depends on it. An
-*experiment* is a statement that uses the notebook API, for example to start a simulation or a check.
+A notebook mixes *answers* (definitions marked ``@exercise``) with experiments that the loader should not
+repeat. By default, only imports, definitions and assignments run. Any other statement runs if it affects a
+*needed* name, one that an answer depends on::
 
-Imports, definitions and assignments run by default. Any other statement runs only if it defines an answer or
-affects a needed name. Even then, the statement is skipped if it is an experiment or depends on the machine.
-docs/grading.md states the rule for instructors.
+    PEERS = []                           # runs by default
+    for n in range(3): PEERS.append(n)   # runs, because PEERS is needed
+    PEERS.append(input())                # skipped with a warning: it is unsafe to rerun
+    print(PEERS)                         # skipped silently: it affects no needed name
+
+    @exercise("1.1")
+    def quorum(): return len(PEERS) // 2 + 1
+
+A ``Uses`` is a top-level statement, with the global names that it defines and reads. docs/grading.md
+describes the selection for instructors.
 """
 
 from __future__ import annotations
 
 import ast
-import copy
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
-from labkit.loading.mutations import ANSWER, Mutations, effects_of
+from labkit.loading.effects import ANSWER, ANY_NAME, effects_of
+from labkit.loading.load_safety import (
+    LoadSafety,
+)
+from labkit.loading.mutations import Mutations
+from labkit.loading.silencing import OUTPUT_FUNCTIONS, without_calls
 from labkit.loading.statements import (
     ASSIGNMENTS,
     DEFINITIONS,
-    KEPT,
+    LOADED_BY_DEFAULT,
     NOTEBOOK_API,
     Parsed,
     Uses,
@@ -28,19 +40,7 @@ from labkit.loading.statements import (
     names_read_by,
     parsed,
 )
-from labkit.loading.syntax import find_nodes, names_in
-
-EXPERIMENTS = frozenset({*NOTEBOOK_API, "Cluster", "Simulation", "practice", "reveal", "verify"})
-OUTPUT = frozenset({"display", "pprint", "print"})
-EXTERNAL = frozenset({
-    "exit", "get_ipython", "input", "open", "quit",
-    "asyncio", "datetime", "glob", "multiprocessing", "os", "pathlib", "random", "ray", "requests", "secrets",
-    "shutil", "socket", "subprocess", "tempfile", "threading", "time", "timeit", "urllib", "uuid",
-})  # fmt: skip
-"""Builtins and modules whose results differ between runs or machines, or that act outside the process."""
-
-COPY_THE_RESULT = "Write the values that your answer needs as constants"
-SPLIT = "Move the definitions that your answer needs out of it, and write computed values as constants"
+from labkit.loading.syntax import names_in
 
 
 class Choice(NamedTuple):
@@ -67,13 +67,16 @@ class Selection(NamedTuple):
 def select(sources: tuple[str, ...]) -> Selection:
     """Select the statements to run, given the source of each cell of a program."""
     cells = [parsed(source) for source in sources]
-    program = _Program([use for cell in cells for use in cell.statements])
-    choices = [program.choices_in(cell) for cell in cells]
-    return Selection(frozenset(program.needed), choices)
+    selector = _Selector([use for cell in cells for use in cell.statements])
+    choices = [selector.choices_in(cell) for cell in cells]
+    return Selection(frozenset(selector.needed), choices)
 
 
 def closure(every: Iterable[Uses], needed: set[str], matters: Callable[[Uses, set[str]], object]) -> set[str]:
-    """Extend `needed` with the names read by statements that satisfy `matters`, until nothing changes."""
+    """Add to `needed`, in place, the names that relevant statements read, until nothing changes. Return it.
+
+    `every` holds the statements. One is relevant if ``matters(statement, needed)`` is true.
+    """
     waiting = list(every)
     while True:
         relevant = {id(use): use for use in waiting if matters(use, needed)}
@@ -98,28 +101,20 @@ def is_method(statement: ast.stmt) -> bool:
     return False
 
 
-class _Program:
+class _Selector:
     """Computes the `needed` names of a program, and from them the choice for each statement."""
 
     def __init__(self, statements: Sequence[Uses]) -> None:
         self._statements = statements
         self._mutations = Mutations(statements)
+        self._safety = LoadSafety(self._mutations.symbols)
+        self._learner_names = self._mutations.symbols.own_names()
         # The names that each statement defines or mutates.
         self._affected = {id(use): use.defined_names | self._mutations.changed(use) for use in statements}
-        self._learner_names = self._mutations.definitions.keys() | self._mutations.variables
 
-        self.needed = {ANSWER, "*", *defined_answers(statements)}
-        for use in statements:
-            if isinstance(use.statement, DEFINITIONS):  # it always runs, so its bases and decorators must too
-                self.needed |= use.read_immediately
-        closure(statements, self.needed, self._matters)
-
-    def _matters(self, use: Uses, needed: set[str]) -> bool:
-        """Whether the names that a statement reads are needed too."""
-        if not self._affected[id(use)] & needed:
-            return False
-        is_skipped_sweep = self._is_sweep(use) and self._obstacle(use.statement) and self._is_experiment(use)
-        return not is_skipped_sweep
+        self.needed = _directly_needed(statements)
+        # This grows ``self.needed`` in place, so each round sees the names that the previous one added.
+        closure(statements, self.needed, lambda use, _needed: self._inputs_are_needed(use))
 
     def choices_in(self, cell: Parsed) -> dict[int, Choice]:
         """Return the choices that override the default, by the index of their statement in `cell`."""
@@ -133,145 +128,102 @@ class _Program:
                 choices[index] = choice
         return choices
 
-    def _is_unused_experiment(self, use: Uses) -> bool:
-        """Whether this is an assignment that no answer needs, and that uses the notebook API."""
-        if not isinstance(use.statement, ASSIGNMENTS) or self._affected[id(use)] & self.needed:
+    def _needed_outputs(self, use: Uses) -> frozenset[str]:
+        """Return the needed names that a statement defines or mutates."""
+        return self._affected[id(use)] & self.needed
+
+    def _inputs_are_needed(self, use: Uses) -> bool:
+        """Whether the names that a statement reads are needed too."""
+        if not self._needed_outputs(use):
             return False
-        return bool(self._experiment_name(use.read_immediately))
+        is_unsafe_sweep = self._is_sweep(use) and self._safety.reason_to_skip(use.statement)
+        return not (is_unsafe_sweep and self._is_dispensable(use))
+
+    def _is_unused_experiment(self, use: Uses) -> bool:
+        """Whether this is an assignment such as ``run = Simulation(...)`` that no answer needs."""
+        if not isinstance(use.statement, ASSIGNMENTS) or self._needed_outputs(use):
+            return False
+        return bool(self._safety.experiment_api_used_by(use.read_immediately))
 
     def _choice(self, use: Uses) -> Choice | None:
         """Decide on a statement that does not run by default. Return None to skip it without a warning."""
-        affected = self._affected[id(use)]
-        if not affected & self.needed:
+        if not self._needed_outputs(use):
             return None
+        affected = self._affected[id(use)]
 
-        if self._is_sweep(use):  # keep print's arguments, since they may start a simulation
-            sweep = _without_output(use.statement, OUTPUT - self._learner_names, lambda _call: True)
-            if not self._obstacle(sweep):
-                return Choice(sweep, affected, is_sweep=True)
-            if self._is_experiment(use):
+        if self._is_sweep(use):
+            # Keep print's arguments, since they show whether the loop starts a simulation.
+            output_functions = OUTPUT_FUNCTIONS - self._learner_names
+            sweep = without_calls(use.statement, output_functions, must_evaluate=lambda _call: True)
+            if not self._safety.reason_to_skip(sweep):
+                return Choice(run=sweep, changed=affected, is_sweep=True)
+            if self._is_dispensable(use):
                 return None
 
         statement = self._silenced(use)
-        reason = self._obstacle(statement)
+        reason = self._safety.reason_to_skip(statement)
         if not reason:
-            return Choice(statement, affected)
+            return Choice(run=statement, changed=affected)
         if self._is_overwritten(use):
             return None
         return Choice(run=None, reason=reason)
 
     def _silenced(self, use: Uses) -> ast.stmt:
-        """Return a statement without its output and, unless it is a loop, without notebook API calls."""
+        """Return a statement without its output and, unless it is a loop, without calls such as ``check``."""
 
         def changes_a_needed_name(call: ast.stmt) -> bool:
             return bool(self._mutations.changed(use._replace(statement=call)) & self.needed)
 
         is_loop = isinstance(use.statement, ast.For | ast.While)
-        calls = OUTPUT if is_loop else OUTPUT | NOTEBOOK_API
-        return _without_output(use.statement, calls - self._learner_names, changes_a_needed_name)
+        functions = OUTPUT_FUNCTIONS if is_loop else OUTPUT_FUNCTIONS | NOTEBOOK_API
+        return without_calls(
+            use.statement, functions - self._learner_names, must_evaluate=changes_a_needed_name
+        )
 
     def _is_overwritten(self, use: Uses) -> bool:
         """Whether all needed names that `use` affects are redefined later, before any code reads them."""
-        names = set(self._affected[id(use)] & self.needed)
+        not_yet_redefined = set(self._needed_outputs(use))
         for later in self._statements[self._statements.index(use) + 1 :]:
-            if isinstance(later.statement, KEPT):
-                names -= later.defined_names - later.read_immediately
-            if names & later.read:
+            if isinstance(later.statement, LOADED_BY_DEFAULT):
+                not_yet_redefined -= later.defined_names - later.read_immediately
+            if not_yet_redefined & later.read:
                 break
-        return not names
+        return not not_yet_redefined
 
     def _is_sweep(self, use: Uses) -> bool:
-        """Whether a statement is a parameter sweep: a loop that tries several values of a variable.
+        """Whether a statement is a parameter sweep, such as ``for TIMEOUT in (10, 50): simulate(...)``.
 
-        A sweep may overwrite a needed variable. It does not accumulate results in a needed variable, provide
-        the only definition of such a variable, or define an answer.
+        A sweep overwrites a needed variable only to try out values. A loop is no sweep if it builds a part of
+        the program: if it defines an answer, accumulates results in a needed variable, or provides the only
+        definition of one.
         """
         if not isinstance(use.statement, ast.For | ast.While):
             return False
-        loaded_by_default = (other for other in self._statements if isinstance(other.statement, KEPT))
+        loaded_by_default = (
+            other for other in self._statements if isinstance(other.statement, LOADED_BY_DEFAULT)
+        )
         defined_only_here = use.defined_names - names_defined_by(loaded_by_default)
         effects = effects_of(use.statement)
         results = effects.filled | defined_only_here
         return ANSWER not in effects.changed and results.isdisjoint(self.needed)
 
-    def _is_experiment(self, sweep: Uses) -> bool:
-        """Whether a loop uses the notebook API, or changes no needed name other than its loop variable."""
-        if self._experiment_name(sweep.read_immediately):
+    def _is_dispensable(self, sweep: Uses) -> bool:
+        """Whether skipping a sweep needs no warning.
+
+        That is so if it runs simulations or checks, or changes no needed name other than its loop variable.
+        """
+        if self._safety.experiment_api_used_by(sweep.read_immediately):
             return True
         loop_variables = names_in(sweep.statement.target) if isinstance(sweep.statement, ast.For) else set()
-        return (self._affected[id(sweep)] & self.needed) <= loop_variables
-
-    def _obstacle(self, statement: ast.stmt) -> str:
-        """Return the reason why a statement must not run during loading, with advice, or "" if it may run."""
-        nodes = list(_evaluated(statement))
-        names = {node.id for node in nodes if isinstance(node, ast.Name)}
-        remedy = COPY_THE_RESULT if isinstance(statement, ASSIGNMENTS) else SPLIT
-        if any(isinstance(node, ast.Await | ast.AsyncFor | ast.AsyncWith) for node in nodes):
-            return f"it uses await. {remedy}"
-        if called := self._experiment_name(names):
-            return f"it uses {called}, which must not run inside a node. {remedy}"
-        asks_for_modules = any(getattr(node, "attr", "") == "modules" for node in nodes)
-        uses_sys_modules = asks_for_modules and "sys" in names
-        external = "sys.modules" if uses_sys_modules else self._first_reachable(names, EXTERNAL)
-        if external:
-            return f"it uses {external}, so its result depends on the run or the machine. {remedy}"
-        return ""
-
-    def _experiment_name(self, names: Iterable[str]) -> str:
-        return self._first_reachable(names, EXPERIMENTS)
-
-    def _first_reachable(self, names: Iterable[str], listed: frozenset[str]) -> str:
-        """Return the first name in `listed` that is reachable from `names`, or "" if there is none."""
-        reachable = names_read_by(self._mutations.reached(names)).union(names)
-        for name in sorted(reachable - self._learner_names):
-            origin = self._mutations.imported.get(name, name).split(".")
-            # The kit's functions are listed by their own name, and other imports by their package.
-            listed_as = origin[-1] if origin[0] == "labkit" else origin[0]
-            if listed_as in listed:
-                return name
-        return ""
+        return self._needed_outputs(sweep) <= loop_variables
 
 
-def _evaluated(node: ast.AST) -> Iterable[ast.AST]:
-    """Yield the AST nodes of a statement, excluding function definitions and lambdas."""
-    if not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda):
-        yield node
-        for child in ast.iter_child_nodes(node):
-            yield from _evaluated(child)
-
-
-def _without_output(
-    statement: ast.stmt, calls: frozenset[str], keeps_arguments: Callable[[ast.stmt], bool]
-) -> ast.stmt:
-    """Copy a statement without its calls of the functions in `calls`.
-
-    `keeps_arguments` tells whether the arguments of such a call must still be evaluated.
-    """
-    quiet = _Quiet(calls, keeps_arguments).visit(copy.deepcopy(statement))
-    assert isinstance(quiet, ast.stmt)
-    return quiet
-
-
-class _Quiet(ast.NodeTransformer):
-    """Removes nested calls that only produce output, and replaces ``__name__`` with ``"__main__"``."""
-
-    def __init__(self, calls: frozenset[str], keeps_arguments: Callable[[ast.stmt], bool]) -> None:
-        self._calls = calls
-        self._keeps_arguments = keeps_arguments
-
-    def visit(self, node: ast.AST) -> ast.AST:
-        match node:
-            case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.ClassDef():
-                return node
-            case ast.Name("__name__", ast.Load()):
-                return ast.copy_location(ast.Constant("__main__"), node)
-            case ast.Expr(ast.Call(ast.Name(function)) as call) if function in self._calls:
-                if not self._has_side_effects(node):
-                    return ast.copy_location(ast.Pass(), node)
-                if function in OUTPUT:  # evaluate only the arguments
-                    node.value = ast.copy_location(ast.Tuple(call.args, ast.Load()), call)
-        return self.generic_visit(node)
-
-    def _has_side_effects(self, call: ast.Expr) -> bool:
-        assigns = any(find_nodes(ast.NamedExpr, call))
-        return assigns or bool(effects_of(call).changed) or self._keeps_arguments(call)
+def _directly_needed(statements: Sequence[Uses]) -> set[str]:
+    """Return the names from which the search for needed names starts."""
+    # Defining an answer counts as changing the pseudo-variable ANSWER. ``import *`` and configuring logging
+    # count as changing ANY_NAME. Needing both therefore selects all such statements.
+    needed = {ANSWER, ANY_NAME, *defined_answers(statements)}
+    for use in statements:
+        if isinstance(use.statement, DEFINITIONS):  # it always runs, so it needs its bases and decorators
+            needed |= use.read_immediately
+    return needed

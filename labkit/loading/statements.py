@@ -1,9 +1,15 @@
 """Def-use analysis of a notebook cell: the names that each top-level statement defines and reads.
 
-Imports, definitions and assignments are always part of a program, unless they call the notebook API or read
-an undefined name. The ``selection`` module decides which other statements to include.
+The loader uses this to separate a learner's program from the experiments around it.
 
-A variable called ``use``, here and in the modules that build on this one, holds the ``Uses`` of a statement.
+>>> cell = parsed("def wait(ms=DEFAULT): return ms * FACTOR\\nprint(wait())")
+>>> use = cell.statements[0]
+>>> sorted(use.defined_names), sorted(use.read), sorted(use.read_immediately)
+(['wait'], ['DEFAULT', 'FACTOR'], ['DEFAULT'])
+>>> cell.always_loaded == (use,)
+True
+
+Imports, definitions and assignments are loaded by default. ``selection`` decides on the other statements.
 """
 
 from __future__ import annotations
@@ -24,16 +30,16 @@ from labkit.loading.syntax import find_nodes, last_name, names_in
 ASSIGNMENTS = (ast.Assign, ast.AnnAssign, ast.AugAssign)
 DEFINITIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)
 IMPORTS = (ast.Import, ast.ImportFrom)
-KEPT = (*ASSIGNMENTS, *IMPORTS, *DEFINITIONS)
+LOADED_BY_DEFAULT = (*ASSIGNMENTS, *IMPORTS, *DEFINITIONS)
 """The types of statement that are loaded by default."""
 
 NOTEBOOK_API = {
     "check", "debug", "hand_in", "hint", "panel", "predict", "progress", "replay", "show_source",
     "simulate", "solution", "spacetime", "start_cluster", "use_answers", "check_project", "load_project",
 }  # fmt: skip
-"""The notebook API. A statement that calls one of these is not part of a program."""
+"""labkit's interactive functions. A statement that calls one of these is not part of a program."""
 
-FOR_ANNOTATIONS = frozenset({"__annotations__", "__annotate__", "__conditional_annotations__"})
+ANNOTATION_GLOBALS = frozenset({"__annotations__", "__annotate__", "__conditional_annotations__"})
 """Names that Python creates implicitly for annotations (the last two from 3.14). They are no dependencies."""
 GLOBAL_LOADS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS")
 """The instructions that read a global. From Python 3.14, the annotations in a class use the last one."""
@@ -123,7 +129,7 @@ def names_read_by(code: Iterable[Uses]) -> set[str]:
 def is_always_loaded(statement: ast.stmt) -> bool:
     """Whether this is an import, a definition, or an assignment without ``await`` or notebook API calls."""
     if not isinstance(statement, ASSIGNMENTS):
-        return isinstance(statement, KEPT)
+        return isinstance(statement, LOADED_BY_DEFAULT)
     return not any(
         isinstance(node, ast.Await)
         or (isinstance(node, ast.Call) and getattr(node.func, "id", "") in NOTEBOOK_API)
@@ -131,7 +137,7 @@ def is_always_loaded(statement: ast.stmt) -> bool:
     )
 
 
-def reachable(source: str, names: Container[str]) -> tuple[str, dict[str, str]]:
+def without_unrunnable_assignments(source: str, names: Container[str]) -> tuple[str, dict[str, str]]:
     """Return a cell's text without the assignments that would raise NameError, given the globals `names`.
 
     Also return a dict that maps the targets of each removed assignment to a missing name that the assignment
@@ -150,18 +156,22 @@ def reachable(source: str, names: Container[str]) -> tuple[str, dict[str, str]]:
     return rewritten(source, dict.fromkeys(skipped, "pass")), missing_by_target
 
 
-def missing_input(use: Uses, names: Container[str], more: Container[str] = ()) -> str:
+def missing_input(use: Uses, names: Container[str], also_defined: Container[str] = ()) -> str:
     """Return the alphabetically first undefined name that an assignment reads, or "" if there is none."""
     if not isinstance(use.statement, ASSIGNMENTS):
         return ""
     for name in sorted(use.read_immediately):
-        if name not in names and name not in more and name not in vars(builtins):
+        if name not in names and name not in also_defined and name not in vars(builtins):
             return name
     return ""
 
 
-def global_names(code: types.CodeType, *, later: bool = True) -> Iterator[str]:
-    """Yield the global names that `code` reads. If `later` is true, include those in nested functions."""
+def global_names(code: types.CodeType, *, include_functions: bool = True) -> Iterator[str]:
+    """Yield the global names that `code` reads.
+
+    Class bodies and comprehensions count as running immediately. Nested functions run only when they are
+    called, so they count only with `include_functions`.
+    """
     for instruction in dis.get_instructions(code):
         if instruction.opname in GLOBAL_LOADS:
             yield instruction.argval
@@ -170,8 +180,8 @@ def global_names(code: types.CodeType, *, later: bool = True) -> Iterator[str]:
         if not isinstance(inner, types.CodeType):
             continue
         is_class_body = not inner.co_flags & inspect.CO_OPTIMIZED
-        if later or is_class_body or inner.co_name in COMPREHENSIONS:
-            yield from global_names(inner, later=later)
+        if include_functions or is_class_body or inner.co_name in COMPREHENSIONS:
+            yield from global_names(inner, include_functions=include_functions)
 
 
 def rewritten(source: str, replacements: Mapping[Located, str]) -> str:
@@ -217,23 +227,23 @@ def marked_exercise(definition: ast.AST) -> str:
 
 def answers_within(use: Uses) -> list[ast.FunctionDef | ast.ClassDef]:
     """Return the definitions marked ``@exercise`` anywhere in a statement, except under ``if False``."""
-    return _answers_of(use.statement)
+    return _cached_answers(use.statement)
 
 
 @lru_cache(maxsize=1024)
-def _answers_of(statement: ast.stmt) -> list[ast.FunctionDef | ast.ClassDef]:
-    return list(_answers(statement))
+def _cached_answers(statement: ast.stmt) -> list[ast.FunctionDef | ast.ClassDef]:
+    return list(_find_answers(statement))
 
 
-def _answers(node: ast.AST) -> Iterator[ast.FunctionDef | ast.ClassDef]:
+def _find_answers(node: ast.AST) -> Iterator[ast.FunctionDef | ast.ClassDef]:
     if isinstance(node, ast.FunctionDef | ast.ClassDef) and marked_exercise(node):
         yield node
     elif isinstance(node, ast.If) and isinstance(node.test, ast.Constant):
         for inner in node.body if node.test.value else node.orelse:
-            yield from _answers(inner)
+            yield from _find_answers(inner)
     elif not isinstance(node, ast.expr):
         for child in ast.iter_child_nodes(node):
-            yield from _answers(child)
+            yield from _find_answers(child)
 
 
 def _uses_of(statement: ast.stmt) -> Uses | None:
@@ -243,19 +253,20 @@ def _uses_of(statement: ast.stmt) -> Uses | None:
     try:
         code = compile(module, "a cell", "exec", flags, dont_inherit=True)
     except SyntaxError:  # a stray ``return``, for example, must not prevent the cell from loading
-        if isinstance(statement, KEPT):
+        if isinstance(statement, LOADED_BY_DEFAULT):
             raise
         return None
 
     instructions = list(dis.get_instructions(code))
-    defined = _stored_names(statement, instructions) - FOR_ANNOTATIONS
-    ignored = _temporaries(statement, instructions) | FOR_ANNOTATIONS
+    defined = _stored_names(statement, instructions) - ANNOTATION_GLOBALS
+    ignored = _temporaries(statement, instructions) | ANNOTATION_GLOBALS
     read = frozenset(global_names(code))
 
-    if isinstance(statement, ast.AnnAssign):  # it runs even if a name in its annotation is undefined
+    # The loader runs ``x: T = 1`` even if T is undefined, so recompile it without evaluating T.
+    if isinstance(statement, ast.AnnAssign):
         flags |= __future__.annotations.compiler_flag
         code = compile(module, "a cell", "exec", flags, dont_inherit=True)
-    read_immediately = frozenset(global_names(code, later=False))
+    read_immediately = frozenset(global_names(code, include_functions=False))
     return Uses(statement, frozenset(defined), read - ignored, read_immediately - ignored)
 
 
@@ -264,14 +275,14 @@ def _stored_names(statement: ast.stmt, instructions: list[dis.Instruction]) -> s
     names = {step.argval for step in instructions if step.opname in ("STORE_NAME", "STORE_GLOBAL")}
     if isinstance(statement, IMPORTS):
         names |= {alias.name for alias in statement.names}
-    elif not isinstance(statement, KEPT):
+    elif not isinstance(statement, LOADED_BY_DEFAULT):
         names |= {alias.name for alias in find_nodes(ast.alias, statement) if alias.name == "*"}
     return names
 
 
 def _temporaries(statement: ast.stmt, instructions: list[dis.Instruction]) -> set[str]:
     """Return the names that a loop or ``with`` assigns before it reads them. They are not dependencies."""
-    if isinstance(statement, KEPT):
+    if isinstance(statement, LOADED_BY_DEFAULT):
         return set()
 
     first_access: dict[str, str] = {}

@@ -24,7 +24,7 @@ MODULES = frozenset({
 })  # fmt: skip
 """A program is watched once it has imported one of these modules, or has called ``open``."""
 
-_NOT_FOR_THE_PROGRAM = (
+_TOOLING_MODULES = (
     "labkit.",
     "importlib",
     "_frozen",
@@ -35,16 +35,17 @@ _NOT_FOR_THE_PROGRAM = (
     "pydevd",
     "_pydev",
 )
-_FILES = "Use print or logging for output, and self.storage for state."
-_CONCURRENCY = "Call the code directly, or set a timer to run it later."
+_FILE_ADVICE = "Use print or logging for output, and self.storage for state."
+_CONCURRENCY_ADVICE = "Call the code directly, or set a timer to run it later."
+# Maps each forbidden audit event to (description, advice).
 _EVENTS = {
-    "open": ("writes a file", _FILES),
-    "os.mkdir": ("creates a folder", _FILES),
-    "os.remove": ("deletes a file", _FILES),
-    "_thread.start_new_thread": ("starts a thread", _CONCURRENCY),
-    "_thread.start_joinable_thread": ("starts a thread", _CONCURRENCY),  # Python 3.13 and later
-    "os.fork": ("starts a process", _CONCURRENCY),
-    "subprocess.Popen": ("starts a process", _CONCURRENCY),
+    "open": ("writes a file", _FILE_ADVICE),
+    "os.mkdir": ("creates a folder", _FILE_ADVICE),
+    "os.remove": ("deletes a file", _FILE_ADVICE),
+    "_thread.start_new_thread": ("starts a thread", _CONCURRENCY_ADVICE),
+    "_thread.start_joinable_thread": ("starts a thread", _CONCURRENCY_ADVICE),  # Python 3.13 and later
+    "os.fork": ("starts a process", _CONCURRENCY_ADVICE),
+    "subprocess.Popen": ("starts a process", _CONCURRENCY_ADVICE),
     "socket.__new__": ("opens a socket or an event loop", "Use self.send and timers."),
 }
 
@@ -72,7 +73,7 @@ def watched_open(*args: Any, **kwargs: Any) -> Any:
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     if event not in _EVENTS or (event == "open" and not _is_write(*arguments)):
         return
-    if frame := _responsible(sys._getframe(1)):
+    if frame := _frame_to_blame(sys._getframe(1)):
         operation, advice = _EVENTS[event]
         code = frame.f_code
         location = f"{label_of(code.co_filename)}, line {frame.f_lineno}"
@@ -89,11 +90,11 @@ def _is_write(path: Any, _mode: Any, flags: int) -> bool:
     return is_file and bool(flags & (os.O_WRONLY | os.O_RDWR))
 
 
-def _responsible(frame: FrameType | None) -> FrameType | None:
-    """Return the innermost frame of the learner's code, unless the operation does not matter to the grader.
+def _frame_to_blame(frame: FrameType | None) -> FrameType | None:
+    """Return the innermost frame of the learner's code, or None if the operation needs no warning.
 
-    The kit, Python's import system and debuggers have their own reasons, and the grader leaves out most of
-    the top-level statements of a notebook.
+    It needs none if labkit, the import system or a debugger performs it, as when an import writes a ``.pyc``
+    file. Nor does it if it comes from the top level of a cell, since the grader skips most such statements.
     """
     learner_frame = None
     while frame is not None:
@@ -102,7 +103,7 @@ def _responsible(frame: FrameType | None) -> FrameType | None:
             learner_frame = learner_frame or frame
             if frame.f_code.co_name == "<module>" and not label_of(frame.f_code.co_filename).endswith(".py"):
                 return None
-        elif not learner_frame and module != __name__ and module.startswith(_NOT_FOR_THE_PROGRAM):
+        elif not learner_frame and module != __name__ and module.startswith(_TOOLING_MODULES):
             return None
         frame = frame.f_back
     return learner_frame

@@ -1,5 +1,9 @@
 """Persistent storage for a learner's answers, attempts and progress, in ``.labkit/`` in the course folder.
 
+Later notebooks build on earlier answers. When exercise 9.1 passes, ``keep_answers`` saves its cell. In the
+next notebook, ``find(lab, "9.1")`` returns that cell or, if there is none, the instructor's or the reference
+solution. A *bundle* is a whole program as source code, with a section for each cell.
+
 Each lab has one JSON file, which is replaced atomically under a lock, so that concurrent notebooks lose no
 updates. Under nbgrader, nothing is saved or loaded, so that answers cannot leak between students.
 """
@@ -48,6 +52,13 @@ NOBODY = "not solved yet"
 T = TypeVar("T")
 
 EMPTY: dict[str, Any] = {"attempts": {}, "passed": {}, "hints": {}, "predictions": {}, "answers": {}}
+"""The sections that every progress file has. Other modules add their own through ``remember``.
+
+- "attempts" and "hints": a counter for each exercise.
+- "passed": for each exercise, the digest of the program that passed its checks.
+- "predictions": the learner's guess for each prediction question.
+- "answers": for each exercise, {"source": the answer's cell, "own": the cells that the learner added}.
+"""
 
 
 def kept(lab: Lab) -> dict[str, Any]:
@@ -55,7 +66,7 @@ def kept(lab: Lab) -> dict[str, Any]:
     try:
         return _read(lab)
     except OSError as error:
-        _say_once(f"Your saved answers cannot be read: {error.filename} ({error.strerror}).")
+        _print_once(f"Your saved answers cannot be read: {error.filename} ({error.strerror}).")
         return dict(EMPTY)
 
 
@@ -76,7 +87,7 @@ def count(lab: Lab, what: str, exercise: str) -> int:
         counts[exercise] = counts.get(exercise, 0) + 1
         return counts[exercise]
 
-    return _change(lab, add)
+    return _update_file(lab, add)
 
 
 def remember(lab: Lab, what: str, name: str, value: Any) -> None:
@@ -85,7 +96,7 @@ def remember(lab: Lab, what: str, name: str, value: Any) -> None:
     def put(record: dict[str, Any]) -> None:
         record[what] = {**record.get(what, {}), name: value}
 
-    _change(lab, put)
+    _update_file(lab, put)
 
 
 def keep_answers(lab: Lab, bundle: Bundle, exercise: str) -> None:
@@ -114,7 +125,7 @@ def keep_answers(lab: Lab, bundle: Bundle, exercise: str) -> None:
     def put(record: dict[str, Any]) -> None:
         record["answers"] = {**record["answers"], **passed}
 
-    _change(lab, put)
+    _update_file(lab, put)
 
 
 # -- looking up answers --------------------------------------------------------------------------
@@ -141,6 +152,8 @@ def course_answer(lab: Lab, exercise: str) -> str | None:
     if (project := project_of(lab)) and exercise in project.milestones:
         files = (folder / REFERENCE_PROGRAM for folder in _solution_folders(lab))
         return next((path.read_text(encoding="utf-8").strip() for path in files if path.exists()), None)
+
+    # In a lab's source, "# %%" starts a cell, and BEGIN, END and STUB comments mark up the solution.
     for source in course_sources(lab):
         for cell in re.split(r"^# %%.*$", source, flags=re.MULTILINE):
             if re.search(rf'^@exercise\("{re.escape(exercise)}"', cell, flags=re.MULTILINE):
@@ -161,6 +174,10 @@ def course_sources(lab: Lab) -> list[str]:
 
 
 def _solution_folders(lab: Lab) -> list[Path]:
+    """Return the folders that may hold a lab's solutions, in a clone of the course or an installed package.
+
+    A standalone lab is one outside the course folder. It may have been renamed, so it is matched by its id.
+    """
     package = find_spec(SOLUTIONS.name)  # it may be installed elsewhere, as with pip install --user
     installed = map(Path, package.submodule_search_locations or ()) if package else ()
     root = course_root(lab.folder) if lab.is_standalone else lab.root
@@ -220,7 +237,7 @@ def _read(lab: Lab) -> dict[str, Any]:
         return dict(EMPTY)
 
 
-def _change(lab: Lab, change: Callable[[dict[str, Any]], T]) -> T:
+def _update_file(lab: Lab, change: Callable[[dict[str, Any]], T]) -> T:
     """Lock the lab's progress file, apply `change` to the data, and save. Return the result of `change`."""
     path = _path(lab)
     if is_under_nbgrader():
@@ -233,7 +250,7 @@ def _change(lab: Lab, change: Callable[[dict[str, Any]], T]) -> T:
             with open_atomic(path, "w", encoding="utf-8") as file:
                 json.dump(record, file, indent=1, sort_keys=True)
     except OSError as error:  # the lab still works, but nothing is saved
-        _say_once(f"Your answers cannot be saved in {path.parent} ({error.strerror}).")
+        _print_once(f"Your answers cannot be saved in {path.parent} ({error.strerror}).")
         return change(dict(EMPTY))
     return result
 
@@ -250,7 +267,7 @@ def locked(path: Path) -> Iterator[None]:
 
 
 @cache
-def _say_once(sentence: str) -> None:
+def _print_once(sentence: str) -> None:
     print(sentence)
 
 

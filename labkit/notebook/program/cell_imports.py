@@ -1,10 +1,13 @@
 """Decide which of the student's modules belong to a project whose program is in notebook cells.
 
-Cells also import modules for tests and charts. A module belongs to the program if an answer needs it, or if
-it can change the program when it is imported, as a module does that adds entries to another module's table.
+The modules that belong are handed in and loaded with the *answers*, the classes that the project asks for::
 
-An *answer* is a class that the project asks for. A ``Found`` holds the modules that some imports lead to, and
-a ``Uses`` is a top-level statement with the global names that it defines and reads.
+    from log import Log    # belongs, if an answer uses Log
+    import extra_entries   # belongs, if importing it changes log.py, say by adding to a table there
+    import my_charts       # does not belong, if it only draws results
+
+A ``Section`` is a cell or file with its name, and a ``Uses`` is a top-level statement with the global
+names that it defines and reads. `read` returns the source of a student's module by name.
 """
 
 from __future__ import annotations
@@ -15,7 +18,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from labkit.loading.bundle import Bundle, Section, main_file
-from labkit.loading.cell_loading import Omission, left_out, quoted
+from labkit.loading.cell_loading import Omission, left_out, quote_line
 from labkit.loading.cell_text import lines_of
 from labkit.loading.module_calls import changes_on_import, left_out_calls, sources_by_module
 from labkit.loading.selection import select
@@ -32,9 +35,9 @@ from labkit.loading.statements import (
     statements_in,
 )
 from labkit.nodes.handle import GIVEN
+from labkit.notebook.program.import_statements import Import
 from labkit.notebook.program.imports import (
-    Found,
-    Import,
+    ImportedModules,
     ReadModule,
     added_modules,
     find_modules,
@@ -47,19 +50,23 @@ from labkit.notebook.program.project_source import file_syntax_error
 RUN_MAGIC = re.compile(r"\s*%run\s+(?:-i\s+)?(\w+)")
 
 
-def modules_of_cells(cells: Sequence[Section], read: ReadModule) -> tuple[Found, list[Omission]]:
+def modules_of_cells(cells: Sequence[Section], read: ReadModule) -> tuple[ImportedModules, list[Omission]]:
     """Return the program's modules, and a warning for each statement that is left out but may matter."""
     imports = list(needed_imports(cells, read))
     program = find_modules(imports, read, cells=cells)
     if program.over_limit:
         return program, []
 
+    # No answer needs the remaining imports. Add those that may matter anyway, if they are safe to load.
     omissions = []
-    for cell, use, candidate in _other_imports(cells):
+    for cell, use, candidate in _executed_imports(cells):
         if any(module.name == f"{candidate.name}.py" for module in program.modules):
             continue
+        # Treat import_module("x") as ``import x`` here: the call would be rejected without reading x.
         imported = find_modules([candidate._replace(is_call=False)], read, cells=cells)
-        can_change_program = _can_change(imported, program, is_bare=_is_bare(use, cell, cells))
+        can_change_program = _can_change(
+            imported, program, for_side_effects=_is_for_side_effects(use, cell, cells)
+        )
         if not (can_change_program or _is_used_by_loaded_code(use, cells, imported)):
             continue
 
@@ -91,7 +98,7 @@ def without_optional_modules(bundle: Bundle) -> tuple[Bundle, list[str]]:
         for use in parsed(cell.source).statements:
             if isinstance(use.statement, IMPORTS) and optional.issuperset(imported_names(use.statement)):
                 replacements[use.statement] = "pass"
-                quotes.append(quoted(cell.name, cell.source, use.statement.lineno))
+                quotes.append(quote_line(cell.name, cell.source, use.statement.lineno))
         sections.append(Section(cell.name, rewritten(cell.source, replacements)))
 
     if not quotes:
@@ -114,7 +121,7 @@ def needed_imports(sections: Sequence[Section], read: ReadModule) -> Iterator[Im
                 yield import_
 
 
-def _other_imports(cells: Sequence[Section]) -> Iterator[tuple[Section, Uses, Import]]:
+def _executed_imports(cells: Sequence[Section]) -> Iterator[tuple[Section, Uses, Import]]:
     """Yield each import that runs with the cells: at the top level, or in a function that is called there."""
     called: set[str] = set()
     for use in statements_in(cell.source for cell in cells):
@@ -128,7 +135,7 @@ def _other_imports(cells: Sequence[Section]) -> Iterator[tuple[Section, Uses, Im
                 yield cell, use, import_
 
 
-def _is_bare(use: Uses, cell: Section, cells: Sequence[Section]) -> bool:
+def _is_for_side_effects(use: Uses, cell: Section, cells: Sequence[Section]) -> bool:
     """Whether this is ``import name`` and no cell uses the name, so that only its side effects can matter."""
     if not isinstance(use.statement, ast.Import) or cell.name.startswith("setup"):
         return False
@@ -136,21 +143,23 @@ def _is_bare(use: Uses, cell: Section, cells: Sequence[Section]) -> bool:
     return use.defined_names.isdisjoint(names_read)
 
 
-def _can_change(imported: Found, program: Found, *, is_bare: bool) -> bool:
+def _can_change(imported: ImportedModules, program: ImportedModules, *, for_side_effects: bool) -> bool:
     """Whether importing these modules may change the program's. If they cannot be read, it may."""
     added = added_modules(imported, program)
-    changeable = [*program.modules, Section(GIVEN, "")]
+    changeable = [*program.modules, Section(GIVEN, "")]  # the lab's given.py can be changed too
     if any(changes_on_import(module, changeable) for module in added):
         return True
 
-    is_unreadable = (is_bare and imported.errors) or any(file_syntax_error(module.source) for module in added)
+    is_unreadable = (for_side_effects and imported.errors) or any(
+        file_syntax_error(module.source) for module in added
+    )
     if program.modules and is_unreadable:
         return True
     shares_a_module = not set(imported.modules).isdisjoint(program.modules)
-    return is_bare and shares_a_module
+    return for_side_effects and shares_a_module
 
 
-def _is_used_by_loaded_code(statement: Uses, cells: Sequence[Section], imported: Found) -> bool:
+def _is_used_by_loaded_code(statement: Uses, cells: Sequence[Section], imported: ImportedModules) -> bool:
     """Whether a definition or assignment uses an import, or a statement calls it for its side effects."""
     if not imported.modules:
         return False
@@ -160,7 +169,9 @@ def _is_used_by_loaded_code(statement: Uses, cells: Sequence[Section], imported:
     return is_read or any(left_out_calls(cells, imported.modules))
 
 
-def _left_out_magics(cells: Sequence[Section], read: ReadModule, program: Found) -> Iterator[Omission]:
+def _left_out_magics(
+    cells: Sequence[Section], read: ReadModule, program: ImportedModules
+) -> Iterator[Omission]:
     """Yield a warning for each ``%run`` of a file that changes one of the program's modules."""
     for cell in cells:
         for number, line in enumerate(lines_of(cell.source), 1):

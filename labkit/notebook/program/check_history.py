@@ -1,4 +1,12 @@
-"""Remember which code passed each check, to tell later whether an answer is still the one that passed."""
+"""Remember which code passed each check, to tell later whether an answer is still the one that passed.
+
+A pass is saved with a *fingerprint*: a hash of the syntax of the learner's answer and of the helpers that it
+uses. After ``record_pass``, ``standing`` returns PASSED even if the learner edits a comment or an unrelated
+cell, but CHANGED once the learner edits the code of the answer or of a helper.
+
+A *bundle* is the program's source, with a section for each cell. A ``Uses`` is a top-level statement, with
+the global names that it defines and reads.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +17,7 @@ from enum import Enum
 from typing import NamedTuple
 
 from labkit.loading.bundle import Bundle
-from labkit.loading.mutations import effects_of
+from labkit.loading.effects import effects_of
 from labkit.loading.statements import ASSIGNMENTS, DEFINITIONS, Uses, names_defined_by, parsed, statements_in
 from labkit.notebook.course.cells import answered_in
 from labkit.notebook.course.lab import Lab
@@ -56,7 +64,8 @@ def standing(lab: Lab, bundle: Bundle, exercise: str) -> Standing:
     # Older releases recorded a pass only as the bundle's digest and, in a guided lab, as the saved answer.
     passed_digests = {record.get(PASSED_CODE, {}).get(exercise), record["passed"].get(exercise)} - {None}
     if saved := record["answers"].get(exercise):
-        passed_digests.add(_digest(_answer_code([*saved["own"], saved["source"]], exercise)))
+        helper_cells = saved["own"]
+        passed_digests.add(_digest(_answer_code([*helper_cells, saved["source"]], exercise)))
     if not passed_digests:
         return Standing.NEVER_PASSED
     is_unchanged = passed_digests & {bundle.digest, fingerprint(lab, bundle, exercise)}
@@ -98,7 +107,11 @@ def _definitions(names: Iterable[str], sources: Sequence[str]) -> list[Uses]:
 
 
 def _statements_by_name(sources: Sequence[str]) -> dict[str, list[Uses]]:
-    """Map each name to its latest definition, and to the later statements that change its value."""
+    """Map each name to its latest definition, and to the later statements that change its value.
+
+    ``Server.helper = helper`` is listed under ".helper" rather than "Server", so that it counts only for the
+    answers that use an attribute of that name.
+    """
     statements = statements_in(sources)
     variables = names_defined_by(use for use in statements if isinstance(use.statement, ASSIGNMENTS))
     by_name: dict[str, list[Uses]] = {}
@@ -115,6 +128,7 @@ def _statements_by_name(sources: Sequence[str]) -> dict[str, list[Uses]]:
 
 
 def _add_statement(by_name: dict[str, list[Uses]], use: Uses) -> None:
+    """Append a statement to the names that it updates (``n += 1``), and restart those that it redefines."""
     changed = effects_of(use.statement).changed | (use.defined_names & use.read_immediately)
     for name in changed & by_name.keys():
         by_name[name].append(use)
@@ -132,7 +146,7 @@ def _assigned_attribute(statement: ast.stmt) -> Attribute | None:
 
 
 def _mentioned(use: Uses) -> set[str]:
-    """Return the global names that a statement reads, and its attributes with a leading dot."""
+    """Return the globals and attributes that a statement uses: {"log", ".append"} for ``log.append(1)``."""
     attributes = {f".{node.attr}" for node in ast.walk(use.statement) if isinstance(node, ast.Attribute)}
     return attributes | use.read
 

@@ -24,7 +24,7 @@ ZIP_REGULAR_FILE = 0o100644 << 16
 ARCHIVE_BYTES_MAX = NOTEBOOK_BYTES_MAX
 MEMBERS_MAX = 20
 MANIFEST_BYTES_MAX = 100_000
-DAMAGED = (zipfile.BadZipFile, zlib.error, EOFError, OSError, RuntimeError, ValueError)
+DAMAGED_ARCHIVE_ERRORS = (zipfile.BadZipFile, zlib.error, EOFError, OSError, RuntimeError, ValueError)
 
 Results = Mapping[str, Mapping[str, str]]
 """Maps each exercise, part or milestone to the status of each of its public checks, by the check's name."""
@@ -66,12 +66,12 @@ def packed(lab: str, members: Iterable[Member], results: Mapping[str, Results] |
     versions = {"python": platform.python_version(), "labkit": kit_version()}
     content = {"format": FORMAT, "version": VERSION, "lab": lab, **versions, "files": files}
     manifest = json.dumps(content, indent=1)
+    entries = [(MANIFEST, manifest.encode())]
+    entries += [(member.name, member.data) for member in ordered]
+
     buffer = io.BytesIO()
     with zipfile.ZipFile(buffer, "w") as archive:
-        for name, data in [
-            (MANIFEST, manifest.encode()),
-            *((member.name, member.data) for member in ordered),
-        ]:
+        for name, data in entries:
             info = zipfile.ZipInfo(name)  # the timestamp defaults to 1980-01-01
             info.create_system = ZIP_SYSTEM_UNIX
             info.external_attr = ZIP_REGULAR_FILE
@@ -117,9 +117,11 @@ def local_results(manifest: bytes, notebook: bytes | None = None) -> LocalResult
         return None
     digest = hashlib.sha256(notebook).hexdigest()
     for file in files:
-        if _members_of_type(file, object).get("sha256") == digest:
-            questions = _members_of_type(file.get("results"), dict)
-            results = {question: _members_of_type(statuses, str) for question, statuses in questions.items()}
+        if _json_fields_of_type(file, object).get("sha256") == digest:
+            questions = _json_fields_of_type(file.get("results"), dict)
+            results = {
+                question: _json_fields_of_type(statuses, str) for question, statuses in questions.items()
+            }
             return LocalResults(python, labkit, results)
     return None
 
@@ -133,8 +135,8 @@ def _matching(pattern: str, value: object) -> str:
     return value if isinstance(value, str) and re.fullmatch(pattern, value) else ""
 
 
-def _members_of_type(value: object, kind: type) -> dict[str, Any]:
-    """Return the members of a JSON object that have the type `kind`. Any other value has no members."""
+def _json_fields_of_type(value: object, kind: type) -> dict[str, Any]:
+    """Return the fields of a JSON object whose values have the type `kind`, or {} for any other value."""
     items = value.items() if isinstance(value, dict) else ()
     return {key: item for key, item in items if isinstance(item, kind)}
 
@@ -155,7 +157,7 @@ def unpacked(path: Path) -> tuple[bytes, dict[str, bytes]]:
             if is_manifest(manifest):
                 notebooks = (name for name in names if name.endswith(".ipynb"))
                 return manifest, {name: _read(archive, name) for name in notebooks}
-    except DAMAGED as error:
+    except DAMAGED_ARCHIVE_ERRORS as error:
         raise ValueError(f"{path.name} was not read: it is damaged, or not a zip archive") from error
     raise ValueError(
         f"{path.name} was not read: it was not created by hand_in(). "

@@ -1,32 +1,35 @@
-"""Find the student's own modules that a project's program imports. The code is parsed, never run.
+"""Find the student's own modules that a project's program imports, so that they are handed in with it.
 
-In a *project* lab, the student writes a whole program, in notebook cells or in a main file. The modules
-that it imports are handed in with it, so they must be plain files next to the notebook (see ``_source``).
-An *experiment* is code that tests or plots the program, and that must not run inside a node.
+In a *project* lab, the student writes a whole program, in notebook cells or in a main file. If ``raft.py``
+imports ``json`` and ``log``, and ``log.py`` imports ``entries``, then ``find_modules`` returns ``entries.py``
+and ``log.py``, each as a ``Section`` (a name and its source). The code is parsed, never run.
+
+A module must be a plain file next to the notebook. Libraries and the *given* code, which the lab provides,
+are not handed in. Other imports, such as a relative one, get an error message.
 """
 
 from __future__ import annotations
 
 import ast
 import sys
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from importlib.util import find_spec
 from pathlib import Path
 from typing import NamedTuple
 
 from labkit.loading.bundle import Section
+from labkit.loading.load_safety import EXPERIMENT_API
 from labkit.loading.module_calls import changes_on_import
-from labkit.loading.selection import EXPERIMENTS
-from labkit.loading.statements import IMPORTS, imported_names, names_defined_by, names_read_by, parsed
-from labkit.loading.syntax import find_nodes
+from labkit.loading.statements import names_defined_by, names_read_by, parsed
 from labkit.nodes.handle import is_given
+from labkit.notebook.program.import_statements import (
+    Import,
+    attributes_used,
+)
+from labkit.notebook.program.import_statements import imports_in as imports_in
 from labkit.notebook.program.project_source import file_syntax_error
-from labkit.notebook.program.unused_functions import MAIN_GUARDS as MAIN_GUARDS
 from labkit.notebook.program.unused_functions import (
-    TOP_LEVEL,
-    function_name,
     is_main_block,
-    is_test,
     used_functions,
 )
 
@@ -34,10 +37,8 @@ PROGRAM_BYTES_MAX = 200_000
 """The limit on the total size of a program's files."""
 MODULES_MAX = 20
 """The maximum number of modules in a program, not counting its main file."""
-SPLIT = "If your nodes need a part of it, move that part to a module of its own"
+SPLIT_ADVICE = "If your nodes need a part of it, move that part to a module of its own"
 FILE_ACCESS = frozenset({"__file__", "open"})
-TYPE_GUARDS = ("TYPE_CHECKING", "typing.TYPE_CHECKING")
-IMPORT_FUNCTIONS = ("importlib.import_module", "import_module", "__import__")
 
 ReadModule = Callable[[str], str | None]
 """Returns the source of the student's module with the given name, or None if there is no such module.
@@ -46,21 +47,7 @@ Raises ValueError if the module cannot be part of a program. The message complet
 """
 
 
-class Import(NamedTuple):
-    """An import of the module `name`."""
-
-    name: str
-    place: str
-    """The start of a message about the import, such as "raft.py, line 3,"."""
-    must_exist: bool
-    """True for a top-level statement, and in code that uses ``sys.path`` to reach other folders."""
-    is_call: bool = False
-    """True for a call such as ``importlib.import_module("log")``, as opposed to a statement."""
-    scope: tuple[str, str] | None = None
-    """The file and the function that contain the import, or None for an import in a cell."""
-
-
-class Found(NamedTuple):
+class ImportedModules(NamedTuple):
     """A program's modules, and a message for each import that cannot work in the grader."""
 
     modules: tuple[Section, ...] = ()
@@ -71,17 +58,17 @@ class Found(NamedTuple):
 
 def find_modules(
     imports: Iterable[Import], read: ReadModule, main: Section | None = None, cells: Sequence[Section] = ()
-) -> Found:
+) -> ImportedModules:
     """Follow `imports` transitively. The program is in the file `main` or else in `cells`.
 
-    An import in a function that no node calls need not follow the rules. Its module is still included if that
-    is safe, because code can call a function without naming it.
+    An import in a function that appears unused, such as a test, is *optional*: it never causes an error. Its
+    module is still included if that is safe, because code can call a function without naming it.
     """
     imports = list(imports)
     program, unused = _follow(imports, read, main, cells)
     candidates = {import_.name: import_ for import_ in unused if is_students(import_.name, read)}
     for candidate in candidates.values():
-        extended_imports = [*imports, candidate._replace(scope=None)]
+        extended_imports = [*imports, candidate._replace(scope=None)]  # without a scope, it is followed
         extended, _ = _follow(extended_imports, read, main, cells)
         if why_unsafe(extended, program):
             continue
@@ -92,14 +79,14 @@ def find_modules(
     return program
 
 
-def added_modules(extended: Found, program: Found) -> list[Section]:
+def added_modules(extended: ImportedModules, program: ImportedModules) -> list[Section]:
     """Return the modules of `extended` that `program` lacks."""
     return [module for module in extended.modules if module not in program.modules]
 
 
 def _follow(
     imports: Sequence[Import], read: ReadModule, main: Section | None, cells: Sequence[Section]
-) -> tuple[Found, list[Import]]:
+) -> tuple[ImportedModules, list[Import]]:
     """Follow the imports in the code that the program uses. Also return the imports in its other code."""
     search = _ModuleSearch(imports, read, main)
     while not search.over_limit:
@@ -136,7 +123,7 @@ class _ModuleSearch:
         if self.over_limit or (file in self._files and not import_.is_call):
             return
         try:
-            source = _source(import_, self._read)
+            source = _student_source(import_, self._read)
         except ValueError as error:
             self._errors.setdefault(import_.name, f"{import_.place} imports {import_.name}, {error}.")
             return
@@ -148,35 +135,39 @@ class _ModuleSearch:
         if not self.over_limit:
             self.waiting += imports_in(file, source)
 
-    def result(self) -> Found:
+    def result(self) -> ImportedModules:
         modules = tuple(Section(file, self._files[file]) for file in self._module_files())
-        return Found(modules, tuple(self._errors.values()), self.over_limit)
+        return ImportedModules(modules, tuple(self._errors.values()), self.over_limit)
 
     def _module_files(self) -> list[str]:
         return sorted(file for file in self._files if file != self._main_name)
 
 
-def why_unsafe(more: Found, found: Found) -> str:
-    """Return the reason not to add optional modules to a program, or "". `more` is `found` with them."""
-    if more.over_limit:
-        return more.over_limit.removesuffix(".")
-    for error in more.errors:
-        if error not in found.errors:
+def why_unsafe(extended: ImportedModules, program: ImportedModules) -> str:
+    """Return the reason not to add optional modules to `program`, or "". `extended` includes them.
+
+    They must not break a limit or add an error. Nor may they be *experiments*: code that tests or plots the
+    program, and that must not run inside a node.
+    """
+    if extended.over_limit:
+        return extended.over_limit.removesuffix(".")
+    for error in extended.errors:
+        if error not in program.errors:
             return error.removesuffix(".")
 
-    for module in added_modules(more, found):
+    for module in added_modules(extended, program):
         if error := file_syntax_error(module.source):
             return f"{module.name}, {error}"
         if module.name.startswith("test_") or module.name.endswith("_test.py"):
-            return f"{module.name} is named like a test. {SPLIT}"
-        if name := _experiment_in(module, more.modules):
-            return f"{module.name} uses {name}, so it counts as an experiment. {SPLIT}"
+            return f"{module.name} is named like a test. {SPLIT_ADVICE}"
+        if name := _experiment_in(module, extended.modules):
+            return f"{module.name} uses {name}, so it counts as an experiment. {SPLIT_ADVICE}"
     return ""
 
 
 def _experiment_in(module: Section, modules: Sequence[Section]) -> str:
     """Return a name such as ``simulate`` or ``open``, or a third-party library, that a module uses, or ""."""
-    if names := _external_names(module) & (EXPERIMENTS | FILE_ACCESS):
+    if names := _external_names(module) & (EXPERIMENT_API | FILE_ACCESS):
         return min(names)
     imported = {import_.name for import_ in imports_in(module.name, module.source) if import_.must_exist}
     imported -= {other.name.removesuffix(".py") for other in modules}
@@ -189,14 +180,8 @@ def _external_names(module: Section) -> set[str]:
     defined = names_defined_by(use for use in code if not _is_from_labkit(use.statement))
     names = names_read_by(code) - defined
     for use in code:
-        names |= _attributes_used("labkit", use.statement)
+        names |= attributes_used("labkit", use.statement)
     return names
-
-
-def _attributes_used(owner: str, statement: ast.stmt) -> set[str]:
-    """Return each ``name`` for which a statement contains ``owner.name``."""
-    attributes = find_nodes(ast.Attribute, statement)
-    return {node.attr for node in attributes if isinstance(node.value, ast.Name) and node.value.id == owner}
 
 
 def _is_third_party(name: str) -> bool:
@@ -207,60 +192,6 @@ def _is_from_labkit(statement: ast.stmt) -> bool:
     return isinstance(statement, ast.ImportFrom) and (statement.module or "").partition(".")[0] == "labkit"
 
 
-def imports_in(name: str, source: str, statements: Iterable[ast.stmt] | None = None) -> Iterator[Import]:
-    """Yield the imports at any depth of a file, or of some of the top-level `statements` of a cell."""
-    code = parsed(source).statements
-    names_read = names_read_by(code)
-    uses_path = "sys.path" in source and any(
-        _uses_search_path(use.statement) for use in code if not is_main_block(use.statement)
-    )
-    if statements is not None:
-        for statement in statements:
-            yield from _imports_of(statement, name, uses_path=uses_path)
-        return
-
-    for use in code:
-        function = _enclosing_function(use.statement, names_read)
-        for import_ in _imports_of(use.statement, name, uses_path=uses_path):
-            yield import_._replace(scope=(name, function))
-
-
-def _imports_of(statement: ast.stmt, file: str, *, uses_path: bool) -> Iterator[Import]:
-    """Yield the imports in a top-level statement. Of a main block, only the ``else`` branch counts."""
-    parts = [statement]
-    if isinstance(statement, ast.If) and is_main_block(statement):
-        parts = statement.orelse
-
-    for node in find_nodes(ast.AST, *parts):
-        if isinstance(node, IMPORTS):
-            must_exist = uses_path or node is statement
-            for module in imported_names(node):
-                yield Import(module, f"{file}, line {node.lineno},", must_exist)
-        elif isinstance(node, ast.Call) and (module := _imported_by(node)):
-            yield Import(module, f"{file}, line {node.lineno},", must_exist=uses_path, is_call=True)
-
-
-def _enclosing_function(statement: ast.stmt, names_read: set[str]) -> str:
-    """Return the function that the program must use for a statement's imports to count, or TOP_LEVEL."""
-    function = _function_of(statement)
-    has_known_caller = is_test(function) or function in names_read
-    if not has_known_caller and _imports_dynamically(statement):
-        return TOP_LEVEL  # such code probably calls its functions dynamically too
-    return function
-
-
-def _function_of(statement: ast.stmt) -> str:
-    """Return the name under which ``used_functions`` lists a top-level statement, if it is used."""
-    if isinstance(statement, ast.If) and ast.unparse(statement.test) in TYPE_GUARDS and not statement.orelse:
-        return "a block that never runs"
-    return function_name(statement)
-
-
-def _imports_dynamically(statement: ast.stmt) -> bool:
-    calls = (node for node in ast.walk(statement) if isinstance(node, ast.Call))
-    return _uses_search_path(statement) or any(map(_imported_by, calls))
-
-
 def is_students(name: str, read: ReadModule) -> bool:
     """Whether `name` is a module of the student's that can be part of a program."""
     try:
@@ -269,25 +200,13 @@ def is_students(name: str, read: ReadModule) -> bool:
         return False
 
 
-def _uses_search_path(statement: ast.stmt) -> bool:
-    return "path" in _attributes_used("sys", statement)
-
-
-def _imported_by(call: ast.Call) -> str:
-    """Return the module that a call such as ``import_module("log")`` names, or "" for any other call."""
-    match call.args:
-        case [ast.Constant(str(name)), *_] if ast.unparse(call.func) in IMPORT_FUNCTIONS:
-            return name
-    return ""
-
-
 def is_standard(name: str) -> bool:
     """Whether `name` belongs to Python's standard library or to labkit."""
     package = name.partition(".")[0]
     return package in sys.stdlib_module_names or package == "labkit"
 
 
-def _source(import_: Import, read: ReadModule) -> str | None:
+def _student_source(import_: Import, read: ReadModule) -> str | None:
     """Return the source of an imported module, or None if it is not the student's. May raise ValueError."""
     name, dot, _ = import_.name.partition(".")
     if not name:

@@ -46,19 +46,21 @@ def mark_not_run(report: Report, lab: Lab, bundle: Bundle) -> Report:
     if report.exercise in pending:
         verdicts = tuple(Verdict(verdict.check, "unwritten", NOT_RUN_ADVICE) for verdict in report.verdicts)
         return replace(report, verdicts=verdicts)
-    verdicts = tuple(
-        replace(
-            verdict, what=f"{verdict.what} ({NOT_RUN}). Run that exercise's cell, then run this cell again."
-        )
-        if verdict.awaits in pending
-        else verdict
-        for verdict in report.verdicts
-    )
+
+    verdicts = tuple(_with_advice_to_run(verdict, pending) for verdict in report.verdicts)
     warnings = report.warnings
     # An undefined name may come from one of the cells that have not been run.
     if pending and any(map(_lacks_definition, verdicts)):
         warnings += (f"Written but {NOT_RUN}: {', '.join(pending)}. Run those cells first.",)
     return replace(report, verdicts=verdicts, warnings=warnings)
+
+
+def _with_advice_to_run(verdict: Verdict, pending: list[str]) -> Verdict:
+    """Extend the message of a check that stopped at one of the `pending` exercises."""
+    if verdict.awaits not in pending:
+        return verdict
+    message = f"{verdict.what} ({NOT_RUN}). Run that exercise's cell, then run this cell again."
+    return replace(verdict, what=message)
 
 
 def _lacks_definition(verdict: Verdict) -> bool:

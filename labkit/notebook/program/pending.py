@@ -18,6 +18,7 @@ from labkit.notebook.course.lab import CourseError, lab_of
 from labkit.notebook.program.dataflow import Dataflow
 
 RESULT_KINDS = ("run", "chart", "cluster")
+"""The kinds of cell that show results. The id of a cell that came with the notebook starts with its kind."""
 
 
 class Pending:
@@ -25,36 +26,36 @@ class Pending:
 
     def __init__(self, is_not_run: Callable[[str], bool] = lambda _exercise: False) -> None:
         self._is_not_run = is_not_run
-        self._needs: dict[str, list[str]] = {}
+        self._unwritten_by_variable: dict[str, list[str]] = {}
 
     def after_cell(self, source: str, cell_id: str, variables: dict[str, Any]) -> str:
         """Record a cell that has just run. Returns the notice that replaces its output, or ""."""
         flow = Dataflow(source)
         stopped = stops.take()  # the unwritten exercises at which this cell's runs stopped
-        tainted_inputs = [name for name in flow.inputs if name in self._needs]
-        inherited = [exercise for name in tainted_inputs for exercise in self._needs[name]]
-        needed = list(dict.fromkeys([*stopped, *inherited]))
+        tainted_inputs = [name for name in flow.inputs if name in self._unwritten_by_variable]
+        inherited = [exercise for name in tainted_inputs for exercise in self._unwritten_by_variable[name]]
+        unwritten = list(dict.fromkeys([*stopped, *inherited]))
 
-        self._taint_assigned(flow, needed)
+        self._taint_assigned(flow, unwritten)
         if stopped:
             self._taint_stopped_runs(flow, stopped, variables)
 
-        if not needed or kind_of(cell_id) not in RESULT_KINDS:
+        if not unwritten or kind_of(cell_id) not in RESULT_KINDS:
             return ""
         variable = "" if stopped else tainted_inputs[0]
-        return _notice(needed, cell_id, variable, self._is_not_run)
+        return _notice(unwritten, cell_id, variable, self._is_not_run)
 
     def _taint_assigned(self, flow: Dataflow, exercises: list[str]) -> None:
         for name, is_computed in flow.assigned.items():
-            self._needs.pop(name, None)
+            self._unwritten_by_variable.pop(name, None)
             if exercises and is_computed:
-                self._needs[name] = exercises
+                self._unwritten_by_variable[name] = exercises
 
     def _taint_stopped_runs(self, flow: Dataflow, exercises: list[str], variables: dict[str, Any]) -> None:
         """Taint each simulation of an earlier cell that this cell has advanced until it hit a stub."""
         for name in flow.inputs:
             if name not in flow.assigned and _has_stopped(variables.get(name)):
-                self._needs[name] = exercises
+                self._unwritten_by_variable[name] = exercises
 
 
 def replace_output(notice: str) -> None:
@@ -71,6 +72,7 @@ def _has_stopped(value: Any) -> bool:
 
 
 def _notice(exercises: list[str], cell_id: str, variable: str, is_not_run: Callable[[str], bool]) -> str:
+    """Word the notice. `variable` is the cell's tainted input, or "" if the cell's own run stopped."""
     *others, last = sorted(exercises, key=lambda exercise: [int(number) for number in exercise.split(".")])
     names = f"exercises {', '.join(others)} and {last}" if others else f"exercise {last}"
     verb, them = ("are", "them") if others else ("is", "it")

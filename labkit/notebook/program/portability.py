@@ -1,6 +1,7 @@
 """Find code that works on this machine, but not on every supported Python with only the grader's packages.
 
-The grader may run another version of Python than the student. The code is parsed, never run.
+The grader may run another version of Python than the student, so a check shows warnings such as "raft.py,
+line 3: itertools.batched needs Python 3.12 or newer". The code is parsed, never run.
 
 An *answer* is a definition marked ``@exercise``, and a *section* is one cell or file of the program.
 """
@@ -17,13 +18,14 @@ from labkit.loading.selection import Choice, select
 from labkit.loading.statements import IMPORTS, Uses, answers_within, imported_names, parsed
 from labkit.loading.syntax import assigned_names, names_in, package_of, parameter_names
 from labkit.nodes.handle import is_given
-from labkit.notebook.program.imports import MAIN_GUARDS, is_standard, location_of
+from labkit.notebook.program.imports import is_standard, location_of
 from labkit.notebook.program.libraries import PACKAGES, SUPPORTED, versions_since, versions_with
 from labkit.notebook.program.newer_syntax import OLDEST, REMEDIES, newer_syntax
+from labkit.notebook.program.unused_functions import MAIN_GUARDS
 
-GUARDS = ("TYPE_CHECKING", "version_info", "hasattr(")
+FEATURE_TESTS = ("TYPE_CHECKING", "version_info", "hasattr(")
 """A condition that contains one of these strings tests whether a feature is available."""
-CAUGHT = ("ImportError", "ModuleNotFoundError", "AttributeError", "NameError", "Exception")
+MISSING_FEATURE_ERRORS = ("ImportError", "ModuleNotFoundError", "AttributeError", "NameError", "Exception")
 """A ``try`` that catches one of these exceptions handles a missing feature."""
 WARNINGS_MAX = 5
 
@@ -47,7 +49,7 @@ class Obstacle(NamedTuple):
 def portability_warnings(bundle: Bundle, course: Path) -> list[str]:
     """Return warnings about the parts of a program that a grader may be unable to load."""
     warnings = [_version_warning(obstacle) for obstacle in obstacles_in(bundle)]
-    warnings += _foreign_imports(bundle, course)
+    warnings += _missing_package_warnings(bundle, course)
     excess = len(warnings) - WARNINGS_MAX
     if excess > 0:
         return [*warnings[:WARNINGS_MAX], f"The grader may be unable to run {excess} more lines."]
@@ -64,21 +66,22 @@ def obstacles_in(bundle: Bundle) -> list[Obstacle]:
     """Return the code that answers depend on, and that some supported Python cannot run."""
     obstacles: list[Obstacle] = []
     imported: dict[str, str] = {}
-    for section, statements in _relevant(bundle):
-        if statements or not parsed(section.source).statements:
+    for section, statements in _relevant_statements(bundle):
+        may_have_syntax_error = not parsed(section.source).statements
+        if statements or may_have_syntax_error:
             obstacles += [
                 Obstacle(section.name, line, name, versions_since(since), REMEDIES.get(name, ""))
                 for line, name, since in newer_syntax(section.source)
             ]
         visible = {} if section in bundle.modules else imported  # a module has its own namespace
         for statement in statements:
-            obstacles += _library_names(section, statement, visible)
+            obstacles += _scan_library_uses(section, statement, visible)
 
     distinct = {(obstacle.section, obstacle.line, obstacle.versions): obstacle for obstacle in obstacles}
     return list(distinct.values())
 
 
-def _relevant(bundle: Bundle) -> Iterator[tuple[Section, list[ast.stmt]]]:
+def _relevant_statements(bundle: Bundle) -> Iterator[tuple[Section, list[ast.stmt]]]:
     """Yield the student's sections, each with the statements whose failure could break an answer."""
     sections = [section for section in bundle.sections if not section.name.startswith(REFERENCE)]
     selection = select(tuple(section.source for section in sections))
@@ -89,12 +92,17 @@ def _relevant(bundle: Bundle) -> Iterator[tuple[Section, list[ast.stmt]]]:
 
 
 def _relevant_in(section: Section, choices: Mapping[int, Choice], needed_names: Set[str]) -> Sequence[Uses]:
+    """Return the statements of one section whose failure could break an answer.
+
+    `needed_names` are the names that answers depend on. `choices` tells, by index, which statements the
+    loader runs besides imports, definitions and assignments.
+    """
     cell = parsed(section.source)
     if section.name.endswith(".py"):
         return cell.statements
 
     needed = [use for use in cell.statements if use.defined_names & needed_names or answers_within(use)]
-    if section.name.startswith("setup"):  # the grader also loads the released setup cell
+    if section.name.startswith("setup"):  # the grader also loads the lab's original setup cell
         return needed
 
     chosen = [cell.statements[index] for index, choice in choices.items() if choice.run]
@@ -104,7 +112,7 @@ def _relevant_in(section: Section, choices: Mapping[int, Choice], needed_names: 
     return [use for use in cell.statements if use in cell.always_loaded or use in chosen]
 
 
-def _unguarded(statements: Iterable[ast.stmt]) -> Iterator[ast.AST]:
+def _unguarded_nodes(statements: Iterable[ast.stmt]) -> Iterator[ast.AST]:
     """Yield all nodes in order, except where the code tests for a feature or handles its absence."""
     waiting = list[ast.AST](statements)[::-1]
     while waiting:
@@ -117,16 +125,20 @@ def _unguarded(statements: Iterable[ast.stmt]) -> Iterator[ast.AST]:
 def _is_guard(node: ast.AST) -> bool:
     if isinstance(node, ast.If | ast.IfExp):
         test = ast.unparse(node.test)
-        return test in MAIN_GUARDS or any(guard in test for guard in GUARDS)
+        return test in MAIN_GUARDS or any(guard in test for guard in FEATURE_TESTS)
     if isinstance(node, ast.Try):
         caught = [handler.type or ast.Name("Exception") for handler in node.handlers]
-        return not names_in(*caught).isdisjoint(CAUGHT)
+        return not names_in(*caught).isdisjoint(MISSING_FEATURE_ERRORS)
     return False
 
 
-def _library_names(section: Section, statement: ast.stmt, imported: dict[str, str]) -> Iterator[Obstacle]:
-    """Yield uses of the standard library that some versions lack. `imported` maps names to their modules."""
-    nodes = list(_unguarded([statement]))
+def _scan_library_uses(section: Section, statement: ast.stmt, imported: dict[str, str]) -> Iterator[Obstacle]:
+    """Yield uses of the standard library that some versions lack, and add new imports to `imported`.
+
+    `imported` carries names from one statement to the next: ``import itertools as it`` adds
+    {"it": "itertools"}.
+    """
+    nodes = list(_unguarded_nodes([statement]))
     variables = parameter_names(nodes) | assigned_names(nodes)  # these may hide a module
     for node in nodes:
         if isinstance(node, IMPORTS):
@@ -175,11 +187,11 @@ def _dotted(node: ast.expr) -> str:
     return ".".join([node.id, *reversed(parts)]) if isinstance(node, ast.Name) else ""
 
 
-def _foreign_imports(bundle: Bundle, course: Path) -> Iterator[str]:
+def _missing_package_warnings(bundle: Bundle, course: Path) -> Iterator[str]:
     """Yield a warning for each import of a library that is installed here, but may not be in the grader."""
     seen = {section.name.removesuffix(".py") for section in (*bundle.sections, *bundle.modules)}
-    for section, statements in _relevant(bundle):
-        for node in _unguarded(statements):
+    for section, statements in _relevant_statements(bundle):
+        for node in _unguarded_nodes(statements):
             if not isinstance(node, IMPORTS):
                 continue
             for name in map(package_of, imported_names(node)):

@@ -1,12 +1,16 @@
 """Find and prepare a student's program in a project lab.
 
-In a *project*, the student writes one whole program, either in notebook cells or in a Python file. The
-program may import the student's own modules. It is graded in stages, the *milestones*. The notebook, the
-command line and the grader all select the program with ``Project.code``, and then treat the result like the
-cells of any other lab.
+In a *project*, the student writes one whole program, which is graded in stages, the *milestones*. It must
+define the *required classes* that the checks run. The notebook, the command line and the grader all find it
+with ``Project.code``. If the project asks for a class ``Raft`` in ``raft.py``, the result is:
 
-The *required classes* are the node classes that the checks run. The starter code has a *stub* of each: a
-class whose methods are not written yet.
+1. an error, if the file has a program and a cell has a different ``Raft``;
+2. otherwise the file, if the student has written code in it;
+3. otherwise the notebook's cells, if the student has worked there;
+4. otherwise the starter code, whose ``Raft`` is a *stub*: a class whose methods are not written yet.
+
+The program is returned as cells, with the student's modules that it imports, and loads as in any other lab.
+Below, ``uses(source)`` lists imports, definitions and assignments, each with the names that it defines.
 """
 
 from __future__ import annotations
@@ -23,7 +27,7 @@ from labkit.judging.evidence import Cause
 from labkit.judging.explanation import headline
 from labkit.judging.verdict import Check, Verdict
 from labkit.loading.bundle import Bundle, Section
-from labkit.loading.mutations import effects_of
+from labkit.loading.effects import effects_of
 from labkit.loading.statements import (
     IMPORTS,
     Uses,
@@ -50,7 +54,7 @@ from labkit.notebook.program.imports import (
 from labkit.notebook.program.project_source import file_syntax_error, normalized, syntax_error, without_main
 from labkit.notebook.program.project_source import in_dependency_order as in_dependency_order
 
-MARK = '_marked = [exercise("{}")({}) for exercise in [_labkit.exercise]]'
+MARK_AS_ANSWER = '_marked = [exercise("{milestone}")({cls}) for exercise in [_labkit.exercise]]'
 """A code template that applies ``@exercise`` to a class.
 
 Static analysis recognizes answers by the name ``exercise``. The comprehension binds that name locally, so the
@@ -99,6 +103,7 @@ class Code:
 
     def report(self, milestone: str) -> Report | None:
         """Return a report that explains why the program is missing or cannot run, or None if it can run."""
+        # A report consists of the verdicts of checks, so make up a check that does nothing.
         check = Check(milestone, f"the program cannot be loaded: {headline(self.problem)}", lambda _: None)
         if self.problem:
             causes = {Cause.NOT_LOADED: self.problem}
@@ -128,8 +133,8 @@ class Project:
             )
         if self.is_started(file_text):
             return self._with_modules([Cell(self.file, without_main(file_text))], file_text, read)
-        if any(self._contributes(cell, read) for cell in filter(is_in_program, cells)):
-            return self._with_modules(self._without_stubs(cells, read), "", read)
+        if any(self._has_project_work(cell, read) for cell in filter(is_in_program, cells)):
+            return self._with_modules(self._without_stubs(cells, read), file_text="", read=read)
         return replace(self._with_marked_answers([Cell(self.file, self.starter)]), unwritten=NOT_WRITTEN)
 
     def is_started(self, source: str) -> bool:
@@ -168,7 +173,7 @@ class Project:
     def redefined(self, cells: Iterable[Cell]) -> list[str]:
         """Return the names of required classes that the cells define more than once, with different code."""
         versions: dict[str, set[str]] = {name: set() for name in self.classes}
-        for definition in self._fresh_implementations(cells):
+        for definition in self._standalone_implementations(cells):
             versions[definition.name].add(ast.dump(definition))
         return [name for name in self.classes if len(versions[name]) > 1]
 
@@ -198,18 +203,19 @@ class Project:
         classes = (use.statement for use in uses(cell.source) if isinstance(use.statement, ast.ClassDef))
         return [cls for cls in classes if cls.name in self.classes and not self._is_stub(cls)]
 
-    def _fresh_implementations(self, cells: Iterable[Cell]) -> Iterator[ast.ClassDef]:
+    def _standalone_implementations(self, cells: Iterable[Cell]) -> Iterator[ast.ClassDef]:
         """Yield non-stub definitions of required classes, except extensions like ``class Raft(Raft)``."""
         for cell in filter(is_in_program, cells):
             for definition in self._implementations(cell):
                 if definition.name not in map(ast.unparse, definition.bases):
                     yield definition
 
-    def _contributes(self, cell: Cell, read: ReadModule) -> bool:
+    def _has_project_work(self, cell: Cell, read: ReadModule) -> bool:
         """Whether a cell contains project work, such as a required class or a method added to one."""
         if self.defining([cell]):
             return True
-        if kind_of(cell.id) == "ex" and self.is_started(cell.source):
+        is_exercise_cell = kind_of(cell.id) == "ex"
+        if is_exercise_cell and self.is_started(cell.source):
             return True
         return any(self._is_project_work(use, read) for use in parsed(cell.source).statements)
 
@@ -226,7 +232,7 @@ class Project:
 
     def _without_stubs(self, cells: Sequence[Cell], read: ReadModule) -> list[Cell]:
         """Remove the stubs of implemented classes, so that no stub shadows the student's implementation."""
-        written = {definition.name for definition in self._fresh_implementations(cells)}
+        written = {definition.name for definition in self._standalone_implementations(cells)}
         for cell in filter(is_in_program, cells):
             written.update(*(self._imported_classes(use, read) for use in uses(cell.source)))
         result = []
@@ -279,17 +285,22 @@ class Project:
         """Add a cell that marks the required classes as answers, as ``@exercise`` does in other labs."""
         sections = program_cells(cells)
         defined = names_defined_by(statements_in(section.source for section in sections))
-        if "*" in defined:
+        if "*" in defined:  # ``from module import *`` may provide the classes
             defined |= names_defined_by(statements_in(module.source for module in modules))
-        marks = [MARK.format(self.milestones[0], name) for name in self.classes if name in defined]
-        marking_cell = Cell("", "\n".join(["import labkit as _labkit", *marks]))
+        decorator_calls = [
+            MARK_AS_ANSWER.format(milestone=self.milestones[0], cls=name)
+            for name in self.classes
+            if name in defined
+        ]
+        marking_cell = Cell("", "\n".join(["import labkit as _labkit", *decorator_calls]))
         code = Code([*cells, marking_cell])
 
-        if marks and any(self._implementations(cell) for cell in cells if is_in_program(cell)):
+        if decorator_calls and any(self._implementations(cell) for cell in cells if is_in_program(cell)):
             return code
+        # No cell implements a required class. It may be imported, hidden by a syntax error, or missing.
         if error := self._syntax_error_in_answer(sections):
             return replace(code, problem=error)
-        if not marks:
+        if not decorator_calls:
             return replace(code, problem=self._missing_class_message(cells, modules))
         return code
 

@@ -1,4 +1,15 @@
-"""Find and read a student's Python files for a project lab, and embed them in the notebook for submission."""
+"""Find and read a student's Python files for a project lab, and embed them in the notebook for submission.
+
+A student may write the program in a *main file* such as ``raft.py``, which imports *modules* such as
+``log.py``. Only notebooks are handed in, so ``with_embedded`` appends a raw cell for each file::
+
+    # Embedded by hand_in(): raft.py
+    class Raft(Node): ...
+
+``saved_code`` reads the program on the student's machine, and ``embedded_code`` from a notebook alone. Both
+return a ``Code``: the program, or a message that it is unusable (`problem`) or not started (`unwritten`).
+The *given* files, such as ``given.py``, come with the lab and are never embedded.
+"""
 
 from __future__ import annotations
 
@@ -24,9 +35,9 @@ from labkit.notebook.program.project import Code, Project
 FILE_BYTES_MAX = PROGRAM_BYTES_MAX
 CANDIDATES_MAX = 100
 """The maximum number of files per folder to examine when searching for a misnamed program."""
-EMBEDDED = "# Embedded by hand_in(): "
+MAIN_FILE_PREFIX = "# Embedded by hand_in(): "
 """The prefix of the raw cell that embeds the file. A raw cell never runs or overrides newer code."""
-EMBEDDED_MODULE = "# Module embedded by hand_in(): "
+MODULE_PREFIX = "# Module embedded by hand_in(): "
 """The prefix of a raw cell that embeds one of the modules that the program imports."""
 
 
@@ -43,7 +54,10 @@ class ModuleFiles:
     prefers_embedded: bool
 
     def read(self, name: str) -> str | None:
-        """Return the source of the student's module `name`, or None. See ``imports.ReadModule``."""
+        """Return the source of the student's module `name`, or None if the student has no such module.
+
+        Raise ValueError if it cannot be handed in. The message completes "raft.py imports log, ...".
+        """
         file = f"{name}.py"
         if is_given(name) and self._is_provided(file):
             return None
@@ -110,10 +124,10 @@ def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere
         uses_embedded = bool(text)
 
     lab_folder = elsewhere[0] if elsewhere else folder
-    files = ModuleFiles(folder, lab_folder, embedded_modules(cells), uses_embedded)
+    files = ModuleFiles(folder, lab_folder, embedded_modules(cells), prefers_embedded=uses_embedded)
     code = project.code(cells, text, files.read)
     if code.unwritten:
-        return _not_started(project, code, path, (folder, *elsewhere))
+        return _explain_missing_program(project, code, path, (folder, *elsewhere))
     if uses_embedded and (file := next(files.differing(code.modules), None)):
         return Code(
             problem=f"{file} differs from the copy that an earlier hand-in embedded in the notebook, and "
@@ -123,7 +137,7 @@ def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere
     return replace(code, problem=code.import_errors[0]) if code.import_errors else code
 
 
-def _not_started(project: Project, starter: Code, main: Path, folders: Sequence[Path]) -> Code:
+def _explain_missing_program(project: Project, starter: Code, main: Path, folders: Sequence[Path]) -> Code:
     """Explain a missing program: its main file may be empty, or it may have another name or place."""
     candidate = next((path for folder in folders for path in programs_in(project, folder)), None)
     is_empty = main.exists() and not project.is_named_in(read_file(main))
@@ -200,18 +214,18 @@ def _decoded(data: bytes) -> str:
 
 def is_embedded(cell: Cell) -> bool:
     """Whether a cell holds an embedded file."""
-    return cell.cell_type == "raw" and cell.source.startswith((EMBEDDED, EMBEDDED_MODULE))
+    return cell.cell_type == "raw" and cell.source.startswith((MAIN_FILE_PREFIX, MODULE_PREFIX))
 
 
 def embedded_in(cells: Iterable[Cell]) -> str:
     """The text of the main file that is embedded in a notebook, or ""."""
-    texts = ["", *(text for _, text in _embedded(cells, EMBEDDED))]
+    texts = ["", *(text for _, text in _embedded(cells, MAIN_FILE_PREFIX))]
     return texts[-1]
 
 
 def embedded_modules(cells: Iterable[Cell]) -> dict[str, str]:
     """Map the file name of each module that is embedded in a notebook to its text."""
-    return dict(_embedded(cells, EMBEDDED_MODULE))
+    return dict(_embedded(cells, MODULE_PREFIX))
 
 
 def _embedded(cells: Iterable[Cell], prefix: str) -> Iterator[tuple[str, str]]:
@@ -223,13 +237,13 @@ def _embedded(cells: Iterable[Cell], prefix: str) -> Iterator[tuple[str, str]]:
 
 def embedded_cell(project: Project, text: str) -> Cell:
     """Create a raw cell that embeds `text`, the content of a student's source file."""
-    return Cell("embedded-file", f"{EMBEDDED}{project.file}\n{text}", "raw")
+    return Cell("embedded-file", f"{MAIN_FILE_PREFIX}{project.file}\n{text}", "raw")
 
 
 def embedded_cells(project: Project, text: str, modules: Iterable[Section]) -> list[Cell]:
     """Create a raw cell for each module, followed by one for the main file's `text` unless it is empty."""
     cells = [
-        Cell(f"embedded-module-{number}", f"{EMBEDDED_MODULE}{module.name}\n{module.source}", "raw")
+        Cell(f"embedded-module-{number}", f"{MODULE_PREFIX}{module.name}\n{module.source}", "raw")
         for number, module in enumerate(modules, 1)
     ]
     return [*cells, embedded_cell(project, text)] if text else cells

@@ -10,21 +10,18 @@ An *answer* is a definition marked ``@exercise``, and a name is *needed* if an a
 from __future__ import annotations
 
 import ast
-import os
 import sys
 from collections.abc import Container, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from labkit.loading.bundle import Bundle, Section, main_file, own_sources
+from labkit.loading.bundle import Section
 from labkit.loading.cell_text import lines_of
-from labkit.loading.moved import moved_modules
 from labkit.loading.mutations import Mutations
 from labkit.loading.selection import is_method, select
 from labkit.loading.statements import (
     ASSIGNMENTS,
     IMPORTS,
-    Uses,
     answers_within,
     names_defined_by,
     names_read_by,
@@ -32,7 +29,7 @@ from labkit.loading.statements import (
     statements_in,
     uses,
 )
-from labkit.loading.syntax import find_nodes, last_name, package_of
+from labkit.loading.syntax import find_nodes
 from labkit.nodes.handle import is_given
 from labkit.notebook.course.cells import (
     Cell,
@@ -42,13 +39,19 @@ from labkit.notebook.course.cells import (
     program_cells,
     read_notebook,
 )
+from labkit.notebook.program.local_files import (
+    LOCAL_MODULE,
+    data_file_warnings,
+    local_imports,
+)
 from labkit.notebook.program.run_order import RunOrder
 
-LOCAL_MODULE = "{} is a local module, but only the notebook is graded. Copy its code into a cell."
-FILE_READERS = frozenset(
-    {"load", "loadtxt", "open", "read", "read_bytes", "read_csv", "read_json", "read_text"}
-)
-CLOCKS_DIFFER_S = 10
+__all__ = [
+    "LOCAL_MODULE", "Ran", "data_file_warnings", "doubts", "local_imports", "program_warnings", "unsaved",
+    "unused_return_value",
+]  # fmt: skip
+
+CLOCK_SKEW_S = 10
 """The tolerance for clock skew: a file on a network disk gets its timestamp from another machine."""
 
 
@@ -73,6 +76,7 @@ def program_warnings(
     cells = [ran.cell for ran in program]
     used = _used_names(cells).union(classes)
 
+    # Warn of needed names that only an IPython magic or an ungraded cell defines.
     yield from RunOrder([ran.cell for ran in executed], _given_names()).misplaced()
 
     # Ignore cells that ran without an id, because two versions of such a cell look like separate cells.
@@ -129,48 +133,6 @@ def unused_return_value(sections: Iterable[Section], exercise: str, messages: Co
     return ""
 
 
-def data_file_warnings(bundle: Bundle, folder: Path) -> Iterator[str]:
-    """Yield a warning for each file that the program reads from the lab's `folder` or the current one."""
-    code = [use.statement for use in _graded_statements(bundle)]
-    calls = list(find_nodes(ast.Call, *code))
-    if not any(last_name(call.func) in FILE_READERS for call in calls):
-        return
-
-    strings = (node.value for node in find_nodes(ast.Constant, *code) if isinstance(node.value, str))
-    written = set(map(_written_file, calls))
-    for name in dict.fromkeys(strings):
-        if name in written:
-            continue
-        if os.path.isfile(folder / name) or os.path.isfile(Path(name)):
-            yield (
-                f"Your program reads {name}, but data files are not handed in, so it fails in the grader. "
-                "Write the data as constants in your code."
-            )
-
-
-def _graded_statements(bundle: Bundle) -> list[Uses]:
-    """Return the statements of the program's modules, and those of its sections that may affect an answer."""
-    sources = own_sources(bundle.sections)
-    needed = select(sources).needed
-    main_runs_whole = bundle.modules and main_file(bundle.sections)
-
-    statements = statements_in(module.source for module in bundle.modules)
-    for use in statements_in(sources):
-        if use.defined_names & needed or answers_within(use) or main_runs_whole:
-            statements.append(use)
-    return statements
-
-
-def _written_file(node: ast.AST) -> str:
-    """Return the file name in a call such as ``open("debug.txt", "a")``, or "" for any other node."""
-    match node:
-        case ast.Call(ast.Name("open"), [ast.Constant(str(name)), ast.Constant(str(mode))]) if (
-            "r" not in mode
-        ):
-            return name
-    return ""
-
-
 def unsaved(executed: Sequence[Ran], files: Sequence[Path]) -> str:
     """Detect unsaved work: code that ran after the last save and is missing from `files`.
 
@@ -178,15 +140,15 @@ def unsaved(executed: Sequence[Ran], files: Sequence[Path]) -> str:
     if an answer needs it.
     """
     saved_at = max(file.stat().st_mtime for file in files)
-    saved_sources = [_text(cell) for file in files for cell in read_notebook(file)]
+    saved_sources = [_source_lines(cell) for file in files for cell in read_notebook(file)]
     program = [ran for ran in executed if is_in_program(ran.cell) and kind_of(ran.cell.id) != "setup"]
     sources = tuple(ran.cell.source for ran in program)
-    needed = select(sources).needed - {"*"}
+    needed = select(sources).needed - {"*"}  # "*" stands for wildcard imports, and is no variable
     mutations = Mutations(statements_in(sources))
 
     for cell, ran_at in program:
         ran_after_save = ran_at and ran_at > saved_at
-        if not ran_after_save or _text(cell) in saved_sources:
+        if not ran_after_save or _source_lines(cell) in saved_sources:
             continue
         if answered := answered_in(cell.source):
             return f"exercise {answered[0]}"
@@ -203,37 +165,8 @@ def _affected_names(cell: Cell, mutations: Mutations) -> set[str]:
     return names
 
 
-def _text(cell: Cell) -> list[str]:
+def _source_lines(cell: Cell) -> list[str]:
     return lines_of(cell.source.strip())
-
-
-def local_imports(cells: Sequence[Cell], folder: Path) -> dict[str, list[ast.stmt]]:
-    """Find the answers' dependencies in `folder`. Return the import statements, grouped by module name."""
-    moved = moved_modules(folder)
-    imports: dict[str, list[ast.stmt]] = {}
-    for statement in _needed_imports(cells):
-        for name in _imported_packages(statement):
-            if name in ("", "labkit") or is_given(name):
-                continue
-            is_local = (folder / f"{name}.py").is_file() or (folder / name / "__init__.py").is_file()
-            if is_local or name in moved:
-                imports.setdefault(name, []).append(statement)
-    return imports
-
-
-def _needed_imports(cells: Sequence[Cell]) -> Iterator[ast.Import | ast.ImportFrom]:
-    """Yield the imports, at any depth, that the answers depend on. The lab's setup cells are ignored."""
-    program = list(filter(is_in_program, cells))
-    needed = select(tuple(cell.source for cell in program)).needed
-    for use in statements_in(cell.source for cell in program if kind_of(cell.id) != "setup"):
-        if use.defined_names & needed or answers_within(use):
-            yield from (node for node in ast.walk(use.statement) if isinstance(node, IMPORTS))
-
-
-def _imported_packages(statement: ast.Import | ast.ImportFrom) -> list[str]:
-    if isinstance(statement, ast.ImportFrom):
-        return [package_of(statement.module or "")]
-    return [package_of(alias.name) for alias in statement.names]
 
 
 def _defined_twice(program: Iterable[Ran]) -> set[str]:
@@ -266,8 +199,8 @@ def _changed_since_run(program: Iterable[Ran], file: Path | None) -> Iterator[Ce
     except (OSError, ValueError):  # the file is being saved, or is too large
         return
     for cell, ran_at in program:
-        if (ran_at or 0) + CLOCKS_DIFFER_S < saved_at and cell.source.strip() not in saved_sources:
+        if (ran_at or 0) + CLOCK_SKEW_S < saved_at and cell.source.strip() not in saved_sources:
             yield cell
 
 
-doubts = program_warnings  # the released name
+doubts = program_warnings  # the name in earlier releases

@@ -1,0 +1,58 @@
+"""Remove calls such as ``print`` from a notebook statement, so that the loader can rerun it silently.
+
+>>> loop = ast.parse("while queue: print('next'); print(queue.pop())").body[0]
+>>> print(ast.unparse(without_calls(loop, OUTPUT_FUNCTIONS, must_evaluate=lambda call: False)))
+while queue:
+    pass
+    (queue.pop(),)
+"""
+
+from __future__ import annotations
+
+import ast
+import copy
+from collections.abc import Callable
+
+from labkit.loading.mutations import effects_of
+from labkit.loading.syntax import find_nodes
+
+OUTPUT_FUNCTIONS = frozenset({"display", "pprint", "print"})
+
+
+def without_calls(
+    statement: ast.stmt, functions: frozenset[str], must_evaluate: Callable[[ast.stmt], bool]
+) -> ast.stmt:
+    """Copy a statement, with ``pass`` in place of each line that only calls one of `functions`.
+
+    A call is not removed if it has visible side effects, or if `must_evaluate` returns True for it. If it
+    is a call of an output function, only its arguments remain. ``__name__`` becomes ``"__main__"``, its value
+    in the notebook. The bodies of functions and classes are unchanged.
+    """
+    result = _CallRemover(functions, must_evaluate).visit(copy.deepcopy(statement))
+    assert isinstance(result, ast.stmt)
+    return result
+
+
+class _CallRemover(ast.NodeTransformer):
+    """Rewrites a syntax tree in place, as ``without_calls`` describes."""
+
+    def __init__(self, functions: frozenset[str], must_evaluate: Callable[[ast.stmt], bool]) -> None:
+        self._functions = functions
+        self._must_evaluate = must_evaluate
+
+    def visit(self, node: ast.AST) -> ast.AST:
+        match node:
+            case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.ClassDef():
+                return node
+            case ast.Name("__name__", ast.Load()):
+                return ast.copy_location(ast.Constant("__main__"), node)
+            case ast.Expr(ast.Call(ast.Name(function)) as call) if function in self._functions:
+                if not self._has_side_effects(node):
+                    return ast.copy_location(ast.Pass(), node)
+                if function in OUTPUT_FUNCTIONS:  # evaluate only the arguments
+                    node.value = ast.copy_location(ast.Tuple(call.args, ast.Load()), call)
+        return self.generic_visit(node)
+
+    def _has_side_effects(self, call: ast.Expr) -> bool:
+        assigns = any(find_nodes(ast.NamedExpr, call))
+        return assigns or bool(effects_of(call).changed) or self._must_evaluate(call)
