@@ -81,7 +81,7 @@ class Repaired:
 def answers_in(source: str) -> list[Answer]:
     """Return the answers in a cell, in order. A cell that is not valid Python has none."""
     answers = []
-    for statement in parsed(source).every:
+    for statement in parsed(source).statements:
         for function in answers_within(statement):
             answers.append(Answer(marked_exercise(function), function))
     return answers
@@ -198,7 +198,7 @@ def syntax_errors(cells: Sequence[Cell]) -> Iterator[str]:
 
 def _syntax_problem(source: str) -> str:
     """Return why a cell is not valid Python, as the end of a sentence, or ""."""
-    has_statements = bool(parsed(source).every)
+    has_statements = bool(parsed(source).statements)
     if has_statements:
         return ""
     try:
@@ -218,7 +218,7 @@ def _repeated_answers(cells: Sequence[Cell]) -> Iterator[str]:
     for cell in cells:
         if cell.cell_type != "code":
             continue
-        for statement in parsed(cell.source).every:
+        for statement in parsed(cell.source).statements:
             # Definitions in different branches of one ``if`` statement count as a single answer.
             last_definitions = {
                 (marked_exercise(function), function.name): function

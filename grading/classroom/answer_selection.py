@@ -70,7 +70,7 @@ def with_only_answers(section: Section, exercises: set[str], written: Collection
     """
     # Keep a cell that does not parse, so that its syntax error is reported. Drop the cell only if it
     # belongs entirely to other exercises.
-    statements = parsed(section.source).every
+    statements = parsed(section.source).statements
     if not statements:
         named = _mentioned_exercises(section)
         if named and named.isdisjoint(exercises):
@@ -111,11 +111,11 @@ def _names_used_by_graded_code(
 def names_used_while_loading(sections: Iterable[Section]) -> set[str]:
     """Return the global names that top-level code reads, directly or through the functions it calls."""
     # Each `use` is a statement, with the names that it defines (`made`) and reads as it runs (`needed`).
-    top_level = [use for section in sections for use in parsed(section.source).every]
-    names = set().union(*(use.needed for use in top_level))
+    top_level = [use for section in sections for use in parsed(section.source).statements]
+    names = set().union(*(use.read_immediately for use in top_level))
     functions = (use for use in top_level if isinstance(use.statement, ast.FunctionDef))
     # Add the names that each needed function reads, until no more are found.
-    return closure(functions, names, lambda use, needed: use.made & needed)
+    return closure(functions, names, lambda use, needed: use.defined_names & needed)
 
 
 @lru_cache(maxsize=1024)

@@ -94,7 +94,7 @@ class LeakFilter:
 def _introspection(sections: Iterable[Section]) -> Iterator[str]:
     """Yield the members of ``ATTRIBUTES`` and ``MODULES`` that the code uses."""
     for section in sections:
-        for use in parsed(section.source).every:
+        for use in parsed(section.source).statements:
             for node in ast.walk(use.statement):
                 if isinstance(node, ast.Attribute) and node.attr in ATTRIBUTES:
                     yield node.attr

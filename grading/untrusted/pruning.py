@@ -68,16 +68,16 @@ class _StatementLiveness:
 
     def __init__(self, program: list[Uses]) -> None:
         mutations = Mutations(program)
-        self._affected_names = {id(use): use.made | mutations.changed(use) for use in program}
+        self._affected_names = {id(use): use.defined_names | mutations.changed(use) for use in program}
         self._class_factories: set[str] = set()
         for use in program:
             if _is_decorated_factory(use.statement):
-                self._class_factories.update(use.made)
+                self._class_factories.update(use.defined_names)
 
     def is_live(self, use: Uses, needed_names: set[str]) -> bool:
         """Whether a statement defines or mutates a needed name, or has a lasting effect of its own."""
         affects_needed_name = bool(self._affected_names[id(use)] & needed_names)
-        uses_class_factory = bool(use.needed & self._class_factories)
+        uses_class_factory = bool(use.read_immediately & self._class_factories)
         return affects_needed_name or uses_class_factory or _is_root(use.statement)
 
     def live_statements(self, uses: list[Uses], needed_names: set[str]) -> set[ast.stmt]:
@@ -94,7 +94,7 @@ def _root_names(program: list[Uses], modules: Collection[Section]) -> set[str]:
     files = {module.name for module in modules}
     for use in program:
         if _imports_any(use.statement, files):
-            roots.update(use.made)
+            roots.update(use.defined_names)
     return roots
 
 
@@ -104,9 +104,9 @@ def _candidates(section: Section, choices: Mapping[int, Choice]) -> list[Uses]:
     The loader runs only some types of statements by default. `choices` overrides that, by statement index.
     """
     cell = parsed(section.source)
-    loaded_by_default = {id(use) for use in cell.kept}
+    loaded_by_default = {id(use) for use in cell.always_loaded}
     candidates = []
-    for index, use in enumerate(cell.every):
+    for index, use in enumerate(cell.statements):
         if index in choices:
             choice = choices[index]
             is_candidate = bool(choice.run or choice.reason)  # a reason for skipping it is reported
@@ -181,7 +181,7 @@ def _pruned_section(
     section: Section, live_statements: Collection[ast.stmt], needed_names: set[str]
 ) -> Section:
     replacements: dict[ast.stmt, str] = {}
-    for use in parsed(section.source).every:
+    for use in parsed(section.source).statements:
         statement = use.statement
         if statement not in live_statements:
             replacements[statement] = "pass"

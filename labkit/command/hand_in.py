@@ -226,7 +226,7 @@ def _is_blank(lab: Lab, copies: Sequence[Copy]) -> bool:
 
 
 def _has_syntax_error(exercise_cell: Cell) -> bool:
-    statements = parsed(exercise_cell.source).every
+    statements = parsed(exercise_cell.source).statements
     return not statements
 
 

@@ -179,14 +179,16 @@ def _with_earlier_answers(lab: Lab, earlier: Sequence[Cell], cells: Sequence[Cel
 def _names_defined_in(cells: Iterable[Cell]) -> set[str]:
     names: set[str] = set()
     for cell in cells:
-        for top_level in parsed(cell.source).every:
-            names |= top_level.made
+        for top_level in parsed(cell.source).statements:
+            names |= top_level.defined_names
     return names
 
 
 def _without_definitions(cell: Cell, names: frozenset[str]) -> Cell:
     """Return `cell` without the top-level statements that define any of `names`."""
-    definitions = [top_level.statement for top_level in parsed(cell.source).every if top_level.made & names]
+    definitions = [
+        top_level.statement for top_level in parsed(cell.source).statements if top_level.defined_names & names
+    ]
     return _without_statements(cell, definitions)
 
 
@@ -194,7 +196,7 @@ def _without_statements(cell: Cell, statements: Collection[ast.stmt]) -> Cell:
     """Return `cell` with each of `statements` replaced by ``pass``."""
     replacements = {}
     if statements:
-        for top_level in parsed(cell.source).every:
+        for top_level in parsed(cell.source).statements:
             for node in ast.walk(top_level.statement):
                 if isinstance(node, ast.stmt) and node in statements:
                     replacements[node] = "pass"

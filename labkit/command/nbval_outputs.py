@@ -44,11 +44,11 @@ def varying_cells(cells: Sequence[Cell], *, has_other_answers: bool) -> Iterator
 
 def _add_derived_names(varying_names: set[str], cell: Cell, *, is_real_time: bool) -> None:
     """Add the names that `cell` defines from varying ones. All results of a real-time cell vary."""
-    for top_level in parsed(cell.source).every:
+    for top_level in parsed(cell.source).statements:
         if isinstance(top_level.statement, IMPORTS):
             continue
         if is_real_time or varying_names & top_level.read:
-            varying_names.update(top_level.made)
+            varying_names.update(top_level.defined_names)
 
 
 def _is_real_time(cell: Cell) -> bool:
@@ -72,10 +72,10 @@ def _prediction_keys(cells: Sequence[Cell]) -> Iterator[object]:
 
 
 def _syntax_nodes(cell: Cell) -> Iterator[ast.AST]:
-    for top_level in parsed(cell.source).every:
+    for top_level in parsed(cell.source).statements:
         yield from ast.walk(top_level.statement)
 
 
 def names_read(cell: Cell) -> set[str]:
     """Return the global names that a cell reads, also inside its functions."""
-    return {name for top_level in parsed(cell.source).every for name in top_level.read}
+    return {name for top_level in parsed(cell.source).statements for name in top_level.read}

@@ -40,7 +40,7 @@ def _has_caused(problem: str, verdict: Verdict, sections: Sequence[Section]) -> 
     for statement in _statements_of_failed_cell(problem, sections):
         if any(marked_exercise(answer) in needed_exercises for answer in answers_within(statement)):
             return True
-        defined_names = statement.made
+        defined_names = statement.defined_names
         if any(_is_reported_missing(name, verdict) for name in defined_names):
             return True
     return False
@@ -51,7 +51,7 @@ def _statements_of_failed_cell(problem: str, sections: Sequence[Section]) -> lis
     statements: list[Uses] = []
     for section in sections:
         if problem.startswith((f"{section.name}:", f"{section.name}, line ")):
-            statements.extend(parsed(section.source).every)
+            statements.extend(parsed(section.source).statements)
     return statements
 
 

@@ -51,20 +51,12 @@ class Uses(NamedTuple):
     """A top-level statement, with the global names that it defines and reads."""
 
     statement: ast.stmt
-    made: frozenset[str]
+    defined_names: frozenset[str]
+    """The names that the statement assigns, defines or imports. "*" stands for a wildcard import."""
     read: frozenset[str]
     """All names that the statement reads, including those in the bodies of its functions."""
-    needed: frozenset[str]
-
-    @property
-    def defined_names(self) -> frozenset[str]:
-        """The names that the statement assigns, defines or imports. "*" stands for a wildcard import."""
-        return self.made
-
-    @property
-    def read_immediately(self) -> frozenset[str]:
-        """The names that are read when the statement itself runs, not later when its functions are called."""
-        return self.needed
+    read_immediately: frozenset[str]
+    """The names that are read when the statement itself runs, not later when its functions are called."""
 
 
 class Parsed(NamedTuple):
@@ -72,18 +64,10 @@ class Parsed(NamedTuple):
 
     text: str
     """The source as plain Python, without IPython syntax."""
-    every: tuple[Uses, ...]
-    kept: tuple[Uses, ...]
-
-    @property
-    def statements(self) -> tuple[Uses, ...]:
-        """All top-level statements, in order."""
-        return self.every
-
-    @property
-    def always_loaded(self) -> tuple[Uses, ...]:
-        """The imports, definitions and assignments that satisfy ``is_always_loaded``."""
-        return self.kept
+    statements: tuple[Uses, ...]
+    """All top-level statements, in order."""
+    always_loaded: tuple[Uses, ...]
+    """The imports, definitions and assignments that satisfy ``is_always_loaded``."""
 
 
 def statements(source: str) -> ast.Module:
@@ -102,7 +86,7 @@ def parsed(source: str) -> Parsed:
         text, tree = as_python(source)
         analysed = tuple(filter(None, map(_uses_of, tree.body)))
     except Exception:  # invalid syntax or excessive nesting, which is reported when the cell loads
-        return Parsed(source, (), ())
+        return Parsed(source, statements=(), always_loaded=())
     return Parsed(text, analysed, tuple(use for use in analysed if is_always_loaded(use.statement)))
 
 

@@ -101,7 +101,7 @@ def _with_stubs(job: Job, exercises: Collection[str]) -> Job:
 def _stubbed(section: Section, exercises: Collection[str]) -> Section:
     """Return the section with a ``raise`` as the first statement of each answer to these exercises."""
     stubs: dict[ast.stmt, str] = {}
-    for statement in parsed(section.source).every:
+    for statement in parsed(section.source).statements:
         for answer in answers_within(statement):
             exercise = marked_exercise(answer)
             if isinstance(answer, ast.FunctionDef) and exercise in exercises:

@@ -102,7 +102,7 @@ def written_in(cell: Cell) -> set[str]:
         return set()
 
     written = set()
-    for statement in parsed(cell.source).every:
+    for statement in parsed(cell.source).statements:
         for answer in answers_within(statement):
             if not is_stub(answer):
                 written.add(marked_exercise(answer))

@@ -6,6 +6,6 @@ from labkit.loading.statements import parsed
 
 def test_an_annotated_assignment_defines_only_its_target_and_is_loaded():
     source = "LIMIT: int = 3\nTWICE: int = 2 * LIMIT"
-    names = [(use.made, use.needed - {"int"}) for use in parsed(source).every]
+    names = [(use.defined_names, use.read_immediately - {"int"}) for use in parsed(source).statements]
     assert names == [({"LIMIT"}, set()), ({"TWICE"}, {"LIMIT"})]
     assert Bundle("", (Section("cell 1", source),)).load().namespace["TWICE"] == 6
