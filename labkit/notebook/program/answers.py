@@ -48,6 +48,7 @@ OWN = "your answer"
 RELEASED = "instructor's solution"
 COURSE = "reference solution"
 NOBODY = "not solved yet"
+"""The source of an exercise that has no answer yet."""
 
 T = TypeVar("T")
 
