@@ -1,22 +1,24 @@
-"""Identify the authors in a download: match them to roster rows, expand groups and assign folders.
+"""Match submitters to the class roster, and choose a folder for each. ``collect`` calls these in order:
 
-A download is a class's submissions, as exported from a learning management system such as Canvas. An
-``Origin`` holds a submission's metadata, including the submitter's identifiers. An *assignment* is the name
-of a lab's folder, such as "09_raft".
+1. ``ClassList.members`` expands a submitter such as "Group 3" into an ``Author`` for each member.
+2. ``ClassList.identify`` finds each author's roster row, and renames "Ada Lovelace" to an ID such as "S001".
+3. ``assign_folders`` sets each author's folder. Without a roster, this is the only step.
+
+The last two steps update the authors in place. A *download* is the archive or folder of submissions.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import combinations
 
 from grading.classroom.identity import Origin
 from grading.classroom.matching import Match, Person, conflict
 from grading.classroom.names import Strength, words
-from grading.lms.folder_names import without_versions
 from grading.lms.roster import Roster
+from grading.lms.similar_folders import folders_by_plain_name, namesake_folders
 from grading.lms.student_folders import StudentFolders
 from grading.lms.uploads import listed
 
@@ -29,8 +31,11 @@ class Author:
     """A submitter as named in a download. Several authors may turn out to be the same student."""
 
     student: str
+    """The name in the download, until ``ClassList.identify`` replaces it with a proposed folder name."""
     origin: Origin
+    """The submission's metadata, including the submitter's identifiers."""
     assignment: str
+    """The name of the lab's folder, such as "09_raft"."""
     group: Author | None = None
     """The Author that represents this student's group, or None for an individual submission."""
     row: int | None = None
@@ -74,6 +79,7 @@ class ClassList:
     def members(self, author: Author) -> list[Author]:
         """Expand a group into one author per member. For an individual, return ``[author]``."""
         rows = self._rows_by_group.get(_group_key(author.origin.name or author.student), [])
+        # Drop the group's identifiers. ``identify`` fills in each member's own from their row.
         origin = replace(author.origin, id="", email="", return_as="", known_as=())
         members = [Author("", origin, author.assignment, group=author, row=row) for row in rows]
         return members or [author]
@@ -105,7 +111,7 @@ class ClassList:
         matches = self._roster.match((author.student, author.origin) for author in authors)
         for author, match in zip(authors, matches, strict=True):
             author.row = _reliable_row(match)
-            if doubt := self._doubt(author, match):
+            if doubt := self._match_warning(author, match):
                 author.doubts.append(doubt)
         self._discard_conflicting_matches(authors)
 
@@ -119,7 +125,7 @@ class ClassList:
                 by_row.setdefault(row, {})[folder] = origins[folder]
         return by_row
 
-    def _doubt(self, author: Author, match: Match) -> str:
+    def _match_warning(self, author: Author, match: Match) -> str:
         """Return a warning if the author's match is uncertain or missing, else ""."""
         roster_file = self._roster.table.name
         if match.row is not None and match.strength == Strength.GUESS:
@@ -203,7 +209,7 @@ def assign_folders(authors: Sequence[Author], folders: StudentFolders) -> None:
         except ValueError as error:
             author.problem = str(error)
 
-    folders_by_name = _folders_by_plain_name(folders)
+    folders_by_name = folders_by_plain_name(folders)
     for author in authors:
         is_identified = author.origin.service or author.row is not None
         if is_identified or not author.folder:
@@ -213,6 +219,7 @@ def assign_folders(authors: Sequence[Author], folders: StudentFolders) -> None:
 
 
 def _reliable_row(match: Match) -> int | None:
+    """Return the matched row, unless the match is only a guess, as between "Li Wei" and "Wei Li"."""
     return match.row if match.strength > Strength.GUESS else None
 
 
@@ -225,38 +232,16 @@ def _are_different_people(first: Person, second: Person, roster_entry: Person) -
     return not values.issubset(roster_entry.values(kind))
 
 
-def _folders_by_plain_name(folders: StudentFolders) -> dict[tuple[str, str], set[str]]:
-    """Index the student folders by (assignment, plain name)."""
-    index: dict[tuple[str, str], set[str]] = {}
-    for folder, origins in folders.origins.items():
-        for assignment, origin in origins.items():
-            for name in _plain_names(folder, origin):
-                index.setdefault((assignment, name), set()).add(folder)
-    return index
-
-
 def _similar_folders(
     author: Author, folders: StudentFolders, folders_by_name: Mapping[tuple[str, str], set[str]]
 ) -> list[str]:
-    """Return the other folders that share a plain name with the author, and have no conflicting ID."""
-    namesakes: set[str] = set()
-    for name in _plain_names(author.folder, author.origin):
-        namesakes.update(folders_by_name.get((author.assignment, name), ()))
-    namesakes.discard(author.folder)
-
+    """Return the other folders with a name like the author's, such as "ada_v2", and no conflicting ID."""
     similar = []
-    for folder in sorted(namesakes):
+    for folder in namesake_folders(author.folder, author.origin, author.assignment, folders_by_name):
         owner = Person.submitting(folder, folders.origin(folder, author.assignment))
         if not conflict(author.person, owner):
             similar.append(folder)
     return similar
-
-
-def _plain_names(student: str, origin: Origin) -> Iterator[str]:
-    """Yield a student's names and IDs, without their section and without words such as "final" or "v2"."""
-    name = student.removesuffix(f"_{origin.section}") if origin.section else student
-    known_as = (text.partition(":")[2] for text in origin.known_as)
-    yield from filter(None, map(without_versions, (name, origin.name, *known_as)))
 
 
 def _group_key(name: str) -> str:

@@ -92,7 +92,7 @@ def write_autograder(
     _copy_course(lab.lab.root, folder)
     (folder / "course.toml").write_bytes(file.read_bytes() if file.exists() else b"")
     (folder / "course-secret").write_bytes(settings.secret)
-    (folder / "requirements.txt").write_text("".join(map(_pinned, PACKAGES)), encoding="utf-8")
+    (folder / "requirements.txt").write_text("".join(map(_requirement_line, PACKAGES)), encoding="utf-8")
     script = RUN.format(lab=lab.id, budget=budget, timeout=timeout)
     for name, text in {"setup.sh": SETUP, "run_autograder": script}.items():
         (folder / name).write_text(text, encoding="utf-8", newline="\n")
@@ -104,8 +104,8 @@ def write_autograder(
 
 def _copy_course(root: Path, folder: Path) -> None:
     """Copy labkit, the grader, and the instructor's and students' files of the course at `root`."""
-    shutil.copytree(Path(labkit.__file__).parent, folder / "labkit", ignore=_unwanted)
-    shutil.copytree(GRADING, folder / "grading", ignore=_unwanted)
+    shutil.copytree(Path(labkit.__file__).parent, folder / "labkit", ignore=_names_to_skip)
+    shutil.copytree(GRADING, folder / "grading", ignore=_names_to_skip)
     # Copy every lab, because validating course.toml needs each lab that the file mentions.
     for lab_id in all_labs(root):
         instructor_folder = open_lab(lab_id, root).own
@@ -131,6 +131,7 @@ def run(id: str, budget: str, base: Path, timeout: float = TIMEOUT) -> int:
     with TemporaryDirectory() as temporary, files_in(base / "submission") as files:
         labs = {lab_id: open_lab(lab_id) for lab_id in all_labs()}
         collection = Collection(Path(temporary, "submitted"), labs, only=id)
+        # Only Gradescope's submission time counts, not the time when a file was written.
         uploads = [
             Upload(replace(file, changed=None), STUDENT, time=submission["created_at"]) for file in files
         ]
@@ -140,6 +141,7 @@ def run(id: str, budget: str, base: Path, timeout: float = TIMEOUT) -> int:
     if record.get("failed"):
         return 1
 
+    # Apply the late policy and the instructor's adjustments, which need the student's real identifiers.
     policy = Policy(settings, Directory([(STUDENT, _submitter_identifiers(submission))]))
     record["origin"] = record.get("origin", {}) | {"due": _extended_due_date(submission)}
     record = policy.apply(record)
@@ -161,7 +163,11 @@ def _gradescope_settings(lab_id: str, submission: dict[str, Any], timeout_minute
     settings = replace(settings, late_policy=replace(settings.late_policy, slip_days=0))
 
     elapsed_s = 60 * timeout_minutes * CHECKING_SHARE
-    limits = Limits(settings.limits.check_s, min(settings.limits.submission_s, elapsed_s), elapsed_s)
+    limits = Limits(
+        check_s=settings.limits.check_s,
+        submission_s=min(settings.limits.submission_s, elapsed_s),
+        elapsed_s=elapsed_s,
+    )
     return replace(settings, limits=limits)
 
 
@@ -187,7 +193,7 @@ def _extended_due_date(submission: dict[str, Any]) -> str:
     return latest if moment(latest, None) > usual else ""
 
 
-def _unwanted(folder: str, names: list[str]) -> set[str]:
+def _names_to_skip(folder: str, names: list[str]) -> set[str]:
     """Select the entries of a package's folder that are not copied with it, such as the packed course."""
     ignored = shutil.ignore_patterns("__pycache__", "course.toml", "[0-9][0-9]_*", ".*")(folder, names)
     if Path(folder).resolve() == PACKED.parent:
@@ -195,7 +201,7 @@ def _unwanted(folder: str, names: list[str]) -> set[str]:
     return ignored
 
 
-def _pinned(package: str) -> str:
+def _requirement_line(package: str) -> str:
     """Require the version that is installed here, or an earlier one if the image's Python needs that."""
     try:
         return f"{package}<={metadata.version(package)}\n"
@@ -204,4 +210,5 @@ def _pinned(package: str) -> str:
 
 
 if __name__ == "__main__":
+    # ``RUN`` passes the lab, the budget, the base folder and the timeout.
     sys.exit(run(sys.argv[1], sys.argv[2], Path(sys.argv[3]).resolve(), *map(float, sys.argv[4:])))

@@ -1,4 +1,8 @@
-"""Command-line handling for ``collect``, which sorts downloaded submissions by student and lab."""
+"""Command-line handling for ``collect``, which sorts downloaded submissions by student and lab.
+
+For example, ``labkit-grader collect submissions.zip`` writes ``submitted/STUDENT/LAB/``. This module opens
+each source, attributes its files to students, passes them to a ``Collection``, and prints the report.
+"""
 
 from __future__ import annotations
 
@@ -70,7 +74,7 @@ def _collect(args: argparse.Namespace) -> int:
     downloads = []
     with ExitStack() as stack:
         examiner = Examiner(Path(stack.enter_context(TemporaryDirectory())))
-        for source, download in _opened(args.sources, args.to, stack):
+        for source, download in _open_sources(args.sources, args.to, stack):
             layout, uploads = attribute(
                 examiner.examine(download.files),
                 course_names,
@@ -120,7 +124,7 @@ def _course_names(labs: Iterable[CourseLab]) -> set[str]:
     return names
 
 
-def _opened(
+def _open_sources(
     sources: Sequence[Path], target: Path, stack: ExitStack
 ) -> Iterator[tuple[Path | None, Download]]:
     """Open the sources, and yield (path, download) for each folder or archive of a class's submissions.
@@ -153,7 +157,10 @@ def _as_download(paths: Sequence[Path]) -> Download:
 
 
 def _settings(root: Path) -> Settings:
-    """Read the settings. An invalid file is left to ``grade``, unless it may name optional notebooks."""
+    """Read course.toml. If it is invalid, use the defaults, and leave it to ``grade`` to report that.
+
+    The error is raised here if the file may name optional notebooks, because those affect submission times.
+    """
     try:
         return read_settings(root)
     except CourseError:
@@ -183,8 +190,8 @@ def _time_warnings(collection: Collection, times_file: Path | None) -> Iterator[
     if unused := collection.unused_times():
         yield f"! {times_file} has times that match no submission: {'; '.join(unused)}"
 
-    untimed = (path for path in collection.delivered if not (path / TIME).exists())
-    late = [path.parent.name for path in untimed if read_origin(path).marked_late]
+    without_time = (path for path in collection.delivered if not (path / TIME).exists())
+    late = [path.parent.name for path in without_time if read_origin(path).marked_late]
     if not late:
         return
     if times_file:

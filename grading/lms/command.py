@@ -1,12 +1,14 @@
 """Command-line handling for ``export``, which writes grades for other systems. Also registers ``collect``.
 
 A *record* holds one student's results for one lab. An *item* is a part of a lab that is marked by hand, and
-is exported as an assignment of its own. Each command's function returns the exit status.
+is exported as an assignment of its own. Its *marks* are the points that were given by hand. Each command's
+function returns the exit status.
 """
 
 from __future__ import annotations
 
 import argparse
+from collections.abc import Callable
 from pathlib import Path
 
 from grading.classroom.record import Record, has_grade, item_record, lab_of
@@ -31,23 +33,26 @@ def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> Non
 
     parser = commands.add_parser("export", help="write grades for Canvas, Moodle, Gradescope or nbgrader")
     formats = parser.add_subparsers(required=True, metavar="FORMAT")
-    for name, roster_help, output_help, run in (
-        ("canvas", "the gradebook that Canvas exports", "a gradebook to import", _export_gradebook),
-        ("moodle", "the assignment's grading worksheet", "a grading worksheet to upload", _export_gradebook),
-        ("nbgrader", "", "the CSV file that nbgrader exports", _export_gradebook),
-        ("gradescope", "", "a folder with each submission's results.json", _export_gradescope),
-    ):
-        parser = formats.add_parser(name, help=output_help)
-        add = parser.add_argument
-        add("grades", type=Path, metavar="GRADES", help="the --out folder of grade")
-        add("--to", type=Path, required=True, metavar="PATH", help=output_help)
-        add("--lab", default="", help="only this lab")
-        add("--item", default="", metavar="NAME", help="only this item that is marked by hand")
-        if roster_help:
-            add("--roster", type=Path, metavar="CSV", help=f"{roster_help} (default: roster in course.toml)")
-            add("--column", default="", metavar="NAME", help="the column to fill in, if it is not found")
-            add("--keep-existing", action="store_true", help="fill in only the grades that are empty")
-        parser.set_defaults(run=run, format=name)
+    _add_grade_format(
+        formats,
+        "canvas",
+        _export_gradebook,
+        output_help="a gradebook to import",
+        roster_help="the gradebook that Canvas exports",
+    )
+    _add_grade_format(
+        formats,
+        "moodle",
+        _export_gradebook,
+        output_help="a grading worksheet to upload",
+        roster_help="the assignment's grading worksheet",
+    )
+    _add_grade_format(
+        formats, "nbgrader", _export_gradebook, output_help="the CSV file that nbgrader exports"
+    )
+    _add_grade_format(
+        formats, "gradescope", _export_gradescope, output_help="a folder with each submission's results.json"
+    )
 
     parser = formats.add_parser("autograder", help="a Gradescope autograder for one lab")
     add = parser.add_argument
@@ -66,18 +71,41 @@ def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> Non
     parser.set_defaults(run=_export_similarity)
 
 
+def _add_grade_format(
+    formats: argparse._SubParsersAction[argparse.ArgumentParser],
+    name: str,
+    run: Callable[[argparse.Namespace], int],
+    *,
+    output_help: str,
+    roster_help: str = "",
+) -> None:
+    """Add ``export NAME``. Only a format with `roster_help` gets --roster, --column and --keep-existing."""
+    parser = formats.add_parser(name, help=output_help)
+    add = parser.add_argument
+    add("grades", type=Path, metavar="GRADES", help="the --out folder of grade")
+    add("--to", type=Path, required=True, metavar="PATH", help=output_help)
+    add("--lab", default="", help="only this lab")
+    add("--item", default="", metavar="NAME", help="only this item that is marked by hand")
+    if roster_help:
+        add("--roster", type=Path, metavar="CSV", help=f"{roster_help} (default: roster in course.toml)")
+        add("--column", default="", metavar="NAME", help="the column to fill in, if it is not found")
+        add("--keep-existing", action="store_true", help="fill in only the grades that are empty")
+    parser.set_defaults(run=run, format=name)
+
+
 def _export_gradebook(args: argparse.Namespace) -> int:
-    if "roster" in args and not args.roster:
+    needs_roster = "roster" in args
+    if needs_roster and not args.roster:
         raise CourseError(
             f"This export fills in a file from {args.format.title()}. Pass it as --roster, "
             "or set roster under [grading] in course.toml."
         )
     records, export = _start_export(args)
-    if "is_default_roster" in args:
+    if "is_default_roster" in args:  # set by ``grading.__main__`` if the roster comes from course.toml
         export.notes.append(_default_roster_warning(args))
 
     inputs = list(args.grades.glob("grades.*"))
-    if "roster" in args:
+    if needs_roster:
         inputs.append(args.roster)
     if args.to.is_dir() or args.to.resolve() in map(Path.resolve, inputs):
         raise CourseError(f"{args.to} is a folder, or an input of this command. Name a new file with --to.")
@@ -119,7 +147,11 @@ def _export_similarity(args: argparse.Namespace) -> int:
 
 
 def _start_export(args: argparse.Namespace) -> tuple[list[Record], Export]:
-    """Return the records to export, with one more record for each item that is marked by hand."""
+    """Return the records to export, and an ``Export`` that holds the messages for the instructor so far.
+
+    With ``--item``, the records are those of that item. Otherwise they are those of the labs and, if the
+    output can have several grade columns, those of each item that has marks.
+    """
     records = read_results(args.grades, args.lab)
     details = RunDetails.read(args.grades)
     export = Export(

@@ -1,7 +1,13 @@
 """Detect notebooks by content, regardless of file name, including inside nested archives.
 
-A *download* is a class's submissions. A file's `depth` is the number of archives around it, not counting the
-download itself. A *manifest* is the JSON file that ``labkit hand-in`` adds to a student's zip archive.
+``collect`` passes the files of a *download* (a class's submissions) to ``Examiner.examine``. For example,
+``ada.zip`` is replaced by its members. Of those, ``ada.zip/lab.ipynb.txt`` gets a ``Content`` with its lab
+and exercises, and ``ada.zip/report.pdf`` gets an empty one.
+
+Two size limits guard against zip bombs. An archive that unpacks to more than ``ARCHIVE_BYTES_MAX`` is
+rejected alone. If all notebooks and programs together exceed ``download.TOTAL_BYTES_MAX``, the command stops.
+
+A file's `depth` is the number of archives around it, not counting the download itself.
 """
 
 from __future__ import annotations
@@ -48,8 +54,10 @@ DECOMPRESSORS: dict[bytes, Callable[..., Any]] = {
     b"\xfd7zXZ": lzma.open,
 }
 UNSUPPORTED = {b"Rar!": "RAR", b"7z\xbc\xaf": "7-Zip", b"\x28\xb5\x2f\xfd": "Zstandard"}
+"""The archive formats that cannot be unpacked, by their first bytes."""
 ARCHIVE_SUFFIX = re.compile(r"(?i)(?:\.(?:zip|tar|tgz|gz|bz2|xz|zst|rar|7z))+$")
 DAMAGE = (zipfile.BadZipFile, tarfile.TarError, zlib.error, lzma.LZMAError, EOFError, OSError, RuntimeError)
+"""The exceptions that reading a damaged archive can raise."""
 
 
 class _OverLimit(Exception):
@@ -61,9 +69,9 @@ class Examiner:
 
     def __init__(self, scratch: Path) -> None:
         self._scratch = scratch
-        self._total_bytes = 0
+        self._download_bytes = 0
         # These two start again from 0 for each top-level file.
-        self._unpacked_bytes = 0
+        self._archive_bytes = 0
         self._member_count = 0
 
     def examine(self, files: Iterable[File]) -> list[File]:
@@ -71,12 +79,12 @@ class Examiner:
 
         Raises CourseError if the notebooks' total size exceeds ``download.TOTAL_BYTES_MAX``.
         """
-        self._total_bytes = 0
+        self._download_bytes = 0
         examined = []
         for file in files:
-            self._unpacked_bytes = self._member_count = 0
+            self._archive_bytes = self._member_count = 0
             try:
-                inner_files = self._examined(file, 0)
+                inner_files = self._examine_file(file, depth=0)
             except _OverLimit as error:
                 inner_files = [
                     replace(file, content=Content(problem=f"{error}; unpack it and collect the folder"))
@@ -84,18 +92,18 @@ class Examiner:
             examined += [replace(inner, outer=file) for inner in inner_files]
         return examined
 
-    def _examined(self, file: File, depth: int) -> list[File]:
+    def _examine_file(self, file: File, depth: int) -> list[File]:
         """Return the file with its content, or else its members if it is an archive of notebooks."""
         try:
-            start = file.read(START_BYTES, True)
+            start = file.read(START_BYTES, True)  # True truncates a longer file
             if _is_archive(start):
-                return self._members_of(file, depth) or [replace(file, content=Content())]
-            content = self._content(file, start, depth)
+                return self._examine_archive(file, depth) or [replace(file, content=Content())]
+            content = self._identify(file, start, depth)
         except ValueError as error:
             content = Content(problem=str(error).rstrip("."))
         return [replace(file, content=content)]
 
-    def _content(self, file: File, start: bytes, depth: int) -> Content:
+    def _identify(self, file: File, start: bytes, depth: int) -> Content:
         """Identify a file that is not a supported archive. Raises ValueError if it is unusable."""
         name = file.parts[-1]
         for magic, kind in UNSUPPORTED.items():
@@ -105,13 +113,13 @@ class Examiner:
             raise ValueError("it is not a readable archive")
 
         if may_be_program(name):
-            return self._program(file, depth)
+            return self._copy_program(file, depth)
         has_notebook_name = bool(NOTEBOOK_SUFFIX.search(name))
         if has_notebook_name or _is_json(start):
-            return self._notebook(file, depth, has_notebook_name=has_notebook_name)
+            return self._copy_if_notebook(file, depth, has_notebook_name=has_notebook_name)
         return Content()
 
-    def _program(self, file: File, depth: int) -> Content:
+    def _copy_program(self, file: File, depth: int) -> Content:
         """Copy a Python file to the scratch folder.
 
         An oversized file is truncated to one byte over the limit, so that grading still reports it as too
@@ -119,11 +127,11 @@ class Examiner:
         """
         data = file.read(FILE_BYTES_MAX + 1, True)
         if _is_json(data):  # a notebook that was saved under the wrong name
-            return self._notebook(file, depth, has_notebook_name=False)
+            return self._copy_if_notebook(file, depth, has_notebook_name=False)
         if depth > 0:
-            self._add_to_unpacked(len(data))
+            self._count_towards_archive_limit(len(data))
         copy = self._save_copy(data)
-        self._add_to_total(len(data))
+        self._count_towards_download_limit(len(data))
         return Content(program=copy)
 
     def _save_copy(self, data: bytes) -> Path:
@@ -131,42 +139,42 @@ class Examiner:
         copy.write_bytes(data)
         return copy
 
-    def _add_to_total(self, size: int) -> None:
-        self._total_bytes += size
-        if self._total_bytes > download.TOTAL_BYTES_MAX:
+    def _count_towards_download_limit(self, size: int) -> None:
+        self._download_bytes += size
+        if self._download_bytes > download.TOTAL_BYTES_MAX:
             raise CourseError(
                 f"The notebooks of the download unpack to more than {download.TOTAL_BYTES_MAX:,} bytes. "
                 "Nothing was collected."
             )
 
-    def _notebook(self, file: File, depth: int, *, has_notebook_name: bool) -> Content:
+    def _copy_if_notebook(self, file: File, depth: int, *, has_notebook_name: bool) -> Content:
         """Read a possible notebook. Without a notebook's name, it may also be a manifest or other JSON."""
         data = file.read()
         if depth > 0:
-            self._add_to_unpacked(len(data))
+            self._count_towards_archive_limit(len(data))
         if not has_notebook_name:
-            if is_manifest(data):
-                self._add_to_total(len(data))
+            if is_manifest(data):  # the JSON file that ``labkit hand-in`` adds to a student's archive
+                self._count_towards_download_limit(len(data))
                 return Content(manifest=data)
             if not NOTEBOOK_KEY.search(data.replace(b"\0", b"")):  # UTF-16 has zeros between the letters
                 return Content()
 
-        self._add_to_total(len(data))
+        self._count_towards_download_limit(len(data))
         copy = self._save_copy(data)
         cells = read_notebook(copy)
         exercises: set[str | None] = set()
         for cell in cells:
             exercises.add(exercise_of(cell.id))
             exercises.update(answered_in(cell.source))
-        return Content(copy, lab_in(cells), frozenset(filter(None, exercises)))
+        return Content(notebook=copy, lab=lab_in(cells), exercises=frozenset(filter(None, exercises)))
 
-    def _members_of(self, file: File, depth: int) -> list[File]:
+    def _examine_archive(self, file: File, depth: int) -> list[File]:
         """Examine an archive's members. Return [] if none is a notebook, as in a Word document."""
         if depth >= ARCHIVE_DEPTH_MAX:
             raise ValueError(f"it is an archive inside {ARCHIVE_DEPTH_MAX} others")
         data = file.read(ARCHIVE_BYTES_MAX)
         if depth > 0:
-            self._add_to_unpacked(len(data))
+            self._count_towards_archive_limit(len(data))
         try:
             members = list(islice(self._archive_entries(data), ARCHIVE_FILES_MAX + 1))
         except DAMAGE as error:
@@ -178,7 +186,7 @@ class Examiner:
         examined = []
         for entry in filter(None, members):
             inner = replace(file, parts=file.parts + entry.parts, read=entry.read, stream=None)
-            examined += self._examined(inner, depth + 1)
+            examined += self._examine_file(inner, depth + 1)
         if not any(inner.is_notebook for inner in examined):
             return []
         return [_detached(inner) for inner in examined]
@@ -189,24 +197,24 @@ class Examiner:
             yield from in_archive(zipfile.ZipFile(io.BytesIO(data)), Download())
             return
 
-        data = self._decompressed(data)
+        data = self._decompress(data)
         if _is_tar(data):
             yield from _tar_entries(data)
         else:  # a single compressed file, which has no name of its own
             yield File((), partial(_read_bytes, memoryview(data)))
 
-    def _decompressed(self, data: bytes) -> bytes:
+    def _decompress(self, data: bytes) -> bytes:
         for magic, opener in DECOMPRESSORS.items():
             if data.startswith(magic):
                 with opener(io.BytesIO(data)) as stream:
                     unpacked: bytes = stream.read(ARCHIVE_BYTES_MAX + 1)
-                self._add_to_unpacked(len(unpacked))
+                self._count_towards_archive_limit(len(unpacked))
                 return unpacked
         return data
 
-    def _add_to_unpacked(self, size: int) -> None:
-        self._unpacked_bytes += size
-        if self._unpacked_bytes > ARCHIVE_BYTES_MAX:
+    def _count_towards_archive_limit(self, size: int) -> None:
+        self._archive_bytes += size
+        if self._archive_bytes > ARCHIVE_BYTES_MAX:
             raise _OverLimit(f"it is an archive that unpacks to more than {ARCHIVE_BYTES_MAX:,} bytes")
 
 
@@ -236,7 +244,10 @@ def _tar_entries(data: bytes) -> Iterator[File | None]:
 
 
 def _detached(file: File) -> File:
-    """Return a copy of `file` that holds no reference to its archive. Small metadata files stay readable."""
+    """Return a copy of `file` that holds no reference to its archive, so that the memory can be freed.
+
+    Small metadata files, such as timestamp.txt, stay readable, because later steps need them.
+    """
     if file.is_notebook or not file.parts[-1].endswith((".txt", ".yml")):
         return replace(file, read=partial(refuse, "it has been examined"))
     try:
@@ -262,4 +273,5 @@ def _is_tar(start: bytes) -> bool:
 
 def _is_json(start: bytes) -> bool:
     """Return True if the bytes look like the start of a JSON object, in UTF-8 or UTF-16."""
+    # Skip byte order marks, the zero bytes of UTF-16, and whitespace.
     return start.lstrip(b"\xef\xbb\xbf\xff\xfe\0 \t\r\n").startswith(b"{")

@@ -1,6 +1,14 @@
-"""Move a staged submission into the student's folder, and back up the previous submission, if any.
+"""Move a new submission into the student's folder. This is the last step of ``collect``.
 
-A staged submission has been assembled in a temporary folder. An ``Origin`` holds its metadata and warnings.
+The new submission is *staged*: it has been assembled in a temporary folder. If ``ada/09_raft/`` exists:
+
+- The same files again leave it unchanged, so ``collect`` can safely be run twice.
+- An older submission is refused.
+- Any other replaces it, and the old one moves to a backup such as ``ada/.previous/09_raft-1/``. The new one
+  first inherits the notebooks and identifiers that it lacks.
+
+Each submission has a timestamp file, and an ``Origin`` with identifiers and warnings for the instructor.
+Answers are compared by a digest of the student's code, because merely running a notebook changes its file.
 """
 
 from __future__ import annotations
@@ -60,11 +68,11 @@ class Delivery:
             return self._leave_unchanged()
 
         old = self._read(self.folder)
-        self._keep_other_notebooks(old)
+        self._inherit_missing_notebooks(old)
         new = self._read(self.staged)
         has_same_answers = answers_digest(old) == answers_digest(new)
         has_same_graded_answers = self._graded_digest(old) == self._graded_digest(new)
-        self._inherit(old, has_same_graded_answers)
+        self._inherit_metadata(old, has_same_graded_answers)
         # The notebooks and metadata that were just copied may have been the only difference.
         if _contents(self.folder) == _contents(self.staged):
             return self._leave_unchanged()
@@ -79,14 +87,15 @@ class Delivery:
         """Warn in the existing submission's metadata that a newer upload had no usable notebook."""
         old = self._read(self.folder)
         new = self._read(self.staged)
-        # Without an upload number, a backup that has no notebook is taken to be this upload, seen again.
-        was_replaced = not new.origin.upload_number and not all(map(notebook_files, self._backups()))
+        # An unusable upload may have been collected once and replaced since, which leaves a backup without
+        # notebooks. Unless Canvas's upload number shows its age, assume that this is that upload again.
+        was_seen_before = not new.origin.upload_number and self._has_backup_without_notebooks()
 
         if self._is_outdated(old, has_same_answers=False):
             return
-        if not old.notebooks:
+        if not old.notebooks:  # neither is usable, so only update the reason
             write_origin(self.folder, replace(old.origin, uncollected=new.origin.uncollected))
-        elif not was_replaced:
+        elif not was_seen_before:
             reason = joined([new.origin.notes, new.origin.uncollected])
             note = f"this earlier submission counts, because {reason}"
             if note not in old.origin.history_notes:
@@ -94,7 +103,10 @@ class Delivery:
                 write_origin(self.folder, replace(old.origin, history_notes=notes))
 
     def _leave_unchanged(self) -> str:
-        """Keep the submission and its time, but take over any new local results."""
+        """Keep the submission and its time, but update its manifests.
+
+        A manifest records the results of the checks on the student's machine. It does not affect the points.
+        """
         if manifests := manifests_in(self.staged):
             for notebook in notebook_files(self.folder):
                 save_manifest(manifests.values(), notebook)
@@ -114,6 +126,9 @@ class Delivery:
     def _backups(self) -> Iterator[Path]:
         return (self.folder.parent / PREVIOUS).glob(f"{self.lab.name}-*")
 
+    def _has_backup_without_notebooks(self) -> bool:
+        return any(not notebook_files(backup) for backup in self._backups())
+
     def _read(self, folder: Path) -> Submission:
         return read_submission(Location("", self.lab.name, self.lab.id, folder), self.lab)
 
@@ -124,7 +139,7 @@ class Delivery:
         graded = tuple(notebook for notebook in submission.notebooks if notebook.number not in ignored)
         return answers_digest(replace(submission, notebooks=graded))
 
-    def _keep_other_notebooks(self, old: Submission) -> None:
+    def _inherit_missing_notebooks(self, old: Submission) -> None:
         """Copy each notebook from the `old` submission, unless the student has resubmitted that notebook."""
         resubmitted = {notebook.number for notebook in self._read(self.staged).notebooks}
         missing = [notebook.path for notebook in old.notebooks if notebook.number not in resubmitted]
@@ -139,7 +154,7 @@ class Delivery:
             note = "the latest submission lacks some notebooks, so these were taken from the one before"
             write_origin(self.staged, replace(origin, notes="; ".join(filter(None, [origin.notes, note]))))
 
-    def _inherit(self, old: Submission, has_same_answers: bool) -> None:
+    def _inherit_metadata(self, old: Submission, has_same_answers: bool) -> None:
         """Copy the student's identifiers from the `old` submission to the staged one.
 
         A staged submission without a reliable time also inherits the old time in two cases: the answers are
@@ -151,13 +166,19 @@ class Delivery:
 
         has_reliable_time = (self.staged / TIME).exists() and not self.is_home
         if not has_reliable_time and (has_same_answers or self.is_correction):
-            has_old_time = (self.folder / TIME).is_file()
-            if has_old_time:
-                shutil.copyfile(self.folder / TIME, self.staged / TIME)
-            # With a times file, the old warnings remain only if the old time does and there are no new ones.
-            if not self.has_times or (has_old_time and not origin.time_notes):
-                origin = replace(origin, time_notes=old.origin.time_notes)
+            origin = self._inherit_time(old.origin, origin)
         write_origin(self.staged, origin)
+
+    def _inherit_time(self, old: Origin, new: Origin) -> Origin:
+        """Copy the old timestamp file, if any. Return `new` with the time warnings that then apply."""
+        has_old_time = (self.folder / TIME).is_file()
+        if has_old_time:
+            shutil.copyfile(self.folder / TIME, self.staged / TIME)
+
+        # A times file clears old warnings about a missing time, and its own warnings replace any old ones.
+        if self.has_times and (not has_old_time or new.time_notes):
+            return new
+        return replace(new, time_notes=old.time_notes)
 
     def _history_notes(self, old: Submission, new: Submission, has_same_answers: bool) -> str:
         """Return the warnings about replacing `old` with `new`."""
@@ -209,7 +230,7 @@ def _merged_origin(old: Origin, new: Origin) -> Origin:
     identified = new if new.known_as else old
     preferred_name = identified.name if identified.known_as else ""
     return replace(
-        new if new.service else old,
+        new if new.service else old,  # only a service such as Canvas supplies a new user ID
         name=preferred_name or new.name or old.name,
         email=new.email or old.email,
         known_as=identified.known_as,
@@ -226,6 +247,6 @@ def _answered_exercises(submission: Submission) -> set[str]:
 
 
 def _contents(folder: Path) -> list[bytes]:
-    """Return the contents of a submission's files, regardless of their names and without local results."""
+    """Return the contents of a submission's files, regardless of their names and without the manifests."""
     paths = set(fingerprints.submitted_files(folder)).difference(manifests_in(folder))
     return sorted(map(fingerprints.content_of, paths))

@@ -1,11 +1,15 @@
-"""Match grade records to gradebook rows, and report changed or omitted grades.
+"""Match grades to the rows of a gradebook from a learning management system (LMS), for ``export``.
 
-A record holds one student's results for one lab. The gradebook comes from a learning management system (LMS).
+A *record* holds one student's results for one lab. The Canvas and Moodle exporters call ``Export.match`` to
+find each record's row, and ``Export.new_grade`` for the number to write there. For example, 15 of 20 points
+become 75 in an assignment that is out of 100, and the instructor gets a note that the lab was scaled.
+
 An *item* is a part of a lab that is marked by hand. It has its own records, which have the key "item".
 """
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -15,20 +19,28 @@ from grading.classroom.matching import Match
 from grading.classroom.record import Record, final_score, has_grade, lab_of, subject_of
 from grading.classroom.report import comments, label
 from grading.classroom.results import differing
-from grading.classroom.tables import heading_key, number, points_text
+from grading.classroom.tables import Table, heading_key, number, points_text
 from grading.lms.roster import Roster
 from labkit.nodes.plain import counted
+from labkit.notebook.course.lab import CourseError
 
 CANVAS_TEST_STUDENT = ("studenttest", "teststudent")
+THOUSANDS_SEPARATOR = re.compile(r"(?<=\d)[., ](?=\d{3}[.,]\d)")
+"""Matches the first separator in "1,000.00" or "1.000,00"."""
 
 
 @dataclass
 class Export:
-    """The rows of a file for an LMS to import. `problems` lists the grades that could not be exported."""
+    """The rows of a file for an LMS to import, and the messages to print about it.
+
+    Each method that decides about a grade also explains its decision, by adding to `notes` or `problems`.
+    """
 
     rows: list[list[str]] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
+    """Information for the instructor. A note that starts with "!" needs their attention."""
     problems: list[str] = field(default_factory=list)
+    """The grades that could not be exported, each with the reason."""
     without_submission: list[Record] = field(default_factory=list)
     """Records of manually awarded points for students who have no submission for the lab."""
     keep_existing: bool = False
@@ -47,6 +59,7 @@ class Export:
         if flagged:
             self.notes.append(f"Review the flags before you release these grades: {'; '.join(flagged)}")
 
+        # The budget sets how many runs each check makes, so it can affect a grade.
         autograded = [record for record in usable if record["questions"]]
         for lab, groups in differing(autograded, lambda record: record["budget"]):
             self.notes.append(f"Warning: lab {lab} was graded with different budgets: {groups}.")
@@ -89,18 +102,9 @@ class Export:
             elif _is_test_student(record, roster):
                 self.notes.append(f"{label(record)} is Canvas's Test Student, and was left out.")
             else:
-                self.problems.append(f"{label(record)}: {_mismatch(match, roster)}")
+                self.problems.append(f"{label(record)}: {_describe_mismatch(match, roster)}")
 
-        matched = {}
-        for row, row_records in candidates.items():
-            if len(row_records) == 1:
-                matched[row] = row_records[0]
-            else:
-                labels = " and ".join(map(label, row_records))
-                self.problems.append(
-                    f"{labels}: the same row in {roster.table.name}; remove one with grade --forget"
-                )
-
+        matched = self._reject_shared_rows(candidates, roster)
         manual = list(self._manual_records(records))
         return matched | self._match_manual(manual, matches.values(), roster)
 
@@ -141,7 +145,7 @@ class Export:
         return final_score(record) * maximum / record["max_score"]
 
     def fits(self, record: Record, maximum: float | None) -> bool:
-        """Return False, and report it, if an item has another maximum in the LMS. Marks are never scaled."""
+        """Return False, and report it, if an item has another maximum in the LMS. Items are never scaled."""
         if "item" not in record or not maximum or maximum == record["max_score"]:
             return True
         problem = (
@@ -159,6 +163,19 @@ class Export:
         if names:
             subject = item or f"lab {lab}"
             self.notes.append(f"No grade for {subject}, so left unchanged: {'; '.join(names)}")
+
+    def _reject_shared_rows(self, candidates: dict[int, list[Record]], roster: Roster) -> dict[int, Record]:
+        """Return the rows that exactly one record matched, and report the others as problems."""
+        matched = {}
+        for row, row_records in candidates.items():
+            if len(row_records) == 1:
+                matched[row] = row_records[0]
+            else:
+                labels = " and ".join(map(label, row_records))
+                self.problems.append(
+                    f"{labels}: the same row in {roster.table.name}; remove one with grade --forget"
+                )
+        return matched
 
     def _note_once(self, note: str) -> None:
         if note not in self.notes:
@@ -186,7 +203,7 @@ class Export:
             adjustment = f"the adjustment of {label(record)}"
             match = matches[label(record)]
             if match.row is None or match.doubt:
-                self.problems.append(f"{adjustment}: no submission, and {_mismatch(match, roster)}")
+                self.problems.append(f"{adjustment}: no submission, and {_describe_mismatch(match, roster)}")
                 continue
             name = roster.name(roster.rows[match.row])
             if claims_by_row[match.row] > 1:
@@ -210,11 +227,22 @@ def match_class(records: Sequence[Record], roster: Roster) -> dict[str, Match]:
     return matches
 
 
+def parse_maximum(table: Table, text: str) -> float:
+    """Parse an assignment's maximum points, which may have a thousands separator."""
+    maximum = number(THOUSANDS_SEPARATOR.sub("", text))
+    if maximum is None or maximum < 0:
+        raise CourseError(
+            f"{table.name} gives the assignment's maximum points as {text!r}, which is not a number. "
+            "Set the points in the service, and download the file again."
+        )
+    return maximum
+
+
 def _origin(record: Record) -> Origin:
     return Origin(**record.get("origin", {}))
 
 
-def _mismatch(match: Match, roster: Roster) -> str:
+def _describe_mismatch(match: Match, roster: Roster) -> str:
     reason = f" ({match.doubt})" if match.doubt else ""
     return f"{counted(len(match.rows), 'row')} in {roster.table.name}{reason}"
 

@@ -28,7 +28,7 @@ class Content:
     program: Path | None = None
     """The path of a temporary copy, if the file is a Python file that may be a project's program."""
     manifest: bytes = b""
-    """The file's contents, if it is the manifest of a hand-in file."""
+    """The file's contents, if it is the JSON file that ``labkit hand-in`` adds to a student's archive."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +94,11 @@ def member(name: str, read: Callable[..., bytes]) -> File | None:
 def split(name: str) -> tuple[str, ...]:
     """Split an archive member's path into components, accepting both slashes and backslashes."""
     return tuple(part for part in normal(name).replace("\\", "/").split("/") if part not in ("", "."))
+
+
+def is_folder_at(file: File, depth: int) -> bool:
+    """Return True if ``file.parts[depth]`` is a folder or archive around the file, not the file's name."""
+    return depth < len(file.parts) - 1
 
 
 def is_ignored(name: str) -> bool:

@@ -1,8 +1,11 @@
-"""Attribute each downloaded file to a student, based on its path.
+"""Attribute each downloaded file to a student, based on its path. ``collect`` and the nbval plugin call this.
 
-A layout is a naming scheme, such as Canvas's file names or one folder per student. A download may mix several
-layouts. A *service* is a system such as Canvas or Moodle, which generates the names in its downloads. An
-``Upload`` is a file together with its student.
+The result for a file is an ``Upload``: the file together with its student. A *layout* is a naming scheme, and
+a download may mix several. Unless the instructor gives a ``--pattern``, they are tried in this order:
+
+1. Home directories, as in ``ada/distributed-systems/labs/...``. Only their files have a `changed` time.
+2. Names that a *service* such as Canvas generated, as in ``ada_48215_9034421_lab.ipynb``.
+3. Names that people chose, as in ``ada/lab.ipynb`` or ``ada.ipynb``.
 """
 
 from __future__ import annotations
@@ -46,16 +49,16 @@ def attribute(
     services = Services(files, source)
     files = [_without_guessed_time(file, services) for file in files]
     in_homes = [file for file in files if file.changed]
-    elsewhere = [file for file in files if not file.changed]
+    outside_homes = [file for file in files if not file.changed]
 
     uploads = [Upload(file, file.parts[0], layout="home directories") for file in in_homes]
-    uploads += _attribute_by_name(elsewhere, services, course_names, is_on_roster)
+    uploads += _attribute_by_name(outside_homes, services, course_names, is_on_roster)
     return _layout_names(uploads), _with_distinct_names(_without_shared_ids(uploads))
 
 
 def _without_guessed_time(file: File, services: Services) -> File:
     """Undo the guess that a file is in a copied home directory, if a service generated its path."""
-    if not file.doubt:
+    if not file.doubt:  # this warning is set only when that guess was made
         return file
     _, service_uploads = services.read(file)
     return replace(file, changed=None, doubt="") if service_uploads else file
@@ -123,11 +126,11 @@ def _with_distinct_names(uploads: Sequence[Upload]) -> list[Upload]:
     """Disambiguate students with the same name by appending their Moodle participant number or section."""
     suffixes_by_name: dict[str, set[str]] = {}
     for upload in uploads:
-        suffixes_by_name.setdefault(upload.student.casefold(), set()).add(_distinction(upload))
+        suffixes_by_name.setdefault(upload.student.casefold(), set()).add(_namesake_suffix(upload))
 
     distinct = []
     for upload in uploads:
-        suffix = _distinction(upload)
+        suffix = _namesake_suffix(upload)
         if upload.student and suffix and len(suffixes_by_name[upload.student.casefold()]) > 1:
             origin = replace(upload.origin, name=upload.origin.name or upload.student)
             distinct.append(replace(upload, student=f"{upload.student}_{suffix}", origin=origin))
@@ -136,7 +139,7 @@ def _with_distinct_names(uploads: Sequence[Upload]) -> list[Upload]:
     return distinct
 
 
-def _distinction(upload: Upload) -> str:
+def _namesake_suffix(upload: Upload) -> str:
     """Return the suffix that would tell this student from a namesake, or "" if an ID already does."""
     origin = upload.origin
     if origin.service == "moodle":

@@ -1,5 +1,8 @@
 """Read a class roster: a Canvas gradebook, a Moodle grading worksheet or a plain CSV list.
 
+``collect`` and ``export`` use ``Roster.match`` to find each submitter's row. Columns are recognized by their
+headings. Under "Name,Username", the row "Ada Lovelace,ada" matches a submission under either value.
+
 An *identifier* is a pair of a kind and a value, such as ("login", "ada"). A ``Person`` has the identifiers of
 one student, and an ``Origin`` has those that came with a submission.
 """
@@ -150,6 +153,7 @@ class Roster:
             return True
         if self._columns("Section") and self.table.header[:2] == ["Student", "ID"]:
             return True
+        # Canvas puts a row "Points Possible" near the top.
         return any(heading_key(row[0]) == "pointspossible" for row in self.table.rows[:3])
 
     def _is_moodle_worksheet(self) -> bool:

@@ -1,7 +1,14 @@
-"""Parse the file names from Canvas, Moodle, Gradescope, Blackboard, Brightspace and GitHub Classroom.
+"""Identify students from the paths that a *service*, such as Canvas or Moodle, generates in its downloads.
 
-These systems are called services here. Each encodes the student's identity in the paths of its downloads.
-The result of parsing is an ``Upload``: a file with its student, identifiers and submission time.
+``layouts.attribute`` calls ``Services.read`` for each file, and gets an ``Upload``: the file with its
+student, identifiers (``Origin``) and submission time. The paths look like this:
+
+    Canvas              lovelaceada_48215_9034421_lab.ipynb
+    Moodle              Ada Lovelace_657742_assignsubmission_file/lab.ipynb
+    Blackboard          Lab 1_ada_attempt_2027-02-01-23-59-00_lab.ipynb
+    Brightspace         48215-77 - Ada Lovelace - Feb 1, 2027 1159 PM/lab.ipynb
+    Gradescope          submission_1234567/lab.ipynb
+    GitHub Classroom    lab1-submissions/lab1-ada/lab.ipynb
 """
 
 from __future__ import annotations
@@ -9,28 +16,28 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any
 
 from grading.classroom.identity import Origin
 from grading.classroom.timestamps import is_whole_day, written_time
-from grading.lms.contents import ARCHIVE_SUFFIX
-from grading.lms.files import File
-from grading.lms.folder_names import DATE, is_class_folder, may_identify
-from grading.lms.gradescope_metadata import read_metadata
+from grading.lms.canvas_names import AMBIGUOUS_CANVAS, CANVAS, canvas_upload, is_canvas_download
+from grading.lms.files import File, is_folder_at
+from grading.lms.gradescope_download import GRADESCOPE, GRADESCOPE_METADATA, GradescopeExports
+from grading.lms.submitted_folder import Parts
 from grading.lms.uploads import Upload
-from labkit.notebook.course.lab import CourseError
 
-CANVAS = re.compile(
-    r"(?:(?:LATE_)?anon_(?P<anonymous>[^\W_]+)|(?P<name>[^\s.-]*?)_(?:LATE_)?(?P<id>\d+))"
-    r"_(?:(?P<file>\d{3,})_(?P<rest>.+)|(?:text|link)\.html)",
-    re.DOTALL,
-)
-"""Matches a Canvas file name: student name, optional LATE, user id, file id and uploaded name.
+__all__ = [
+    "AMBIGUOUS_CANVAS",
+    "BLACKBOARD",
+    "BRIGHTSPACE",
+    "CANVAS",
+    "GITHUB_SUFFIX",
+    "GRADESCOPE",
+    "GRADESCOPE_METADATA",
+    "MOODLE",
+    "Parts",
+    "Services",
+]
 
-Source: ``get_filename`` in Canvas's lib/content_zipper.rb.
-"""
-AMBIGUOUS_CANVAS = r"_\d\d?_(LATE_)?\d+_\d{3,}_"
-"""Matches names such as ``team_2_48215_9034421_x.ipynb``, where 2 may be the user id or part of the name."""
 MOODLE = re.compile(
     r"(?P<name>.*?)_(?P<id>\d+)_assignsubmission_(?:file|onlinetext)(?:_(?P<rest>.*))?", re.DOTALL
 )
@@ -50,17 +57,11 @@ BRIGHTSPACE = re.compile(
 
 Source: folder_feedback.py in UINDY-INSTRUCTORS/brightspace-utils, which builds such names from user ids.
 """
-GRADESCOPE = re.compile(r"submission_\d+")
-GRADESCOPE_METADATA = "submission_metadata.yml"
 GITHUB_SUFFIX = "-submissions"
 """GitHub Classroom's ``gh classroom clone student-repos`` creates ASSIGNMENT-submissions/ASSIGNMENT-USER/."""
 RECEIPT_NAME = re.compile(r"\W*\w[^\s:]* ?: *(?P<name>.*) \((?P<login>.+)\)")
 """Matches the first line of a Blackboard receipt in any language, such as "Name: Ada Lovelace (ada)"."""
 RECEIPT_START_BYTES = 1000
-UPLOAD_NUMBER_DIGITS_MAX = 18
-
-Parts = tuple[str, ...]
-"""The components of a path inside the download."""
 
 
 class Services:
@@ -69,12 +70,10 @@ class Services:
     def __init__(self, files: Sequence[File], source: str = "") -> None:
         self._source = source
         self._by_path = {file.parts: file for file in files}
+        self._gradescope = GradescopeExports(self._by_path)
 
-        # Each of these is keyed by the folder that directly contains the submissions.
-        self._gradescope_metadata: dict[Parts, dict[str, Any]] = {}
-        self._gradescope_errors: dict[Parts, str] = {}
-        self._gradescope_folders: set[Parts] = set()
-        self._canvas_names: dict[Parts, list[re.Match[str]]] = {}
+        # A name from Canvas or Blackboard can be ambiguous by itself, so gather the names in each folder.
+        canvas_names: dict[Parts, list[re.Match[str]]] = {}
         self._blackboard_prefixes: dict[Parts, set[str]] = {}
 
         for file in files:
@@ -82,11 +81,9 @@ class Services:
                 if match := BLACKBOARD.fullmatch(part):
                     self._blackboard_prefixes.setdefault(file.parts[:depth], set()).add(match["prefix"])
                 elif match := CANVAS.fullmatch(part):
-                    self._canvas_names.setdefault(file.parts[:depth], []).append(match)
-                elif GRADESCOPE.fullmatch(part):
-                    self._gradescope_folders.add(file.parts[:depth])
+                    canvas_names.setdefault(file.parts[:depth], []).append(match)
         self._canvas_folders = {
-            path for path, names in self._canvas_names.items() if _is_canvas_download(path, names)
+            path for path, names in canvas_names.items() if is_canvas_download(path, names)
         }
 
     def read(self, file: File) -> tuple[int, list[Upload]]:
@@ -98,15 +95,15 @@ class Services:
         for depth, part in enumerate(file.parts):
             folder = file.parts[:depth]
             if match := MOODLE.fullmatch(part):
-                uploads = [_moodle(file, match)]
+                uploads = [_moodle_upload(file, match)]
             elif match := BLACKBOARD.fullmatch(part):
-                uploads = [self._blackboard(file, folder, match)]
+                uploads = [self._blackboard_upload(file, folder, match)]
             elif match := BRIGHTSPACE.fullmatch(part):
-                uploads = [_brightspace(file, match)]
+                uploads = [_brightspace_upload(file, match)]
             elif (match := CANVAS.fullmatch(part)) and self._is_canvas(file, depth):
-                uploads = [_canvas(file, match)]
+                uploads = [canvas_upload(file, match)]
             else:
-                uploads = self._gradescope(file, depth) or self._github(file, depth)
+                uploads = self._gradescope.uploads(file, depth) or self._github_uploads(file, depth)
             if uploads:
                 is_file_name = depth == len(file.parts) - 1
                 name = _uploaded_name(match) if is_file_name else ""
@@ -115,10 +112,12 @@ class Services:
 
     def _is_canvas(self, file: File, depth: int) -> bool:
         """Return True if Canvas could have generated this path component. Canvas never generates folders."""
+        # For a member of an archive, the file that Canvas named is the archive (`outer`).
         is_file = depth + 1 >= len((file.outer or file).parts)
         return is_file and file.parts[:depth] in self._canvas_folders
 
-    def _blackboard(self, file: File, folder: Parts, match: re.Match[str]) -> Upload:
+    def _blackboard_upload(self, file: File, folder: Parts, match: re.Match[str]) -> Upload:
+        """Identify the student from the attempt's receipt, or else guess their login from the file name."""
         prefix = match["prefix"]
         receipt = self._by_path.get((*folder, f"{prefix}_attempt_{match['time']}.txt"))
         submitter = RECEIPT_NAME.match(_receipt_start(receipt)) if receipt else None
@@ -135,42 +134,13 @@ class Services:
 
         year, month, day, hour, minute, second = match["time"].split("-")
         origin = Origin(name, id=login, service="blackboard", notes=doubt)
-        return Upload(file, login, origin, f"{year}-{month}-{day} {hour}:{minute}:{second}", "Blackboard")
+        return Upload(
+            file, login, origin, f"{year}-{month}-{day} {hour}:{minute}:{second}", layout="Blackboard"
+        )
 
-    def _gradescope(self, file: File, depth: int) -> list[Upload]:
-        """Attribute a file in a Gradescope export to its submitters, with one upload per group member."""
-        folder = file.parts[:depth]
-        name = file.parts[depth]
-        metadata = self._by_path.get((*folder, GRADESCOPE_METADATA))
-        if metadata and file.parts == metadata.parts and folder in self._gradescope_folders:
-            return [Upload(file, is_metadata=True)]
-        if not GRADESCOPE.fullmatch(name) or not _is_folder_at(file, depth):
-            return []
-
-        if not metadata:
-            is_named_by_student = depth > 0 and len(name) < len("submission_100")  # as in ada/submission_2/
-            problem = f"it looks like Gradescope's export, but {GRADESCOPE_METADATA} is missing"
-            return [] if is_named_by_student else [Upload(file, problem=problem)]
-
-        self._load_gradescope_metadata(folder, metadata)
-        if folder in self._gradescope_errors:
-            return [Upload(file, problem=self._gradescope_errors[folder])]
-        return _gradescope_uploads(file, self._gradescope_metadata[folder].get(name))
-
-    def _load_gradescope_metadata(self, folder: Parts, metadata: File) -> None:
-        """Read an export's metadata once. An error is fatal only if the download contains nothing else."""
-        if folder in self._gradescope_metadata or folder in self._gradescope_errors:
-            return
-        try:
-            self._gradescope_metadata[folder] = read_metadata(metadata)
-        except CourseError as error:
-            if all(parts[: len(folder)] == folder for parts in self._by_path):
-                raise
-            self._gradescope_errors[folder] = str(error)
-
-    def _github(self, file: File, depth: int) -> list[Upload]:
+    def _github_uploads(self, file: File, depth: int) -> list[Upload]:
         parent = file.parts[depth - 1] if depth else self._source
-        if not parent.endswith(GITHUB_SUFFIX) or not _is_folder_at(file, depth):
+        if not parent.endswith(GITHUB_SUFFIX) or not is_folder_at(file, depth):
             return []
 
         assignment = parent.removesuffix(GITHUB_SUFFIX)
@@ -179,10 +149,6 @@ class Services:
         if not login or login == repository:
             return []
         return [Upload(file, login, Origin(id=login, service="github"), layout="GitHub Classroom")]
-
-
-def _is_folder_at(file: File, depth: int) -> bool:
-    return depth < len(file.parts) - 1
 
 
 def _uploaded_name(match: re.Match[str] | None) -> str:
@@ -205,77 +171,14 @@ def _guess_blackboard_login(prefix: str, all_prefixes: set[str]) -> str:
     return prefix[login_starts[0] :]
 
 
-def _gradescope_uploads(file: File, entry: Any) -> list[Upload]:
-    """Return an upload for each submitter in a metadata entry, or one without a student if it names none."""
-    uploads = []
-    for submitter in _gradescope_submitters(entry):
-        name = str(submitter.get(":name") or "")
-        email = str(submitter.get(":email") or "")
-        student_id = str(submitter.get(":sid") or "")
-        time = str(entry.get(":created_at") or "")
-        origin = Origin(name, email, student_id, "gradescope")
-        uploads.append(Upload(file, email.lower() or student_id or name, origin, time, "Gradescope"))
-    return uploads or [Upload(file, layout="Gradescope")]
-
-
-def _gradescope_submitters(entry: Any) -> list[dict[str, Any]]:
-    """Return the well-formed submitters in a metadata entry, which may be any YAML value."""
-    if not isinstance(entry, dict) or not isinstance(entry.get(":submitters"), list):
-        return []
-    return [submitter for submitter in entry[":submitters"] if isinstance(submitter, dict)]
-
-
-def _is_canvas_download(folder: Parts, names: Sequence[re.Match[str]]) -> bool:
-    """Return True if the Canvas-style file names in this folder really come from Canvas.
-
-    A name that a student chose, such as ``lab_1_20270201_a.ipynb``, can match the same pattern by accident.
-    """
-    if not folder or is_class_folder(ARCHIVE_SUFFIX.sub("", folder[-1])):
-        return True
-    user_ids = {name["id"] or name["anonymous"] for name in names if _is_plausible_canvas_name(name)}
-    if len(user_ids) > 1:
-        return True
-    # A single ID counts only if it cannot be a lab's number or a date.
-    return any(len(user_id) > 2 and not DATE.fullmatch(user_id) for user_id in user_ids)
-
-
-def _is_plausible_canvas_name(match: re.Match[str]) -> bool:
-    names_a_person = bool(match["anonymous"]) or may_identify(match["name"].casefold())
-    return names_a_person and not DATE.fullmatch(match["file"] or "")
-
-
-def _canvas(file: File, match: re.Match[str]) -> Upload:
-    name = match["name"] or ""
-    if re.match(AMBIGUOUS_CANVAS, match.string[len(name) :]):
-        return Upload(file, layout="Canvas")
-
-    if match["id"]:
-        student = f"{name}_{match['id']}"
-        id_start = match.start("id")
-    else:
-        student = f"anon_{match['anonymous']}"
-        id_start = match.start("anonymous")
-
-    file_id = match["file"]
-    origin = Origin(
-        name,
-        id=match["id"] or "",
-        service="canvas",
-        return_as=f"{student}_{file_id}_feedback.html" if file_id else "",
-        marked_late="LATE_" in match.string[:id_start],
-        upload_number=int(file_id[:UPLOAD_NUMBER_DIGITS_MAX]) if file_id else 0,
-    )
-    return Upload(file, student, origin, layout="Canvas")
-
-
-def _moodle(file: File, match: re.Match[str]) -> Upload:
+def _moodle_upload(file: File, match: re.Match[str]) -> Upload:
     name = match["name"]
     return_as = f"{name}_{match['id']}_assignsubmission_file_feedback.html"
     origin = Origin(name, id=match["id"], service="moodle", return_as=return_as)
     return Upload(file, name, origin, layout="Moodle")
 
 
-def _brightspace(file: File, match: re.Match[str]) -> Upload:
+def _brightspace_upload(file: File, match: re.Match[str]) -> Upload:
     time = match["time"]
     parsed_time = written_time(time)
     if parsed_time and not is_whole_day(parsed_time):  # ``grade`` flags an unreadable time
@@ -284,7 +187,7 @@ def _brightspace(file: File, match: re.Match[str]) -> Upload:
     name = match["name"]
     doubt = f"{name} may be a Brightspace group, whose members are not known" if " - " in name else ""
     origin = Origin(name, id=match["id"], service="brightspace", notes=doubt)
-    return Upload(file, f"{name}_{match['id']}", origin, time, "Brightspace")
+    return Upload(file, f"{name}_{match['id']}", origin, time, layout="Brightspace")
 
 
 def _receipt_start(file: File) -> str:

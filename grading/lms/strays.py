@@ -1,5 +1,8 @@
 """Tell a student's submission from stray copies of it, such as drafts and backups.
 
+``collect`` calls ``without_strays``. Given ``ada/lab.ipynb`` and ``ada/old/lab.ipynb``, it drops the second
+if the first has all of its work. An ``Upload`` is one submitted file.
+
 Among the copies of one notebook, the *main* copy is the one whose path ranks highest (see ``place``).
 """
 
@@ -25,7 +28,7 @@ class PathRank(NamedTuple):
 
     is_in_course_copy: bool
     minus_stray_words: int
-    has_released_name: bool
+    has_handout_name: bool
     """True if the file's name ends with that of a notebook in the handout."""
     minus_depth: int
 
@@ -50,7 +53,7 @@ def place(lab: CourseLab, upload: Upload) -> PathRank:
     return PathRank(
         is_in_course_copy=is_in_course_copy(upload),
         minus_stray_words=-len(STRAY_WORD.findall(file.path)),
-        has_released_name=file.parts[-1].endswith(tuple(lab.cells_by_notebook)),
+        has_handout_name=file.parts[-1].endswith(tuple(lab.cells_by_notebook)),
         minus_depth=-len(file.parts),
     )
 
@@ -69,6 +72,7 @@ def without_strays(lab: CourseLab, uploads: Sequence[Upload]) -> tuple[list[Uplo
     notes = []
     for copy in _ranked_copies(lab, uploads):
         main = main_copies.setdefault(copy.notebook.number, copy)
+        # Copies from separate entries of the download, such as ada/ and ada.zip, may be two people's.
         may_be_namesakes = copy.upload.entry != main.upload.entry
         if copy.upload is main.upload or may_be_namesakes:
             continue
@@ -100,7 +104,7 @@ def _ranked_copies(lab: CourseLab, uploads: Sequence[Upload]) -> list[_NotebookC
 
 def _compare_with_main(copy: _NotebookCopy, main: _NotebookCopy) -> tuple[bool, str]:
     """Return whether to leave out `copy`, and a warning or ""."""
-    if copy.work <= main.work:
+    if copy.work.issubset(main.work):
         return True, ""
 
     path = copy.upload.file.path

@@ -1,7 +1,11 @@
 """Choose student folders so that each person keeps the same folder and no two people share a folder.
 
-Submissions are stored as ``STUDENT/ASSIGNMENT/``. Each has an ``Origin``: the submitter's identifiers, and
-the *service*, such as Canvas or Moodle, that it came from.
+``collect`` stores submissions as ``STUDENT/ASSIGNMENT/``, such as ``ada/09_raft/``. For each submitter, it
+calls ``StudentFolders.of`` to choose STUDENT, and then ``reserve``. If Ada changes her name but keeps her ID,
+she keeps her folder. Another "ada" with the different ID 77 gets ``ada_77``.
+
+An ``Origin`` holds a submitter's identifiers, their section of the class, and the *service*, such as Canvas,
+that the submission came from. A ``Person`` holds identifiers as (kind, value) pairs, for comparison.
 """
 
 from __future__ import annotations
@@ -20,6 +24,8 @@ from grading.lms.files import normal
 
 NAME_BYTES_MAX = 150
 HASH_CHARS = 8
+STUDENT_ID_KINDS = {"student", "id"}
+"""The kinds of identifier that may be a student ID."""
 UNSAFE_CHARACTER = re.compile(r'[/\\:*?"<>|]|^[.\s-]|[.\s]$')
 """Matches a character that is unsafe anywhere in a file name, at its start, or at its end."""
 
@@ -34,13 +40,14 @@ class StudentFolders:
         for path in sorted(path for path in target.glob("[!.]*/[!.]*") if path.is_dir()):
             self.reserve(path.parent.name, read_origin(path), path.name)
 
+        # Unlike the indexes above, the two below cover only the students from earlier runs.
         known = []
         for student, origins in self.origins.items():
             known += [(student, origin) for origin in origins.values()]
         self._earlier_students = Directory(
             (student, identifiers(student, origin)) for student, origin in known
         )
-        self._from_services = {student for student, origin in known if origin.service}
+        self._students_from_services = {student for student, origin in known if origin.service}
 
     def reserve(self, student: str, origin: Origin, assignment: str) -> None:
         """Register the existing or planned folder `student` as belonging to the person in `origin`."""
@@ -76,13 +83,16 @@ class StudentFolders:
         name = self._folder_name(student)
         person = Person.submitting(student, origin)
 
+        # A matching ID decides, whatever the name is.
         if owned := self._folders_owned_by(person, assignment):
             return name if name in owned else owned[0]
 
+        # A name that someone else uses gets a suffix.
         is_taken = name in self.origins and self._is_someone_elses(person, origin, name, assignment)
         if is_taken or self._has_moodle_namesakes(student, origin):
             return self._folder_name(f"{student}_{_distinguishing_suffix(person, origin)}")
 
+        # Otherwise, prefer a folder that exists under this name, with or without the section.
         if origin.section:
             name_with_section = self._folder_name(f"{student}_{origin.section}")
             if name_with_section in self.origins:
@@ -110,7 +120,7 @@ class StudentFolders:
         """Raise ValueError if a submitter has only a name, which resembles that of a service's student."""
         if origin.service or _ids(person):
             return
-        if similar := self._from_services.intersection(self._earlier_students.find(student)):
+        if similar := self._students_from_services.intersection(self._earlier_students.find(student)):
             raise ValueError(f"it may belong to {min(similar)}; collect it separately with --student NAME")
 
     def _has_folder_without_section(self, student: str, origin: Origin) -> bool:
@@ -133,25 +143,26 @@ class StudentFolders:
         spellings = normal(name), normal(legacy)
         return next((other for other in self.origins if normal(other) in spellings), name)
 
-    def _is_owner(self, person: Person, student: str, assignment: str) -> bool:
-        """Return True if shared IDs show that `person` owns the folder `student`.
+    def _is_owner(self, person: Person, folder: str, assignment: str) -> bool:
+        """Return True if shared IDs show that `person` owns `folder`.
 
         Students may enter their student ID themselves, so a matching student ID is accepted only if no other
-        identifier conflicts.
+        identifier conflicts. Any other match, as of an email address, is overruled only by a conflict
+        between IDs that a service issued (``SERVICE_KINDS``).
         """
-        other = Person.submitting(student, self.origin(student, assignment))
+        other = Person.submitting(folder, self.origin(folder, assignment))
         shared_kinds = {kind for kind, _ in _ids(person) & _ids(other)}
         conflicting_kind = conflict(person, other)
-        reliable_kinds = shared_kinds - {"student", "id"}
+        reliable_kinds = shared_kinds - STUDENT_ID_KINDS
         if reliable_kinds and conflicting_kind not in SERVICE_KINDS:
             return True
         return bool(shared_kinds) and not conflicting_kind
 
-    def _is_someone_elses(self, person: Person, origin: Origin, student: str, assignment: str) -> bool:
-        """Return True if the folder `student` has another section than `origin`, or a conflicting ID."""
-        other = self.origin(student, assignment)
+    def _is_someone_elses(self, person: Person, origin: Origin, folder: str, assignment: str) -> bool:
+        """Return True if `folder` has another section than `origin`, or a conflicting ID."""
+        other = self.origin(folder, assignment)
         sections = {origin.section, other.section} - {""}
-        return len(sections) > 1 or bool(conflict(person, Person.submitting(student, other)))
+        return len(sections) > 1 or bool(conflict(person, Person.submitting(folder, other)))
 
 
 def safe_name(text: str) -> str:
@@ -180,4 +191,5 @@ def _short_hash(text: str) -> str:
 
 
 def _ids(person: Person) -> set[tuple[str, str]]:
+    """Return the identifiers other than names and aliases, such as ("canvas", "48215")."""
     return {(kind, value) for kind in KINDS for value in person.values(kind)}

@@ -56,7 +56,7 @@ def read_times(path: Path) -> Roster:
 
     if not JSON_START.match(text):
         times = Roster(path)
-        times.table.require("Time", *TIME_COLUMNS)  # the error message suggests the first name
+        times.table.require("Time", *TIME_COLUMNS)  # the error message suggests the first heading
         return times
 
     try:

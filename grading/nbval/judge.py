@@ -58,7 +58,10 @@ def new_judge(
 
 
 class JudgedLab(pytest.Collector):
-    """One student's lab. It is judged once, before its first question is reported."""
+    """One student's lab. It is judged once, before its first question is reported.
+
+    ``session.Collectors`` sets `judge` and `work`, and ``setup`` stores the results in `record`.
+    """
 
     judge: Judge
     work: LabWork
@@ -102,7 +105,7 @@ def _explanation(result: QuestionResult) -> Iterator[str]:
     yield f"{result['points']:g} of {result['max']:g} points"
     checks = result["checks"]
     if all(check["status"] == "unwritten" for check in checks):
-        yield checks[0]["what"]
+        yield checks[0]["what"]  # the exercise has no answer, so one check's message is enough
         return
 
     last_rank = len(checks)

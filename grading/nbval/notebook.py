@@ -1,8 +1,11 @@
 """A pytest collector that runs a submitted notebook under nbval, in a fresh copy of the course.
 
+``lab_notebook`` builds the collector, which turns each code cell into a test item. For example, the cell
+``check("1.3")`` becomes the item "check 1.3", which earns that question's points if it passes.
+
 A cell's id gives its kind. The student's *program* is made of the answer cells and the code that supports
-them. A *check* cell tests one question, and a *demonstration* only shows something. A *project* is a lab
-whose program may be in Python files, which the submitted notebook embeds.
+them, whereas a *demonstration* cell only shows something. The *handout* is the notebook as students got it.
+In a *project* lab, the program may be in Python files, which the submitted notebook embeds.
 """
 
 from __future__ import annotations
@@ -50,7 +53,11 @@ class CheckCell(CourseCheck, LabCell):
 
 
 class LabNotebook(CourseNotebook):
-    """A pytest collector for one submitted course notebook."""
+    """A pytest collector for one submitted course notebook. ``lab_notebook`` sets its attributes.
+
+    The base class runs the extra cells in `first`, and then the notebook's `cells`. It takes the source of
+    each check cell from `checks`.
+    """
 
     cell_class = LabCell
     check_class = CheckCell
@@ -65,7 +72,7 @@ class LabNotebook(CourseNotebook):
         """Yield the cells. With ``--lab-judge``, leave out the checks and unneeded demonstrations."""
         try:
             items = list(super().collect())
-            needed = _students_cells_and_inputs(self.lab, [*self.first, *self.cells])
+            needed = _cells_worth_running(self.lab, [*self.first, *self.cells])
         except (TypeError, ValueError, RecursionError) as error:  # malformed tags, or code nested too deeply
             problem = f"{self.path.name} cannot be run in the kernel: {error}"
             yield Unreadable.from_parent(self, name="the notebook", problem=problem)
@@ -79,21 +86,22 @@ class LabNotebook(CourseNotebook):
         return self.submitted.path
 
     def has_other_answers(self) -> bool:
+        """Whether reference solutions may replace earlier answers, as when the lab builds on other labs."""
         return bool(self.lab.bases) or super().has_other_answers()
 
     def setup(self) -> None:
         """Start a kernel in a fresh course copy that includes the solutions to earlier notebooks."""
         name = list(self.lab.cells_by_notebook)[self.submitted.number]
-        self._open = ExitStack()
-        self.addfinalizer(self._open.close)
-        self._folder = self._open.enter_context(course_copy(self.lab, name))
+        self._cleanup = ExitStack()
+        self.addfinalizer(self._cleanup.close)
+        self._folder = self._cleanup.enter_context(course_copy(self.lab, name))
         hide_installed_solutions(self._folder)
         if self.lab.project:
             self._extract_project_files(self.lab.project.file)
         self._save_demonstrations()
 
         budget = self.config.option.lab_budget or "small"
-        self._open.enter_context(environment(strict=True, cluster="subprocess", budget=budget))
+        self._cleanup.enter_context(environment(strict=True, cluster="subprocess", budget=budget))
         super().setup()
 
     def _extract_project_files(self, main_file: str) -> None:
@@ -163,46 +171,48 @@ def lab_notebook(
 
     # The checks come from the handout, because the student may have edited or deleted them.
     handout = [Cell(lab.ids[cell], cell.released) for cell in lab.parts[submitted.number].cells]
-    preamble = _recording_of_program(lab, notebook.cells) if lab.project else ""
+    preamble = _code_to_register_program(lab, notebook.cells) if lab.project else ""
     notebook.checks = {cell.id: preamble + cell.source for cell in handout if kind_of(cell.id) == "check"}
     notebook.first = _missing_setup_cells(handout, notebook.cells)
     return notebook
 
 
 def _missing_setup_cells(handout: Sequence[Cell], submitted: Sequence[Cell]) -> list[Cell]:
-    """Return the handout's setup cells and given code that the student has changed or deleted."""
+    """Return the handout's setup cells and provided ("given") code that the student changed or deleted."""
     submitted_sources = {cell.source.strip() for cell in submitted if cell.cell_type == "code"}
     setup_cells = [cell for cell in handout if kind_of(cell.id) in ("setup", "given")]
     return [cell for cell in setup_cells if cell.source not in submitted_sources]
 
 
-def _students_cells_and_inputs(lab: CourseLab, cells: Sequence[Cell]) -> set[Cell]:
+def _cells_worth_running(lab: CourseLab, cells: Sequence[Cell]) -> set[Cell]:
     """Return the program, the cells that the student edited, and the demonstrations that those depend on."""
     chosen: set[Cell] = set()
     needed_names = {"*"}  # a star import may provide any name
-    for cell in reversed(cells):
+    for cell in reversed(cells):  # backwards, so that the use of a name is seen before its definition
         if cell.cell_type != "code" or kind_of(cell.id) == "check":
             continue
         is_edited = cell_digest(cell.source) not in lab.ids_by_digest
-        is_input = not needed_names.isdisjoint(Dataflow(parsed(cell.source).text).assigned)
-        is_question = kind_of(cell.id) == "predict"  # a demonstration raises if its question was not asked
-        if is_in_program(cell) or is_edited or is_input or is_question:
+        defines_needed_name = not needed_names.isdisjoint(Dataflow(parsed(cell.source).text).assigned)
+        # A "predict" cell asks the student to guess a result. The cell that reveals it raises without it.
+        asks_for_prediction = kind_of(cell.id) == "predict"
+        if is_in_program(cell) or is_edited or defines_needed_name or asks_for_prediction:
             chosen.add(cell)
             needed_names |= names_read(cell)
     return chosen
 
 
-def _recording_of_program(lab: CourseLab, cells: Sequence[Cell]) -> str:
+def _code_to_register_program(lab: CourseLab, cells: Sequence[Cell]) -> str:
     """Return code to prepend to check cells. The code registers a project's program cells with labkit.
 
     The check then sees the whole program, including cells that have not run yet. The result is "" if the
     program is in a file or has not been written.
     """
     work = Work(lab, {0: cells})  # a project has a single notebook
-    milestone = next(iter(lab.exercises))
+    milestone = next(iter(lab.exercises))  # a project's exercises are called milestones
     if work.code is None or work.code.file_text or work.code.unwritten:
         return ""
     program = [cell.source for cell in work.order(milestone).as_checked(milestone) if is_in_program(cell)]
+    # labkit's recorder tracks the cells that have run. This expression reaches it without defining a name.
     recorder = '__import__("importlib").import_module("labkit.notebook.program.exercise").recorder'
     # Omit the last cell, which is not student code: labkit appends it to mark the classes as answers.
     return "".join(f"{recorder}.note({source!r}, None)\n" for source in program[:-1])

@@ -3,9 +3,14 @@
     pytest --nbval-lax SUBMISSIONS --lab-judge --students-csv FILE
 
 Each notebook runs in a real kernel, in a copy of the course, and every cell is a test item.
-With ``--lab-judge``, the points come from the judge that ``grade`` uses, and otherwise from the check cells.
+With ``--lab-judge``, the points come from the *judge* of ``labkit-grader grade``, which runs the checks
+outside the kernel. Otherwise they come from the notebook's check cells. The *public* checks are those that
+students can run themselves.
 
 Either way, the kernel runs the submitted code with your permissions.
+
+The hooks below find the submissions, add them to pytest's collection, attach points to each item's report,
+and finally print the tables.
 """
 
 from __future__ import annotations
@@ -161,7 +166,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, Any]:
 
 
 class _Recorder:
-    """Gathers the results from the reports, which may come from other processes."""
+    """Gathers the results from the reports, which may come from the worker processes of xdist."""
 
     def __init__(self, config: pytest.Config) -> None:
         self._table = config.stash[TABLE]

@@ -1,4 +1,11 @@
-"""Decide what a pytest run grades, and build its collectors. Every xdist process reaches the same result."""
+"""Decide what a pytest run grades, and build the collectors that produce its test items.
+
+The plugin calls ``make_plan`` when the session starts. For ``pytest --nbval-lax class/``, the ``Plan`` lists
+the work in ``class/ada/`` and ``class/ben/``, and *claims* those folders: pytest's own search skips them.
+``Collectors`` then yields a collector for each notebook and, with ``--lab-judge``, for each student's lab.
+
+In a parallel run (xdist), every process builds the same plan by itself.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +29,9 @@ from grading.nbval.submissions import LabWork, StudentWork, read_work
 from labkit.command.nbval_notebook import UnreadableNotebook
 
 SKIPPED_BY_DEFAULT = ("build", "CVS", "dist", "venv")
+"""The folder names that pytest normally skips, but that could be a student's login."""
 INSTRUCTORS_TESTS = "tests"
+"""A folder with this name is left to pytest, unless it holds course notebooks."""
 
 
 @dataclass
@@ -65,7 +74,7 @@ def make_plan(config: pytest.Config) -> Plan:
         return Plan()
     if not folder.students:
         raise pytest.UsageError(f"No submission was found in {folder.root}.")
-    claimed = _claimed(folder, submitters, labs)
+    claimed = _paths_to_claim(folder, submitters, labs)
     _refuse_students_options(config, claimed)
 
     scratch = _scratch_folder(config)
@@ -73,7 +82,7 @@ def make_plan(config: pytest.Config) -> Plan:
     for lab_id, weights in plan.adaptation.labs.items():
         labs[lab_id] = weights.apply(labs[lab_id])
     if option.lab_judge:
-        budget = option.lab_budget or "hidden"
+        budget = option.lab_budget or "hidden"  # as many runs of each check as ``grade`` makes
         plan.judge = new_judge(course, option.lab_host, budget, arguments, scratch, settings_path(config))
         plan.claimed.update(arguments)
 
@@ -113,6 +122,7 @@ def _existing_arguments(config: pytest.Config) -> list[Path]:
 
 
 def _refuse_students_options(config: pytest.Config, claimed: set[Path]) -> None:
+    """Stop if pytest took options from a configuration file, such as pytest.ini, in a student's folder."""
     if config.inipath and config.inipath.parent in claimed and config.getini("addopts"):
         raise pytest.UsageError(
             f"pytest took options from a student's file, {config.inipath}. "
@@ -141,7 +151,9 @@ def _course_files(student: Student, labs: Mapping[str, CourseLab]) -> list[Path]
     return [path for path, upload in student.notebooks().items() if lab_of(upload, labs)]
 
 
-def _claimed(folder: ClassFolder, submitters: list[Student], labs: Mapping[str, CourseLab]) -> set[Path]:
+def _paths_to_claim(
+    folder: ClassFolder, submitters: list[Student], labs: Mapping[str, CourseLab]
+) -> set[Path]:
     """Return the paths that only this plugin collects.
 
     In a class, these are the students' whole folders, since one student's ``conftest.py`` or tests could stop
@@ -164,7 +176,7 @@ class Collectors:
     def __iter__(self) -> Iterator[pytest.Collector]:
         for student in self._plan.students:
             for work in student.labs:
-                yield from self._of_lab(work)
+                yield from self._lab_collectors(work)
         for student in self._plan.with_problems:
             path = self._plan.root / student.student
             unreadable = UnreadableNotebook.from_parent(
@@ -173,7 +185,7 @@ class Collectors:
             unreadable.problem = "\n".join(map(printable, student.problems))
             yield unreadable
 
-    def _of_lab(self, work: LabWork) -> Iterator[pytest.Collector]:
+    def _lab_collectors(self, work: LabWork) -> Iterator[pytest.Collector]:
         for submitted in work.submission.notebooks:
             if submitted.number in work.lab.optional:
                 continue

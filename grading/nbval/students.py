@@ -1,8 +1,14 @@
-"""Find the students among pytest's arguments. They get their names by the rules of ``labkit-grader collect``.
+"""Find the students among pytest's arguments, before the nbval plugin grades their notebooks.
 
-An ``Upload`` is a file with the student that its path suggests. Its *entry* is the path prefix that named
-the student. A *doubt* is a warning that this guess may be wrong. If a group of files has two copies of the
-same notebook (``has_copies``), it may be the work of several people.
+For example, ``pytest --nbval-lax class/`` with ``class/ada/lab.ipynb`` and ``class/ben.ipynb`` has the
+students "ada" and "ben". The names come from ``attribute``, as in ``labkit-grader collect``. It returns an
+``Upload`` for each file: the file with the student that its path suggests. Three corrections follow:
+
+1. If the whole folder is one person's work, the student is named after that folder.
+2. A subfolder that seems to hold several people's copies of a notebook does not count as one student.
+3. A notebook that still has no student is graded under a name made from its path.
+
+A *doubt* is a warning to the instructor that such a guess may be wrong.
 """
 
 from __future__ import annotations
@@ -20,17 +26,19 @@ from grading.lms.files import File
 from grading.lms.folder_names import without_versions
 from grading.lms.layouts import attribute
 from grading.lms.named_folders import ADVICE
-from grading.lms.staging import content
+from grading.lms.upload_details import content
 from grading.lms.uploads import Upload, has_copies, listed
 from grading.nbval.files import NO_FILE, examined, paths_below
 from labkit.notebook.course.lab import COURSE
 
 COURSE_FOLDERS = ("labs", COURSE)
 HAND_IN_NAME = re.compile(r"lab(\d\d)-hand-in")
+"""Matches the name of the archive that ``labkit hand-in`` writes, and captures the lab's number."""
 DOWNLOAD_NUMBER = re.compile(r"(?:\(\d+\)|-\d+)\.\w+$")
+"""Matches the ending that a browser gives to a repeated file name, as in "lab (1).zip" or "lab-1.zip"."""
 COLLECT_FIRST = "sort the files with labkit-grader collect first"
-MERGED = "{} were taken to be one student's work"
-UNNAMED = "the path does not identify a student"
+MERGED_DOUBT = "{} were taken to be one student's work"
+UNNAMED_DOUBT = "the path does not identify a student"
 
 
 @dataclass
@@ -43,12 +51,16 @@ class Student:
     @property
     def doubts(self) -> list[str]:
         """The reasons why the files may not all be this student's."""
+        # ``ADVICE`` suggests options of ``collect``, which pytest does not have.
         doubts = [upload.origin.notes.replace(ADVICE, COLLECT_FIRST) for upload in self.uploads.values()]
+
+        # An entry is the path that named the student. If two, such as ada/ and ada.zip, have the same
+        # notebook, they may be from different people.
         entries: dict[str, list[File]] = {}
         for upload in self.notebooks().values():
             entries.setdefault(upload.entry, []).append(upload.file)
         if has_copies(entries.values()):
-            doubts.append(MERGED.format(listed(entries)))
+            doubts.append(MERGED_DOUBT.format(listed(entries)))
         return list(dict.fromkeys(filter(None, doubts)))
 
     def notebooks(self) -> dict[Path, Upload]:
@@ -66,12 +78,14 @@ class ClassFolder:
 
     def own_paths(self, student: Student) -> set[Path]:
         """Return the student's files, and the folders that hold no other student's file."""
-        folders = {folder for folder in _folders(student) if self._students_below[folder] == 1}
+        folders = {
+            folder for folder in _ancestor_folders(student) if self._student_counts_by_folder[folder] == 1
+        }
         return folders.union(student.uploads)
 
     @cached_property
-    def _students_below(self) -> Counter[Path]:
-        return Counter(folder for student in self.students for folder in _folders(student))
+    def _student_counts_by_folder(self) -> Counter[Path]:
+        return Counter(folder for student in self.students for folder in _ancestor_folders(student))
 
 
 def find_students(
@@ -90,14 +104,17 @@ def find_students(
     if _belongs_to_one_student(uploads, course_folders):
         uploads = _as_one_student(uploads, root.name)
 
-    located = [(path_by_reader[upload.file.read], upload) for upload in _without_doubtful_names(uploads)]
+    located = [(path_by_reader[upload.file.read], upload) for upload in _unassign_shared_folders(uploads)]
     return _group_by_student(located, root, course_folders)
 
 
 def _group_by_student(
     uploads: Sequence[tuple[Path, Upload]], root: Path, course_folders: Collection[str]
 ) -> ClassFolder:
-    """Group (path on disk, upload) pairs by student. Every notebook gets a student, if only a placeholder."""
+    """Group (path on disk, upload) pairs by student. Every notebook gets a student, if only a placeholder.
+
+    A file named ``NO_FILE`` stands for an empty folder, so it is not reported as unowned.
+    """
     students: dict[str, Student] = {}
     unowned = []
     for path, upload in uploads:
@@ -167,12 +184,15 @@ def _repeats_a_notebook(uploads: Sequence[Upload]) -> bool:
 
 def _as_one_student(uploads: Sequence[Upload], student: str) -> list[Upload]:
     named = {upload.student: upload.file.path for upload in uploads if upload.student and content(upload).lab}
-    doubt = MERGED.format(listed(named.values())) if len(named) > 1 else ""
+    doubt = MERGED_DOUBT.format(listed(named.values())) if len(named) > 1 else ""
     return [Upload(upload.file, student).doubted(doubt) for upload in uploads]
 
 
-def _without_doubtful_names(uploads: Sequence[Upload]) -> list[Upload]:
-    """Drop the name of a folder that may hold several students, if only one of them would be graded."""
+def _unassign_shared_folders(uploads: Sequence[Upload]) -> list[Upload]:
+    """Clear the student of a folder that may be shared, if it directly holds the same notebook twice.
+
+    Otherwise ``x/ada.ipynb`` and ``x/ben.ipynb`` would both belong to "x", and only one would be graded.
+    """
     doubted: dict[str, list[Upload]] = {}
     for upload in uploads:
         is_directly_inside = "/".join(upload.file.parts[:-1]) == upload.entry
@@ -193,14 +213,14 @@ def _is_in_course(upload: Upload, course_folders: Collection[str]) -> bool:
 def _named_by_path(upload: Upload, root: Path, course_folders: Collection[str]) -> Upload:
     """Name a file's unknown author after its path, so that it is never added to another student's points."""
     folders = [name for name in upload.file.parts[:-1] if name not in course_folders]
-    if upload.problem and folders:
+    if upload.problem and folders:  # an unclear layout: x/ada/lab.ipynb gives "x/ada"
         name = "/".join(folders)
     elif _is_in_course(upload, course_folders) and not DOWNLOAD_NUMBER.search(upload.file.path):
-        name = f"{root.name}/{upload.file.parts[0]}"
+        name = f"{root.name}/{upload.file.parts[0]}"  # keeps the notebooks of one course folder together
     else:
         name = upload.file.path
-    return replace(upload, student=name).doubted(upload.problem or UNNAMED)
+    return replace(upload, student=name).doubted(upload.problem or UNNAMED_DOUBT)
 
 
-def _folders(student: Student) -> set[Path]:
+def _ancestor_folders(student: Student) -> set[Path]:
     return {folder for path in student.uploads for folder in path.parents}

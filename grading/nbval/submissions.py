@@ -1,5 +1,8 @@
 """Read each student's work as ``grade`` does, from a temporary copy of their files for each lab.
 
+``session.make_plan`` calls ``read_work`` for each student. The grader expects one folder for each lab, so a
+file such as ``ada/final/x.ipynb`` is first copied to a temporary ``09_raft/x.ipynb``.
+
 A student submits notebooks, or a *hand-in file*: the zip archive that ``labkit hand-in`` writes. A *flag* is
 a warning that the instructor sees next to the student's points.
 """
@@ -19,8 +22,8 @@ from grading.classroom.project_files import python_files
 from grading.classroom.submissions import Location, Submission, read_submission
 from grading.classroom.unread_files import wrong_format
 from grading.content.course import CourseLab
-from grading.lms.staging import content
 from grading.lms.strays import place
+from grading.lms.upload_details import content
 from grading.lms.uploads import Upload, listed
 from grading.nbval.files import NO_FILE, is_regular
 from grading.nbval.students import ClassFolder, Student, lab_of
@@ -85,7 +88,7 @@ def read_work(
 ) -> StudentWork:
     """Read a student's submissions. If `only` is a lab number, the other labs are left out."""
     work = StudentWork(student.name, notes=list(student.doubts))
-    by_lab = _notebooks_by_lab(work, student, labs, only)
+    by_lab = _triage_notebooks(work, student, labs, only)
     for lab_id, paths in sorted(by_lab.items()):
         lab_work = _read_lab(folder, student, labs[lab_id], paths, Path(mkdtemp(dir=scratch)))
         work.labs.append(lab_work)
@@ -94,11 +97,11 @@ def read_work(
 
     _add_metadata(work, student, labs.get(only))
     if not work.labs and not work.problems:
-        work.problems.append(_why_nothing(student, only))
+        work.problems.append(_why_nothing_is_graded(student, only))
     return work
 
 
-def _notebooks_by_lab(
+def _triage_notebooks(
     work: StudentWork, student: Student, labs: Mapping[str, CourseLab], only: str
 ) -> dict[str, list[Path]]:
     """Group the gradable notebooks by lab. Record in `work` the labs seen, and why files were left out."""
@@ -128,7 +131,7 @@ def _add_metadata(work: StudentWork, student: Student, only: CourseLab | None) -
             work.notes += filter(None, [origin.notes, origin.history_notes, origin.uncollected])
 
 
-def _why_nothing(student: Student, only: str) -> str:
+def _why_nothing_is_graded(student: Student, only: str) -> str:
     if student.notebooks():
         return f"nothing handed in for lab {only}" if only else "no notebook of this course was handed in"
     names = [path.name for path in student.uploads if path.name not in (NO_FILE, "timestamp.txt")]
@@ -142,10 +145,11 @@ def _read_lab(
 ) -> LabWork:
     target = scratch / lab.name
     target.mkdir()
-    # The likeliest file comes first, and keeps its name. It is graded if several have as many answers.
+    # ``place`` ranks paths, with drafts and backups lowest. The best file comes first, and keeps its name.
+    # It is the one that is graded if several have equally many answers.
     ranked = sorted(notebooks, key=lambda path: place(lab, student.uploads[path]), reverse=True)
     originals = {}
-    for path in [*ranked, *_companions(folder, student, ranked)]:
+    for path in [*ranked, *_accompanying_files(folder, student, ranked)]:
         copy = _free_path(target, path, student.uploads.get(path))
         if is_regular(path) and path.stat().st_size <= NOTEBOOK_BYTES_MAX:
             shutil.copyfile(path, copy)
@@ -156,7 +160,7 @@ def _read_lab(
     return LabWork(lab, read_submission(location, lab), originals)
 
 
-def _companions(folder: ClassFolder, student: Student, notebooks: Sequence[Path]) -> Iterator[Path]:
+def _accompanying_files(folder: ClassFolder, student: Student, notebooks: Sequence[Path]) -> Iterator[Path]:
     """Yield the student's Python files and hand-in manifests that are next to these notebooks."""
     unshared_paths = folder.own_paths(student)
     for parent in dict.fromkeys(path.parent for path in notebooks):

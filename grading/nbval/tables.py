@@ -61,7 +61,7 @@ def _row(plan: Plan, student: StudentWork, earned: Mapping[str, float], run_flag
         flags.append(f"no total, because these checks did not run: {listed(not_run)}")
     flags += student.problems + student.notes
     for work in student.labs:
-        flags += [work.submission.doubt, _unchecked_notebooks(work, earned)]
+        flags += [work.submission.doubt, _missing_notebooks_flag(work, earned)]
     flags += run_flags
 
     distinct_flags = list(dict.fromkeys(filter(None, flags)))
@@ -82,8 +82,12 @@ def _points_by_question(
     return points
 
 
-def _unchecked_notebooks(work: LabWork, earned: Mapping[str, float]) -> str:
-    """Name the missing notebooks that have no flag yet, because their answers are in another notebook."""
+def _missing_notebooks_flag(work: LabWork, earned: Mapping[str, float]) -> str:
+    """Return a flag that names the missing notebooks whose checks earned nothing, or "".
+
+    The submission's own warning (`doubt`) usually names a missing notebook, which is then not repeated. It
+    does not if the student put that notebook's answers in another one.
+    """
     with_points = [question for question, points in work.lab.public_points.items() if points]
     unchecked = [
         question for question in with_points if question not in earned and not work.notebook_for(question)
