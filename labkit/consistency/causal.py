@@ -1,5 +1,9 @@
 """Checkers for causal consistency, causal convergence and PRAM.
 
+For example, A writes x = 1. B reads x = 1 and then writes y = 2. C reads y = 2, and then reads the initial
+value of x. This is not causally consistent, since C saw an effect without its cause. It is PRAM consistent,
+since the two writes come from different processes.
+
 Under causal memory (Ahamad, Neiger, Burns, Kohli and Hutto, 1995), each process sees all writes and its own
 reads in some legal order that respects causal order: the transitive closure of program order and reads-from.
 PRAM (Lipton and Sandberg, 1988) respects only program order. Processes may disagree on the order of
@@ -10,6 +14,8 @@ read returns write w, and another write w' to the same key precedes the read, th
 this rule to the reads of one process until it reaches a fixed point. That process has a legal order if and
 only if there is no cycle, and no read of the initial value is preceded by a write to its key. For
 convergence, the rule is applied once to the causal order, for the reads of all processes together.
+
+The checks work on a `ReadsFrom`, which holds each process's operations (its *session*) and each read's write.
 """
 
 from __future__ import annotations
@@ -95,7 +101,8 @@ def _without_other_reads(relation: ReadsFrom, observer: list[Operation]) -> Read
                 latest_remaining[op.id] = remaining[-1]
         sessions.append(remaining)
 
-    # An indeterminate write that followed a removed read still follows the writes before that read.
+    # A write without a response has a session of its own, and `previous` links it to its process's preceding
+    # operation. If that was a removed read, link it to the last write before that read instead.
     previous = {}
     for write_id, op in relation.previous.items():
         if op.id in latest_remaining:

@@ -1,17 +1,18 @@
-"""Find cycles in the dependency graph of a history's transactions.
+"""Find cycles in the dependency graph of a history's transactions, for the isolation checker.
 
 An edge says that transaction T1 must precede transaction T2: T2 overwrote (``ww``) or read (``wr``) T1's
-write, or T1 did not see T2's write (``rw``).
+write, or T1 did not see T2's write (``rw``). In write skew, two transactions each miss the other's write.
+Serializability forbids that cycle, and snapshot isolation allows it, so each level has its own graph:
 
-If m readers all missed the same n appends, connecting them directly would take m * n edges. To keep the graph
-linear in the size of the history, these dependencies pass through a *hub*, an extra node with a negative
-number. The m edges into the hub have the dependency's kind, and the n edges out of it have the kind ``via``.
-A reported cycle has no hubs.
+>>> write_skew = [Dependency(1, 2, "rw"), Dependency(2, 1, "rw")]
+>>> len(find_cycle(transaction_graph(write_skew)))  # serializability
+2
+>>> find_cycle(event_graph(write_skew))  # snapshot isolation
+()
 
-Snapshot isolation forbids the cycles in which no two ``rw`` edges are adjacent (Cerone and Gotsman 2016,
-theorem 10). To find only those cycles, `event_graph` splits each transaction T into its start (node 2T) and
-its commit (node 2T + 1). An ``rw`` edge leads from a start to a commit, so two ``rw`` edges can never be
-adjacent.
+The edges may pass through a *hub*, an extra node with a negative number, so that m readers that all missed n
+appends need m + n edges instead of m * n. Edges out of a hub have the kind ``via``. In a reported cycle,
+``T1 -rw-> hub -via-> T2`` becomes ``T1 -rw-> T2``.
 """
 
 from __future__ import annotations
@@ -45,7 +46,11 @@ def event_graph(edges: Iterable[Dependency]) -> Graph:
     """Build the dependency graph with a start node and a commit node per transaction.
 
     A ``ww`` or ``wr`` edge means that the first transaction commits before the second starts. An ``rw`` edge
-    means only that the first starts before the second commits.
+    means only that the first starts before the second commits. Transaction T starts at node 2T, and commits
+    at node 2T + 1.
+
+    Since an ``rw`` edge leads from a start to a commit, no cycle has two adjacent ``rw`` edges. The cycles
+    are therefore exactly those that snapshot isolation forbids (Cerone and Gotsman 2016, theorem 10).
     """
     graph: Graph = {}
     for edge in edges:
@@ -78,6 +83,7 @@ def find_cycle(graph: Graph) -> EdgePath:
     shortest: EdgePath = ()
     length_to_beat = len(graph) + 1
     steps = 0
+    # Starting at `on_cycle` guarantees a result before the limit. Other nodes may lie on shorter cycles.
     for start in chain([on_cycle], graph):
         cycle, edges_followed = _cycle_through(graph, start, length_to_beat)
         steps += edges_followed
@@ -153,6 +159,7 @@ def _without_hubs(parents: dict[int, tuple[int, Dependency | None]], start: int)
             break
     path.reverse()
 
+    # Start at an edge that leaves a transaction, so that each "via" edge has an earlier edge to extend.
     first = next(index for index, edge in enumerate(path) if edge.kind != "via")
     cycle: list[Dependency] = []
     for edge in path[first:] + path[:first]:

@@ -9,6 +9,8 @@ A call looks like ``("txn", None, (("r", "x", None), ("append", "y", 7)))``. Its
 the values read: ``(("r", "x", (1, 2)), ("append", "y", 7))``. A transaction with no response counts as
 committed if another transaction has read its writes. The exception is read uncommitted, where such a read may
 be a dirty read.
+
+Messages use Adya's names for cycles. For example, G0 has only ``ww`` edges, and G-single has one ``rw`` edge.
 """
 
 from __future__ import annotations
@@ -109,11 +111,13 @@ def _violation(cycle: _ForbiddenCycle, level: str, operations: list[Operation]) 
 
 def _with_valid_reads(transactions: Transactions, level: str) -> Transactions:
     """Return the transactions to search for cycles at `level`. Raise `Anomaly` for a forbidden read."""
+    # Above read uncommitted, every anomalous read is a violation.
     if level != "read uncommitted":
         if anomaly := next(transactions.anomalies(), None):
             raise anomaly
         return transactions
 
+    # Dirty reads are allowed, so the reads need only agree on the order of the committed values.
     if anomaly := next(transactions.impossible_reads(), None):
         raise anomaly
     clean = transactions.without_dirty_reads()
@@ -149,7 +153,8 @@ def _find_forbidden_cycle(transactions: Transactions, level: str, budget: Budget
     if level == "serializable":
         return None
 
-    if cycle := find_cycle(transaction_graph([*edges, *transactions.compact_in_time()])):
+    real_time_edges = transactions.compact_in_time()
+    if cycle := find_cycle(transaction_graph([*edges, *real_time_edges])):
         return _ForbiddenCycle(cycle)
     return None
 

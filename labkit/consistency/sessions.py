@@ -10,6 +10,9 @@ by Viotti and Vukolic (2016). They hold if there is one order of all writes that
 
 Each guarantee contributes edges between writes, and the order exists if and only if the graph is acyclic. A
 key's initial value is older than every write to it.
+
+For example, a process writes x = 1, writes x = 2, and reads x = 1. Monotonic writes puts the write of 1
+first, and read your writes puts it last. The two edges form a cycle, so the guarantees cannot both hold.
 """
 
 from __future__ import annotations
@@ -79,7 +82,7 @@ def _write_order(relation: ReadsFrom, guarantees: tuple[str, ...]) -> Order:
                 if (guarantee, op.id) not in reasons:
                     reasons[guarantee, op.id] = f"{GUARANTEES[guarantee]}, {by(op)}"
                 order.add(older, newer, reasons[guarantee, op.id])
-            elif guarantee == "WFR":
+            elif guarantee == "WFR":  # the write would have to follow itself
                 raise Anomaly(f"{by(older)} was read by the same process before it was issued", older)
     return order
 

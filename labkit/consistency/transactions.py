@@ -1,47 +1,35 @@
-"""Infer anomalies and dependencies from a history of list-append transactions.
+"""Infer the dependencies between list-append transactions, in which the isolation checker looks for cycles.
 
 A transaction appends to lists and reads whole lists, and no value is appended to a list twice. A read
-therefore reveals which appends preceded it, and their version order (Kingsbury and Alvaro 2020, "Elle",
-section 3). Transactions are named T1, T2 and so on, in order of invocation: a transaction's *number* is its
-operation id plus one.
+therefore reveals the order of the appends (Kingsbury and Alvaro 2020, "Elle", section 3). Suppose that T1
+appends 1 to x, T2 appends 2, T3 reads [1], and T4 reads [1, 2]. Adya's three kinds of dependency are then:
 
-The dependencies are Adya's: a transaction overwrote (``ww``) or read (``wr``) another transaction's append,
-or read a version that lacks that append (``rw``). An *unread* append is a committed append that no other
-transaction read. It comes after the longest version that was read, but its order among the key's other unread
-appends is unknown.
+- ``ww``: T1 precedes T2, which appended after it.
+- ``wr``: T1 precedes T3, and T2 precedes T4, which read their appends.
+- ``rw``: T3 precedes T2, whose append it did not see.
+
+The longest list that was read, here [1, 2], is the key's *latest version*. Only a read's `external` part
+counts, which omits the reader's own appends. A committed append that no other transaction read is *unread*.
+It comes after the latest version, but its order among the key's other unread appends is unknown.
+
+A transaction's *number*, as in T1, is its operation id plus one.
 """
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import chain, count, pairwise
-from typing import Any, NamedTuple
+from typing import Any
 
+from labkit.consistency import read_anomalies
+from labkit.consistency.append_index import AppendIndex, Read, Version
 from labkit.consistency.cycles import Dependency, UnreadAppend
-from labkit.consistency.linearizability.judgement import shortened
-from labkit.consistency.reads_from import Anomaly, CannotJudge
-from labkit.consistency.transaction_steps import steps_of
+from labkit.consistency.reads_from import Anomaly
 from labkit.nodes.history import Operation
 
-Version = tuple[Any, ...]
-"""One version of a list."""
-
-
-class Read(NamedTuple):
-    """One read: the transaction `reader` read `key` and got the list `result`."""
-
-    reader: Operation
-    key: Any
-    external: Version
-    """`result` without the reader's own appends at its end. If it does not end with them, all of `result`."""
-    result: Version
-    own_count: int
-    """The number of values that the reader had itself appended to the key before this read."""
-
-    def __str__(self) -> str:
-        return f"T{self.reader.id + 1} read {shortened(list(self.result))} in {self.key}"
+__all__ = ["Read", "Transactions", "Version"]
 
 
 class Transactions:
@@ -49,26 +37,18 @@ class Transactions:
 
     def __init__(self, operations: Sequence[Operation]) -> None:
         self._operations = operations
-        self._writers: dict[tuple[Any, Any], Operation] = {}  # by (key, appended value)
-        self._appended: dict[tuple[int, Any], list[Any]] = defaultdict(list)  # by (operation id, key)
-        self._reads: list[Read] = []
-        for operation in operations:
-            self._record_steps(operation)
-
-        self._longest_read: dict[Any, Read] = {}  # by key
-        for read in self._reads:
-            longest = self._longest_read.get(read.key)
-            if longest is None or len(read.external) > len(longest.external):
-                self._longest_read[read.key] = read
-
+        self._index = AppendIndex(operations)
         self.committed = self._find_committed()
 
     def _find_committed(self) -> dict[int, Operation]:
-        """Return the committed transactions by number. One without a response counts if it was read from."""
+        """Return the committed transactions by number.
+
+        A transaction without a response (outcome "info") counts if another one read its append.
+        """
         observed_ids = set()
-        for key, read in self._longest_read.items():
+        for key, read in self._index.longest_read.items():
             for value in read.external:
-                if writer := self._writers.get((key, value)):
+                if writer := self._index.writers.get((key, value)):
                     observed_ids.add(writer.id)
 
         committed = {}
@@ -77,99 +57,19 @@ class Transactions:
                 committed[op.id + 1] = op
         return committed
 
-    def _record_steps(self, operation: Operation) -> None:
-        is_acknowledged = operation.outcome == "ok"
-        for action, key, value in steps_of(operation):
-            own_appends = self._appended[operation.id, key]
-            if action == "append":
-                if (key, value) in self._writers:
-                    raise CannotJudge(f"{value!r} is appended to {key} twice; appended values must be unique")
-                self._writers[key, value] = operation
-                own_appends.append(value)
-            elif is_acknowledged:
-                self._reads.append(_make_read(operation, key, tuple(value or ()), own_appends))
-
     # -- anomalies that need no cycle -------------------------------------------------------------
 
     def impossible_reads(self) -> Iterator[Anomaly]:
         """Yield an anomaly for each read that every isolation level forbids, even read uncommitted."""
-        for read in self._reads:
-            reader_appends_to_key = bool(self._appended[read.reader.id, read.key])
-            # Checking the longest read covers its prefixes, except for their readers' own appends.
-            if reader_appends_to_key or read is self._longest_read[read.key] or not self._is_prefix(read):
-                yield from self._check_elements(read)
-
-    def _check_elements(self, read: Read) -> Iterator[Anomaly]:
-        """Yield the first anomaly in a read: a duplicate, unwritten, misordered or missing element."""
-        if len(set(read.result)) < len(read.result):
-            yield Anomaly(f"duplicate element: {read}", read.reader)
-            return
-
-        seen_per_writer = Counter[int]()
-        for value in read.result:
-            writer = self._writers.get((read.key, value))
-            if writer is None:
-                yield Anomaly(f"garbage read: {read}, but no transaction appended {value!r}", read.reader)
-                return
-
-            appended = self._appended[writer.id, read.key]
-            if writer is read.reader and seen_per_writer[writer.id] == read.own_count:
-                yield Anomaly(f"internal: {read} before it appended {value!r}", read.reader)
-                return
-            if value != appended[seen_per_writer[writer.id]]:
-                problem = f"T{writer.id + 1} appended {shortened(appended)} in that order"
-                yield Anomaly(f"internal: {read}, but {problem}", read.reader)
-                return
-            seen_per_writer[writer.id] += 1
-
-        if seen_per_writer[read.reader.id] < read.own_count:
-            yield self._own_appends_anomaly(read)
-
-    def _own_appends_anomaly(self, read: Read) -> Anomaly:
-        own_appends = self._appended[read.reader.id, read.key][: read.own_count]
-        return Anomaly(
-            f"internal: {read}, after it had itself appended {shortened(own_appends)}", read.reader
-        )
-
-    def _is_prefix(self, read: Read) -> bool:
-        return read.external == self._longest_read[read.key].external[: len(read.external)]
+        return read_anomalies.impossible_reads(self._index)
 
     def incompatible_orders(self) -> Iterator[Anomaly]:
         """Yield an anomaly for each read that is not a prefix of the longest read of its key."""
-        for read in self._reads:
-            if not self._is_prefix(read):
-                longest = self._longest_read[read.key]
-                yield Anomaly(f"incompatible order: {read}, but {longest}", read.reader, longest.reader)
+        return read_anomalies.incompatible_orders(self._index)
 
     def anomalies(self) -> Iterator[Anomaly]:
         """Yield the anomalies that no serialization order can explain, named as in Adya and Elle."""
-        yield from self.impossible_reads()
-        yield from self.incompatible_orders()
-        for read in self._reads:
-            ends_with_own_appends = len(read.external) + read.own_count <= len(read.result)
-            if not ends_with_own_appends:
-                yield self._own_appends_anomaly(read)
-
-            # The longest read covers every value. In a shorter read, only the last value can reveal more.
-            is_longest = read is self._longest_read[read.key]
-            values = read.external if is_longest else read.external[-1:]
-            for value in values:
-                yield from self._check_dirty_read(read, value)
-
-    def _check_dirty_read(self, read: Read, value: Any) -> Iterator[Anomaly]:
-        """Yield an anomaly if `value` is from an aborted transaction (G1a) or is intermediate (G1b)."""
-        writer = self._writers.get((read.key, value))
-        if writer is None or writer is read.reader:
-            return
-
-        final_append = self._appended[writer.id, read.key][-1]
-        if writer.outcome == "fail":
-            problem = f"T{writer.id + 1}, which appended {value!r}, aborted"
-            name = "G1a" if value == read.external[-1] else "dirty update"
-            yield Anomaly(f"{name}: {read}, but {problem}", read.reader, writer)
-        elif value == read.external[-1] and value != final_append:
-            problem = f"an intermediate state: T{writer.id + 1} went on to append {final_append!r}"
-            yield Anomaly(f"G1b: {read}, {problem}", read.reader, writer)
+        return read_anomalies.anomalies(self._index)
 
     def without_dirty_reads(self) -> Transactions:
         """Return the acknowledged transactions, with unacknowledged appends removed from their reads.
@@ -186,7 +86,9 @@ class Transactions:
         for action, key, value in transaction.result:
             if action == "r":
                 elements = value or ()
-                value = tuple(element for element in elements if self._writers[key, element].outcome == "ok")
+                value = tuple(
+                    element for element in elements if self._index.writers[key, element].outcome == "ok"
+                )
             steps.append((action, key, value))
         return replace(transaction, result=steps)
 
@@ -208,7 +110,7 @@ class Transactions:
 
         Every reader of a key's latest version has an ``rw`` dependency on every unread append to that key.
         Instead of one edge per pair, these dependencies pass through a *hub*, an extra node with a negative
-        number.
+        number: ``reader -rw-> hub -via-> writer``.
 
         A reader that made one of the unread appends gets direct edges, because the hub would create a false
         cycle from that reader to itself. Only the first such reader of each key gets these edges. If there is
@@ -246,9 +148,11 @@ class Transactions:
                 )
 
     def _latest_reads(self) -> dict[tuple[int, Any], None]:
-        """Return the (transaction number, key) of each read of a key's longest known version."""
+        """Return an ordered set of (transaction number, key) for the reads of a key's latest version."""
         latest = (
-            read for read in self._reads if len(read.external) == len(self._longest_read[read.key].external)
+            read
+            for read in self._index.reads
+            if len(read.external) == len(self._index.longest_read[read.key].external)
         )
         return dict.fromkeys((read.reader.id + 1, read.key) for read in latest)
 
@@ -259,9 +163,9 @@ class Transactions:
                 yield edge
 
     def _write_dependencies(self) -> Iterator[Dependency]:
-        """Yield ``ww`` edges along each key's longest version, and from its end to each unread append."""
+        """Yield ``ww`` edges along each key's latest version, and from its end to each unread append."""
         unread = self.unread_appends()
-        for key, read in self._longest_read.items():
+        for key, read in self._index.longest_read.items():
             longest = read.external
             for previous, value in pairwise(longest):
                 previous_writer = self._writer_number(key, previous)
@@ -273,28 +177,28 @@ class Transactions:
 
     def _read_dependencies(self) -> Iterator[Dependency]:
         """Order each reader after the last append that it saw (``wr``), and before the next one (``rw``)."""
-        for read in self._reads:
+        for read in self._index.reads:
             reader = read.reader.id + 1
             key = read.key
             if read.external:
                 last_seen = read.external[-1]
                 yield Dependency(self._writer_number(key, last_seen), reader, "wr", key, last_seen)
 
-            longest = self._longest_read[key].external
+            longest = self._index.longest_read[key].external
             if len(read.external) < len(longest):
                 first_missed = longest[len(read.external)]
                 yield Dependency(reader, self._writer_number(key, first_missed), "rw", key, first_missed)
 
     def _writer_number(self, key: Any, value: Any) -> int:
         """Return the number of the transaction that appended `value`, or 0 if none did."""
-        writer = self._writers.get((key, value))
+        writer = self._index.writers.get((key, value))
         return writer.id + 1 if writer else 0
 
     def unread_appends(self) -> dict[Any, dict[int, Any]]:
         """Map each key to {committed transaction: its first append that no other transaction read}."""
         unread = defaultdict[Any, dict[int, Any]](dict)
-        observed = {(key, value) for key, read in self._longest_read.items() for value in read.external}
-        for (key, value), writer in self._writers.items():
+        observed = {(key, value) for key, read in self._index.longest_read.items() for value in read.external}
+        for (key, value), writer in self._index.writers.items():
             if (key, value) not in observed and writer.id + 1 in self.committed:
                 unread[key].setdefault(writer.id + 1, value)
         return unread
@@ -326,7 +230,8 @@ class Transactions:
             if op.outcome == "ok":
                 events.append((op.returned or 0, True, number))
 
-        hubs = count(-len(self._writers) - 1, -1)  # avoids the hub numbers of `compact_dependencies`
+        # `compact_dependencies` numbers its hubs -1, -2 and so on, and has at most one per append.
+        hubs = count(start=-len(self._index.writers) - 1, step=-1)
         last_hub = None
         for _, is_response, number in sorted(events):
             target = next(hubs) if is_response else number
@@ -339,10 +244,3 @@ class Transactions:
 
 def _edges_to_writers(source: int, kind: str, key: Any, value_by_writer: dict[int, Any]) -> list[Dependency]:
     return [Dependency(source, writer, kind, key, value) for writer, value in value_by_writer.items()]
-
-
-def _make_read(reader: Operation, key: Any, result: Version, own_appends: list[Any]) -> Read:
-    external_count = len(result) - len(own_appends)
-    ends_with_own_appends = external_count >= 0 and result[external_count:] == tuple(own_appends)
-    external = result[:external_count] if ends_with_own_appends else result
-    return Read(reader, key, external, result, len(own_appends))

@@ -5,6 +5,9 @@ order). For appends that nobody read, the order is unknown. Snapshot isolation s
 transactions append to the same key, one must commit before the other starts. A history is therefore valid
 only if some order of these appends avoids the dependency cycles that snapshot isolation forbids.
 
+For example, if T1 and T2 both appended to x and nobody read x, then either T1 committed before T2 started, or
+the reverse. If each also missed the other's append to another key, they overlapped, and neither order works.
+
 The search tries to schedule all starts and commits in dependency order, with each writer locking its keys
 from start to commit. If that deadlocks, it picks a lock holder and a writer that waits for it, and tries the
 two transactions in both orders by adding a write-write (``ww``) edge. It backtracks when the added edges
@@ -87,7 +90,7 @@ def _search(edges: list[Dependency], appends: Appends, budget: Budget) -> tuple[
         graph = event_graph([*edges, *assumed])
 
         # A schedule without locks gets stuck only if the assumed edges have closed a cycle.
-        if assumed and not _Schedule(graph, {}, budget).run():
+        if assumed and not _Schedule(graph, appends={}, budget=budget).run():
             example = example or find_cycle(graph)
             continue
 
@@ -124,12 +127,13 @@ class _Schedule:
         while self._ready_commits or self._ready_starts:
             if self._ready_commits:  # commits go first, because they release locks
                 node = self._ready_commits.pop()
-                for key in self._appends.get(node // 2, ()):
+                transaction = node // 2
+                for key in self._appends.get(transaction, ()):
                     del self._holders[key]
                     self._ready_starts += self._waiters.pop(key, ())
             else:
                 node = self._ready_starts.pop()
-                if not self._lock(node // 2):
+                if not self._lock_or_wait(transaction=node // 2):
                     continue
             remaining -= 1
 
@@ -141,7 +145,7 @@ class _Schedule:
                     ready.append(successor)
         return remaining == 0
 
-    def _lock(self, transaction: int) -> bool:
+    def _lock_or_wait(self, transaction: int) -> bool:
         """Lock all of the transaction's keys. If one is taken, wait for it instead and return False."""
         keys = self._appends.get(transaction, {})
         self._budget.spend(len(keys))

@@ -3,6 +3,9 @@
 EDN is Clojure's data notation, as in ``{:process 1, :type :ok, :value #{2 3}}``. A *form* is the text of one
 value. Commas count as white space, and a semicolon starts a comment.
 
+>>> parse("{:process 1, :type :ok, :value #{3 2}}")
+{'process': 1, 'type': 'ok', 'value': [2, 3]}
+
 Values become JSON values: a keyword or symbol becomes a string, a set becomes a sorted list, and tags are
 dropped. The `edn_format` package can parse any value, but takes about a millisecond per call. The faster
 `parse_simple` therefore handles the few constructs that make up almost every history. Tests check that the
@@ -21,6 +24,7 @@ from typing import Any
 from labkit.consistency.formats.json_events import MAX_DEPTH, STRING, TOO_DEEP, unique_keys
 from labkit.consistency.formats.recording import BadInput, Entry
 
+# Patterns for splitting a file into events. An atomic group, (?>...), prevents slow backtracking.
 TAG = r"(?<![^\s,\[({])#[a-zA-Z][\w.\-/$]*"
 """A tag before a value, such as #inst or #jepsen.history.Op."""
 CLOJURE_PREFIX = "#'|#(?=\")"
@@ -31,6 +35,8 @@ FLAT_MAP = re.compile(r'\{(?>(?:[^{}"\\;]+|"[^"\\]*+")*)\}')
 """A map without nested maps or sets, escapes or comments, whose end is therefore easy to find."""
 STRUCTURE = re.compile(rf'{STRING.pattern}|\\.|;.*|{TAG}|{CLOJURE_PREFIX}|[\[\](){{}}"]')
 """A bracket, a tag, a stray quote, or text that may hide one: a string, character literal or comment."""
+
+# The tokens that `parse_simple` understands.
 SIMPLE_TOKEN = re.compile(r'"[^"\\]*"|#?\{|[\[\]}()]|[^\s,\[\]{}()"]+|"')
 """A string without escapes, a bracket, a bare word, or a stray quote."""
 SIMPLE_ATOM = re.compile(r":[a-zA-Z][\w?-]*|-?(?:0|[1-9][0-9]{0,99})")
@@ -38,9 +44,12 @@ SIMPLE_ATOM = re.compile(r":[a-zA-Z][\w?-]*|-?(?:0|[1-9][0-9]{0,99})")
 SIMPLE_FLOAT = re.compile(r"-?(?:0|[1-9][0-9]{0,99})\.[0-9]+")
 CONSTANTS = {"nil": None, "true": True, "false": False}
 CLOSING = {"[": "]", "(": ")", "{": "}", "#{": "}"}
+
 NON_FINITE = re.compile(rf"{STRING.pattern}|##(?:-?Inf|NaN)\b")
+"""Infinity or NaN. Strings match too, so that the text inside them can be left alone."""
 USED_FIELDS = ("process", "type", "f", "key", "value", "time")
 NOT_SIMPLE: Any = object()
+"""The result of `parse_simple` for a form that it cannot parse. None would not do: it is the value of nil."""
 
 
 def edn_events(text: str) -> Iterator[tuple[int, Entry]]:
@@ -71,7 +80,7 @@ def edn_events(text: str) -> Iterator[tuple[int, Entry]]:
             if character != "{":
                 raise BadInput("expected an EDN map such as {:process 1, :type :ok, :f :read, :value 3}")
             end = _end_of_map(text, position)
-            event = _event(text[position:end])
+            event = _parse_event(text[position:end])
         except BadInput as error:
             raise BadInput(f"line {line}: {error}") from None
         yield line, event
@@ -82,6 +91,7 @@ def edn_events(text: str) -> Iterator[tuple[int, Entry]]:
 
 
 def _end_of_map(text: str, start: int) -> int:
+    """Return the index just past the map that opens at index `start`."""
     if flat := FLAT_MAP.match(text, start):
         return flat.end()
     depth = 0
@@ -100,7 +110,8 @@ def _depth_change(token: str) -> int:
     return 0
 
 
-def _event(form: str) -> Entry:
+def _parse_event(form: str) -> Entry:
+    """Parse one event, tolerating values that cannot be parsed where the checkers do not need them."""
     try:
         event: Entry = parse(form)
     except BadInput:
@@ -138,7 +149,7 @@ def parse_simple(form: str) -> Any:
     This handles keywords, plain numbers, constants, strings without escapes, and collections of these.
     """
     items: list[Any] = []  # of the innermost open collection
-    outer: list[tuple[str, list[Any]]] = []  # for each open collection: (its bracket, its parent's items)
+    open_collections: list[tuple[str, list[Any]]] = []  # a stack of (opening bracket, parent's items)
     for token in SIMPLE_TOKEN.findall(form):
         if SIMPLE_ATOM.fullmatch(token):
             items.append(token[1:] if token[0] == ":" else int(token))
@@ -148,11 +159,11 @@ def parse_simple(form: str) -> Any:
             items.append(token[1:-1])
         elif SIMPLE_FLOAT.fullmatch(token):
             items.append(float(token))
-        elif token in CLOSING and len(outer) < MAX_DEPTH:
-            outer.append((token, items))
+        elif token in CLOSING and len(open_collections) < MAX_DEPTH:
+            open_collections.append((token, items))
             items = []
-        elif outer:
-            opening, parent_items = outer.pop()
+        elif open_collections:  # the only valid token left is a closing bracket
+            opening, parent_items = open_collections.pop()
             collection = _close_collection(opening, items, token)
             if collection is NOT_SIMPLE:
                 return NOT_SIMPLE
@@ -160,7 +171,7 @@ def parse_simple(form: str) -> Any:
             items.append(collection)
         else:
             return NOT_SIMPLE
-    return items[0] if len(items) == 1 and not outer else NOT_SIMPLE
+    return items[0] if len(items) == 1 and not open_collections else NOT_SIMPLE
 
 
 def _close_collection(opening: str, items: list[Any], closing: str) -> Any:
@@ -186,6 +197,7 @@ def parse_with_library(form: str) -> Any:
         if token[0] == '"':
             raise BadInput(f"not EDN: a string is never closed in {form[:40]!r}")
 
+    # The library rejects tags that it does not know.
     untagged = STRUCTURE.sub(lambda token: " " if token[0].startswith("#") else token[0], form)
     try:
         values = edn_format.loads_all(untagged, write_ply_tables=False)

@@ -2,6 +2,11 @@
 
 An event has the form ``process :type :f value``, followed by an error message if the operation failed. In a
 log, each event is prefixed with a timestamp and a logger name, and is interleaved with other loggers' lines.
+
+>>> list(jepsen_events("1 :ok :read 3"))
+[(1, {'type': 'ok', 'f': 'read', 'process': 1, 'value': 3})]
+
+``f`` names the operation. The type is "invoke", "ok", "fail" (no effect) or "info" (outcome unknown).
 """
 
 from __future__ import annotations
@@ -15,7 +20,9 @@ from labkit.consistency.formats.lines import CLIENT_EVENT, JEPSEN, SEVERAL_EVENT
 from labkit.consistency.formats.recording import BadInput, Entry
 
 LOG = re.compile(r"\b(?:jepsen|maelstrom)\.[a-z]")
+"""Matches the start of a logger's name, which tells a log from a history.txt."""
 LOGGER = re.compile(r"\bjepsen\.(?:util|print)\b[\s:-]*?(?=:nemesis|\w)")
+"""Matches the name of a logger that prints events, up to the start of its message."""
 EVENT = re.compile(r"(\S+)\s+:(invoke|ok|fail|info)\s+:(\S+)(?:\s+(.*))?")
 COLOUR = re.compile(r"\x1b\[[\d;]*m")
 ERROR_LINE = re.compile(r"(?!.*\s:)(?:\s+[A-Za-z]|[A-Za-z]+:? +\S).*")

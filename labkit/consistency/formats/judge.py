@@ -1,4 +1,15 @@
-"""Check a parsed history file, ordering its events either by line or by timestamp."""
+"""Check a parsed history file, ordering its events either by line or by timestamp.
+
+The ``check-history`` command calls `judge`. A verdict can depend on which event came first, and a file says
+that in two ways, which may disagree. Unless the user chooses one:
+
+- If the file is several clients' logs joined together, the events are merged by timestamp.
+- Otherwise the order of the lines counts. If the timestamps would give another verdict on a level that
+  depends on real time, the user is asked to choose.
+
+Below, `recording` holds the parsed events. `event_order` lists their indexes by time, or is None for the
+order of the lines.
+"""
 
 from __future__ import annotations
 
@@ -18,13 +29,17 @@ from labkit.consistency.models import Model
 from labkit.nodes.history import History
 
 REAL_TIME_LEVELS = ("linearizable", "bounded staleness", "strict serializable")
-MERGED = "Note: the file consists of several logs, whose events were merged by time."
-MAYBE_CONCATENATED = (
+MERGED_NOTE = "Note: the file consists of several logs, whose events were merged by time."
+MAYBE_CONCATENATED_NOTE = (
     "Note: each client's events come after all those of the previous client, and were checked in that "
     'order. If these are concatenated logs, add a precise "time" to every event.'
 )
-TIES = "Note: events with equal times were treated as concurrent, so coarse times can hide a violation."
-COARSE_TIMES = "the verdict depends on the order of events with equal times; record times more precisely"
+EQUAL_TIMES_NOTE = (
+    "Note: events with equal times were treated as concurrent, so coarse times can hide a violation."
+)
+COARSE_TIMES_REASON = (
+    "the verdict depends on the order of events with equal times; record times more precisely"
+)
 
 
 def judge(recording: HistoryBuilder, model: Model | None, level: Level, order: str = "auto") -> Result:
@@ -38,14 +53,14 @@ def judge(recording: HistoryBuilder, model: Model | None, level: Level, order: s
 
     notes = []
     if order == "auto" and event_order is not None:
-        notes.append(MERGED)
+        notes.append(MERGED_NOTE)
 
     relies_on_real_time = level.name in REAL_TIME_LEVELS and judgement.verdict != "unknown"
     if relies_on_real_time:
         if event_order is not None:
-            judgement = _unless_ties_matter(judgement, recording, event_order, model, level)
+            judgement = _downgrade_if_ties_matter(judgement, recording, event_order, model, level)
             if judgement.verdict == "ok" and has_ties(recording):
-                notes.append(TIES)
+                notes.append(EQUAL_TIMES_NOTE)
         elif order == "auto":
             notes += _verify_line_order(judgement, recording, model, level)
 
@@ -79,7 +94,7 @@ def _verify_line_order(
         by_time = _check(recording.build(time_order(recording)), model, level)
         _require_agreement(by_lines, by_time)
     elif _lacks_times(recording) and has_clients_in_blocks(recording):
-        return [MAYBE_CONCATENATED]
+        return [MAYBE_CONCATENATED_NOTE]
     return []
 
 
@@ -105,7 +120,7 @@ def _check(history: History, model: Model | None, level: Level) -> Judgement:
     )
 
 
-def _unless_ties_matter(
+def _downgrade_if_ties_matter(
     judgement: Judgement, recording: HistoryBuilder, event_order: list[int], model: Model | None, level: Level
 ) -> Judgement:
     """Downgrade a violation to "unknown" unless it holds for every order of the events with equal times."""
@@ -115,7 +130,7 @@ def _unless_ties_matter(
     if overlapping == event_order:
         return judgement
     is_certain = _check(recording.build(overlapping), model, level).verdict == "violation"
-    return judgement if is_certain else Judgement("unknown", COARSE_TIMES)
+    return judgement if is_certain else Judgement("unknown", COARSE_TIMES_REASON)
 
 
 def _require_agreement(by_lines: Judgement, by_time: Judgement) -> None:

@@ -19,15 +19,20 @@ from labkit.consistency.formats.text import MAX_LINE_BYTES, read_text
 
 __all__ = ["MAX_DEPTH", "MAX_EVENTS", "MAX_LINE_BYTES"]  # exported for backward compatibility
 
+# For example: {:process 1, :type :ok, :f :get, :key "x", :value "a"}
 PORCUPINE = re.compile(
     r"\{:process (?P<process>\d+), :type :(?P<type>\w+), :f :(?P<f>\w+), "
     rf':key "(?P<key>{INSIDE_STRING})", :value (?:nil|"(?P<value>{INSIDE_STRING})")\}}'
 )
+# For example: INFO  jepsen.util - 1 :ok :cas [2 3]
+# The value is nil, a number, the pair of a compare-and-set (cas), or a keyword such as :timed-out.
 JEPSEN = re.compile(
     r"INFO\s+jepsen\.util\s+-\s+(?P<process>\d+)\s+:(?P<type>\w+)\s+:(?P<f>\w+)\s+"
     r"(?:nil|(?P<number>-?\d+)|\[(?P<old>-?\d+) +(?P<new>-?\d+)\]|(?P<keyword>:[\w-]+))(?:\s+:hint\s+\d+)?"
 )
+# A log line whose message does not start with a process number.
 OTHER_LOG_LINE = re.compile(r"(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL)\s+\S+\s+-\s+(?!\d)\S")
+# The start of an event such as "1 :ok :read", anywhere in a line.
 CLIENT_EVENT = re.compile(r"(?<!\S)\w\S*\s+:(?:invoke|ok|fail|info)\s+:\w")
 SEVERAL_EVENTS = "the line continues after its first event; write one event per line"
 MAX_DIGITS = 4000  # by default, int() refuses more than 4300

@@ -1,9 +1,16 @@
 """Pair a file's invocations and responses into a history, and reject malformed event sequences.
 
-Events follow Jepsen's conventions, as in ``{"process": 1, "type": "invoke", "f": "write", "value": 3}``.
-``f`` names the operation. A response has the type "ok", "fail" (no effect) or "info" (outcome unknown). The
-*nemesis* is Jepsen's fault injector, whose events are skipped. With *independent keys*, each value is a
-``[key, value]`` pair.
+`reading.read_events` feeds the events of every file format to a `HistoryBuilder`:
+
+>>> builder = HistoryBuilder("register")
+>>> builder.add({"process": 1, "type": "invoke", "f": "read"})
+>>> builder.add({"process": 1, "type": "ok", "f": "read", "value": 3})
+>>> print(*builder.build())
+1: read() -> 3
+
+Events follow the conventions of the Jepsen test framework. ``f`` names the operation, and its `Signature`
+says which arguments and results are valid. A response has the type "ok", "fail" (no effect) or "info"
+(outcome unknown).
 """
 
 from __future__ import annotations
@@ -23,9 +30,9 @@ from labkit.nodes.history import History, Operation, Outcome
 Entry = dict[str, Any]
 """One event, as parsed from the file and not yet validated."""
 
-NEMESIS = ("nemesis", ":nemesis")
+NEMESIS = ("nemesis", ":nemesis")  # the process name of Jepsen's fault injector, whose events are skipped
 MAX_EVENTS = 2_000_000
-MAX_TIME = 10**300
+MAX_TIME = 10**300  # keeps times within the range of a float
 TYPES = ("invoke", "ok", "fail", "info")
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
@@ -47,14 +54,14 @@ class Call:
     outcome: Outcome = "info"
     result: Any = None
     echo: Any = None
-    """The value in the response to a write."""
+    """The value in the response to a write. `warnings.hints` uses it to spot recording mistakes."""
 
 
 class HistoryBuilder:
     """Builds and validates a history for one model, event by event.
 
     `model` is a name that ``--model`` accepts. `ticks_per_us` is the number of the file's time units in a
-    microsecond.
+    microsecond. With `independent_keys`, each event's value is a ``[key, value]`` pair.
     """
 
     def __init__(self, model: str, *, independent_keys: bool = False, ticks_per_us: int = 1) -> None:
@@ -76,25 +83,26 @@ class HistoryBuilder:
     def add(self, event: Entry, line: int = 0) -> None:
         """Record one event. Raises `BadInput` if it is malformed or inconsistent with earlier events."""
         process, kind, f, signature = self._identify(event)
+        # This method runs for every event, so the usual kinds of process and time skip their conversion.
         process_id = process if type(process) is int or type(process) is str else _process_id(process)
         pending = self._pending.get(process_id)
         if process_id in NEMESIS and _is_fault(kind, signature, pending):
             return
         if signature is None or kind not in TYPES:
-            raise self._unknown_event(kind, f)
+            raise self._unknown_event_error(kind, f)
 
         if self.independent_keys and kind in ("invoke", "ok"):
-            event = _with_key(event, signature, pending)
+            event = _split_key(event, signature, pending)
         if kind == "invoke":
-            self._pending[process_id] = self._invoke(process, f, signature, event, pending)
+            self._pending[process_id] = self._add_call(process, f, signature, event, pending)
         else:
             call = _matching_call(pending, process, kind, f, event)
-            _complete(call, kind, signature, event, len(self.lines))
+            _record_response(call, kind, signature, event, len(self.lines))
             del self._pending[process_id]
 
         time = event.get("time")
-        is_plain = time is None or (type(time) is int and abs(time) < MAX_TIME)
-        self.times.append(time if is_plain else self._parse_time(time))
+        is_usable_as_is = time is None or (type(time) is int and abs(time) < MAX_TIME)
+        self.times.append(time if is_usable_as_is else self._parse_time(time))
         self.lines.append(line)
 
     def _identify(self, event: Entry) -> tuple[Any, Any, Any, Signature | None]:
@@ -116,6 +124,7 @@ class HistoryBuilder:
 
     def build(self, order: Sequence[int] | None = None) -> History:
         """Return the history with its events in `order`, a list of their indexes (default: file order)."""
+        # For each event, its position in the history, counted from 1.
         positions = list(range(1, len(self.lines) + 1))
         for position, index in enumerate(order or (), 1):
             positions[index] = position
@@ -152,7 +161,7 @@ class HistoryBuilder:
         by_start = {call.start: call for call in self.calls}
         return [by_start[index] for index in order if index in by_start]
 
-    def _unknown_event(self, kind: Any, f: Any) -> BadInput:
+    def _unknown_event_error(self, kind: Any, f: Any) -> BadInput:
         if kind not in TYPES:
             return BadInput(f"type is {shown(kind)}, but it must be invoke, ok, fail or info")
         other_models = [name for name, (_, calls) in CALLS.items() if isinstance(f, str) and f in calls]
@@ -161,6 +170,7 @@ class HistoryBuilder:
         return BadInput(f"f is {shown(f)}, but the {self._model} model has only {supported}{advice}")
 
     def _parse_time(self, time: Any) -> float:
+        """Convert a number or an ISO 8601 string to the file's time unit."""
         if is_number(time):
             if abs(time) >= MAX_TIME:
                 raise BadInput(f"the time {shown(time)} is too large")
@@ -172,7 +182,10 @@ class HistoryBuilder:
         since_epoch = moment.replace(tzinfo=moment.tzinfo or UTC) - EPOCH
         return since_epoch // timedelta(microseconds=1) * self._ticks_per_us
 
-    def _invoke(self, process: Any, f: str, signature: Signature, event: Entry, pending: Call | None) -> Call:
+    def _add_call(
+        self, process: Any, f: str, signature: Signature, event: Entry, pending: Call | None
+    ) -> Call:
+        """Validate and record an invocation. `pending` is the process's unfinished call, if it has one."""
         if pending is not None:
             raise BadInput(
                 f"process {shown(process)} invokes {f}, but its {pending.f} has not completed "
@@ -184,7 +197,7 @@ class HistoryBuilder:
         key = event.get("key")
         value = None
         if signature.takes is not None:
-            value = _field(event, "value")
+            value = _required_field(event, "value")
             if not signature.takes(value):
                 raise BadInput(f"the value is {shown(value)}, but {f} takes {signature.expected}")
         elif key is None and is_pair(event.get("value")) and event["value"][1] is None:
@@ -215,7 +228,7 @@ def _keyword(name: Any) -> Any:
     return name.removeprefix(":").lower() if isinstance(name, str) else name
 
 
-def _with_key(event: Entry, signature: Signature, call: Call | None) -> Entry:
+def _split_key(event: Entry, signature: Signature, call: Call | None) -> Entry:
     """Return the event with its ``[key, value]`` pair split into the fields "key" and "value".
 
     For a response, `call` is the pending operation. If `call` has no key yet, it gets the key of the
@@ -249,7 +262,7 @@ def _matching_call(call: Call | None, process: Any, kind: str, f: str, event: En
     return call
 
 
-def _complete(call: Call, outcome: Outcome, signature: Signature, event: Entry, index: int) -> None:
+def _record_response(call: Call, outcome: Outcome, signature: Signature, event: Entry, index: int) -> None:
     """Record the response `event`, which is the file's event number `index`, in `call`."""
     call.end = index
     call.outcome = outcome
@@ -265,10 +278,11 @@ def _complete(call: Call, outcome: Outcome, signature: Signature, event: Entry, 
 
 
 def _is_acknowledgement(value: Any) -> bool:
+    """Whether a write's response is a mere status, such as true or "ok", rather than the written value."""
     return isinstance(value, bool) or _keyword(value) == "ok"
 
 
-def _field(event: Entry, name: str) -> Any:
+def _required_field(event: Entry, name: str) -> Any:
     if name not in event:
         raise BadInput(f"the event has no {name!r}")
     return event[name]
@@ -277,10 +291,10 @@ def _field(event: Entry, name: str) -> Any:
 def _result(call: Call, signature: Signature, event: Entry) -> Any:
     """Return the operation's result: the value read, or whether a cas succeeded."""
     if signature is CAS:
-        return _cas_result(call, _field(event, "value"))
+        return _cas_result(call, _required_field(event, "value"))
     if signature.returns is None:
         return None
-    value = _field(event, "value")
+    value = _required_field(event, "value")
     if not signature.returns(value):
         raise BadInput(f"{call.f} returned {shown(value)}, but it must return {signature.expected}")
     if call.f == "txn" and (problem := mismatch(call.value, value)):
@@ -289,17 +303,21 @@ def _result(call: Call, signature: Signature, event: Entry) -> Any:
 
 
 def _cas_result(call: Call, value: Any) -> bool:
-    expected = list(call.value)
-    for answer, result in (
-        (expected, True),
-        ([*expected, True], True),
-        ([*expected, False], False),
+    """Return whether a compare-and-set succeeded.
+
+    The response to cas [1, 2] is [1, 2] or [1, 2, true] on success, and [1, 2, false] otherwise.
+    """
+    arguments = list(call.value)
+    for response, succeeded in (
+        (arguments, True),
+        ([*arguments, True], True),
+        ([*arguments, False], False),
     ):
-        if canonical(value) == canonical(answer):
-            return result
+        if canonical(value) == canonical(response):
+            return succeeded
     raise BadInput(
-        f"cas of {shown(expected)} returned {shown(value)}, but it must return "
-        f"{shown(expected)}, or {shown([*expected, False])} if the comparison failed"
+        f"cas of {shown(arguments)} returned {shown(value)}, but it must return "
+        f"{shown(arguments)}, or {shown([*arguments, False])} if the comparison failed"
     )
 
 

@@ -1,4 +1,14 @@
-"""Read events from CSV files delimited by commas, semicolons or tabs, including spreadsheet exports."""
+"""Read events from CSV files delimited by commas, semicolons or tabs, including spreadsheet exports.
+
+Each row is an invocation or a response, and the column ``f`` names its operation:
+
+    process,type,f,value
+    1,invoke,write,3
+
+This row becomes ``{"process": 1, "type": "invoke", "f": "write", "value": 3}``. A cell may also hold JSON, or
+a collection in EDN, Jepsen's notation. Spreadsheets reformat numbers, which could change the verdict, so
+values that were rounded or have thousands separators are rejected.
+"""
 
 from __future__ import annotations
 
@@ -14,24 +24,24 @@ from labkit.consistency.formats.json_events import decode
 from labkit.consistency.formats.recording import BadInput, Entry
 from labkit.consistency.formats.text import MAX_LINE_BYTES
 
-REQUIRED = ("process", "type", "f", "value")
-COLUMNS = (*REQUIRED, "key", "time")
+REQUIRED_COLUMNS = ("process", "type", "f", "value")
+COLUMNS = (*REQUIRED_COLUMNS, "key", "time")
 HEADER_LINES = 20
 """How many lines to search for the header, which may follow a title or Excel's ``sep=;`` line."""
 HEADER_CHARACTERS = 100_000
 CONSTANTS = {"": None, "nil": None, "null": None, "none": None, "true": True, "false": False}
 
 # A long number that a spreadsheet has rounded, such as 1.23457E+15.
-ROUNDED = re.compile(r"-?\d(?:[.,]\d+)?E\+\d\d")
+ROUNDED_NUMBER = re.compile(r"-?\d(?:[.,]\d+)?E\+\d\d")
 # A number with a decimal point or comma, such as 2,5.
 DECIMAL = re.compile(r"-?\d+(?P<mark>[.,])\d+(?:E\+\d+)?")
 # A number with thousands separators, such as 1,500 or 1 234 567,89.
-GROUPED = re.compile(
+GROUPED_NUMBER = re.compile(
     r"-?[1-9]\d{0,2}(?P<mark>[.,' \xa0\u202f\u2019])\d{3}"
     r"(?>(?:(?P=mark)\d{3})*)"  # further groups, with the same separator
     r"(?:(?!(?P=mark))[.,]\d+)?"  # a fraction, after a different mark
 )
-# An address such as 192.168.100.200, which GROUPED also matches.
+# An address such as 192.168.100.200, which GROUPED_NUMBER also matches.
 IPV4_ADDRESS = re.compile(r"(?:(?:25[0-5]|2[0-4]\d|1\d\d)(?:\.|$)){4}")
 
 
@@ -52,7 +62,7 @@ class _Separators:
     def add(self, column: str, cell: str, line: int) -> None:
         """Examine one cell. Raise `BadInput` if it certainly has thousands separators."""
         decimal = DECIMAL.fullmatch(cell)
-        grouped = GROUPED.fullmatch(cell)
+        grouped = GROUPED_NUMBER.fullmatch(cell)
         if grouped is None:
             if decimal:
                 self._decimal_marks.add((column, decimal["mark"]))
@@ -60,12 +70,13 @@ class _Separators:
 
         mark = grouped["mark"]
         if mark == "." and (not self._point_may_group or IPV4_ADDRESS.fullmatch(cell)):
-            return
+            return  # an ordinary decimal point, or an address
         if not decimal:
             raise BadInput(f"the {column} {cell} has thousands separators; save the numbers without them")
         self._ambiguous.setdefault((column, mark), (line, cell))
 
     def require_unambiguous(self) -> None:
+        """After the last row, raise `BadInput` for a number that the rest of its column did not clarify."""
         for (column, mark), (line, cell) in self._ambiguous.items():
             if (column, mark) not in self._decimal_marks:
                 raise BadInput(
@@ -83,14 +94,14 @@ def find_header(text: str) -> tuple[int, str] | None:
     for number, line in enumerate(first_lines, 1):
         for delimiter in ",;\t":
             names = set(_column_names(line.split(delimiter)))
-            if len(names.intersection(REQUIRED)) >= 2:
+            if len(names.intersection(REQUIRED_COLUMNS)) >= 2:
                 return number, delimiter
     return None
 
 
 def csv_events(text: str, header_line: int, delimiter: str) -> Iterator[tuple[int, Entry]]:
     """Yield (line number, event) for each data row. Skip the repeated headers of concatenated files."""
-    body = io.StringIO(text.split("\n", header_line - 1)[-1])
+    body = io.StringIO(text.split("\n", header_line - 1)[-1])  # without the lines above the header
     rows = csv.reader(body, delimiter=delimiter, skipinitialspace=True, strict=True)
     csv.field_size_limit(max(csv.field_size_limit(), MAX_LINE_BYTES))
     separators = _Separators(delimiter)
@@ -127,8 +138,8 @@ def _column_names(row: list[str]) -> list[str]:
 
 def _parse_header(row: list[str]) -> list[str]:
     header = _column_names(row)
-    if missing := [name for name in REQUIRED if name not in header]:
-        raise BadInput(f"the header has no column {missing[0]!r}; it needs {', '.join(REQUIRED)}")
+    if missing := [name for name in REQUIRED_COLUMNS if name not in header]:
+        raise BadInput(f"the header has no column {missing[0]!r}; it needs {', '.join(REQUIRED_COLUMNS)}")
     if repeated := [name for name in COLUMNS if header.count(name) > 1]:
         raise BadInput(f"the header has two columns named {repeated[0]!r}")
     return header
@@ -151,7 +162,7 @@ def _parse_cell(column: str, cell: str) -> Any:
     """Parse a cell as JSON or as an EDN collection, or else return it as a string."""
     if cell.lower() in CONSTANTS:
         return CONSTANTS[cell.lower()]
-    if column != "time" and ROUNDED.fullmatch(cell):
+    if column != "time" and ROUNDED_NUMBER.fullmatch(cell):
         raise BadInput(f"the {column} {cell} was rounded by a spreadsheet; format the column as text")
     if DECIMAL.fullmatch(cell):
         if column in ("process", "key"):  # identifiers stay strings, so that 1.1 differs from 1.10

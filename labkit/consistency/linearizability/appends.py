@@ -33,6 +33,9 @@ from labkit.consistency.models import canonical
 from labkit.nodes.history import Operation
 
 Token = Any
+"""One written value, in hashable form."""
+SplitRead = tuple[list[Token], Operation]
+"""A read, as (the appended tokens that it saw after its root, the operation)."""
 
 
 def conflict_of_log(operations: Sequence[Operation], initial: tuple[Any, ...]) -> list[Operation]:
@@ -45,7 +48,7 @@ def conflict_of_log(operations: Sequence[Operation], initial: tuple[Any, ...]) -
             if tokens[: len(initial_tokens)] != initial_tokens:
                 raise Contradiction(op)
 
-        root = Value(BEFORE_ALL)
+        root = Value(BEFORE_ALL)  # the initial value, with an imaginary write before the history
         _add_chain(root, [(tokens[len(initial_tokens) :], op) for tokens, op in reads], values)
         check_chains([root, *values.values()])
     except Contradiction as contradiction:
@@ -70,7 +73,7 @@ def conflict_of_strings(operations: Sequence[Operation], initial: Any) -> list[O
                 reads_by_root.setdefault(tokenizer.root(op), []).append(op)
 
         roots = {token: value for token, value in values.items() if value.writer.f in WRITES}
-        roots[None] = Value(BEFORE_ALL)
+        roots[None] = Value(BEFORE_ALL)  # the initial value
         for token, reads in reads_by_root.items():
             _add_chain(roots[token], tokenizer.split_all(token, reads), values)
         check_chains([*values.values(), roots[None]])
@@ -92,26 +95,26 @@ def _written_values(operations: Sequence[Operation]) -> dict[Token, Value]:
     return values
 
 
-def _add_chain(root: Value, reads: list[tuple[list[Token], Operation]], values: dict[Token, Value]) -> None:
+def _add_chain(root: Value, reads: list[SplitRead], values: dict[Token, Value]) -> None:
     """Link the values of the longest read into a chain, and attach each read to the last value it saw."""
     if not reads:
         return
-    longest, proof = max(reads, key=lambda read: len(read[0]))
+    longest_tokens, longest_read = max(reads, key=lambda read: len(read[0]))
     chain = [root]
-    for token in longest:
+    for token in longest_tokens:
         value = values.get(token)
-        if value is None or value.writer.f != "append":
-            raise Contradiction(proof)
-        if value.proof is not None:
-            raise Contradiction(proof, value.proof)
-        value.proof = proof
-        value.follow(chain[-1])
+        if value is None or value.writer.f != "append":  # nobody appended this token
+            raise Contradiction(longest_read)
+        if value.revealed_by is not None:  # one append shows up in two places
+            raise Contradiction(longest_read, value.revealed_by)
+        value.revealed_by = longest_read
+        value.link_after(chain[-1])
         chain.append(value)
 
     for tokens, read in reads:
-        if longest[: len(tokens)] != tokens:
-            raise Contradiction(proof, read)
-        chain[len(tokens)].read_by(read)
+        if longest_tokens[: len(tokens)] != tokens:
+            raise Contradiction(longest_read, read)
+        chain[len(tokens)].add_read(read)
 
 
 class _Tokenizer:
@@ -120,6 +123,8 @@ class _Tokenizer:
     def __init__(self, values: dict[Token, Value], initial: Any) -> None:
         self.values = values
         self.initial = initial
+
+        # In sorted order, a string that is a prefix of any other is also a prefix of the next one.
         written = sorted(self._strings(initial))
         if any(following.startswith(text) for text, following in pairwise(written)):
             raise NotApplicable
@@ -145,11 +150,17 @@ class _Tokenizer:
             return None
 
         token = self._token_at(text, 0)
-        if not token or (self.initial and self.values[token].writer.f == "append"):
+        if not token:
             raise Contradiction(read)
-        return token if self.values[token].writer.f in WRITES else None
+        if self.values[token].writer.f in WRITES:
+            return token
 
-    def split_all(self, root: Token, reads: list[Operation]) -> list[tuple[list[Token], Operation]]:
+        # The read begins with an append, which is possible only if the initial value is empty.
+        if self.initial:
+            raise Contradiction(read)
+        return None
+
+    def split_all(self, root: Token, reads: list[Operation]) -> list[SplitRead]:
         """Return (appended tokens, read) for each read. Every read must be a prefix of the longest read."""
         longest = max(reads, key=lambda read: len(read.result or ""))
         longest_text = longest.result or ""
@@ -157,6 +168,8 @@ class _Tokenizer:
         start = len(root_text or "")
         tokens = self._split(longest, start)
 
+        # A shorter read must end between tokens. After the root "a", the tokens "bb" and "c" allow the
+        # lengths 1, 3 and 4, which stand for 0, 1 and 2 tokens.
         boundaries = accumulate(map(len, tokens), initial=start)
         token_count_at = {position: count for count, position in enumerate(boundaries)}
         split_reads = []

@@ -23,27 +23,27 @@ def find_order(operations: Sequence[Operation], model: Model, initial: Any, budg
     which subset of them has taken effect. If the history has such writes, two cheaper approximations are
     tried first:
 
-    - The *hasty* search never revisits a point of the search with a different subset. It can miss a
+    - The *restricted* search never revisits a point of the search with a different subset. It can miss a
       linearization, so only its success is conclusive.
-    - The *generous* search lets each indeterminate write take effect any number of times. It can accept an
+    - The *relaxed* search lets each indeterminate write take effect any number of times. It can accept an
       invalid history, so only its failure is conclusive.
     """
     steps = Steps(model, initial)
     window = Window(operations, steps)
-    if not window.indeterminate:  # the hasty search is then exact
-        return OrderSearch(steps, window, hasty=True).run(budget)
+    if not window.indeterminate:  # the restricted search is then exact
+        return OrderSearch(steps, window, visit_once=True).run(budget)
 
-    hasty = OrderSearch(steps, window, hasty=True).run(budget // 2)
-    if hasty.legal:
-        return hasty
+    restricted = OrderSearch(steps, window, visit_once=True).run(budget // 2)
+    if restricted.legal:
+        return restricted
 
-    nodes = hasty.nodes
+    nodes = restricted.nodes
     if nodes > CHEAP_SEARCH_NODES:
         limit = min(budget - nodes, 2 * nodes)  # repeated writes can make the state space infinite
-        generous = OrderSearch(steps, window, generous=True).run(limit)
-        nodes += generous.nodes
-        if generous.legal is False:
-            return replace(generous, nodes=nodes)
+        relaxed = OrderSearch(steps, window, reuse_writes=True).run(limit)
+        nodes += relaxed.nodes
+        if relaxed.legal is False:
+            return replace(relaxed, nodes=nodes)
 
     exact = OrderSearch(steps, window).run(budget - nodes)
     return replace(exact, nodes=nodes + exact.nodes)

@@ -12,16 +12,14 @@ linearizable if and only if:
 1. Within each chain, that order agrees with real time.
 2. The chains, each taken as a whole, can be put in an order that agrees with real time.
 
-Chain A must precede chain B if A's first return is before B's last invocation. Condition 2 says that this
-relation has no cycle. It is enough to look for cycles of two chains. In a longer cycle, the chain with the
-earliest first return must precede all the others, including its own predecessor.
+`_Zone` checks the first condition, and `check_chains` the second, in O(n log n). Both use the *zones* of
+Gibbons and Korach ("Testing shared memories", 1997), extended from single values to chains. A chain's zone is
+the interval between its first return and its last invocation:
 
-Such pairs are found with the zones of Gibbons and Korach ("Testing shared memories", 1997), extended from
-single values to chains. A chain's *zone* is the interval between its first return and its last invocation.
-The zone is *forward* if the return comes first: the chain then occupies the register for the whole zone.
-Otherwise it is *backward*: the whole chain can take effect at any one instant of the zone. Two chains must
-each precede the other if and only if their forward zones overlap, or one chain's backward zone lies inside
-the other's forward zone. Sorting the zones decides this in O(n log n).
+- If write(1) returns at time 2 and a read of 1 is invoked at time 7, the chain occupies the register for the
+  whole time from 2 to 7. Such a zone, in which the return comes first, is *forward*.
+- If write(5) runs from time 3 to 4 and is never read, it can take effect at any one instant from 3 to 4. Such
+  a zone is *backward*. This one lies inside the forward zone above, which is a violation.
 
 A write with an unknown outcome is ignored unless its value was observed. Duplicate values and deletes raise
 `NotApplicable`. An unsuccessful cas also raises `NotApplicable`, unless the other operations already contain
@@ -58,30 +56,30 @@ class Contradiction(Exception):
 
 
 class Value:
-    """One written value, as a link of a chain: it replaced `parent`, and was replaced by `child`.
+    """One written value, as a link of a chain: it replaced `previous`, and was replaced by `next`.
 
-    Only two reads of the value matter: `first_read` returned first, and `last_read` was invoked last. For an
-    appended value, `proof` is the read that revealed its position in the chain.
+    Only two reads of the value matter: `first_read` returned first, and `last_read` was invoked last. Only
+    the module `appends` sets `revealed_by`, the read that showed an appended value's position in the chain.
     """
 
-    __slots__ = ("child", "first_read", "last_read", "parent", "proof", "writer")
+    __slots__ = ("first_read", "last_read", "next", "previous", "revealed_by", "writer")
 
     def __init__(self, writer: Operation) -> None:
         self.writer = writer
-        self.parent: Value | None = None
-        self.child: Value | None = None
+        self.previous: Value | None = None
+        self.next: Value | None = None
         self.first_read: Operation | None = None
         self.last_read: Operation | None = None
-        self.proof: Operation | None = None
+        self.revealed_by: Operation | None = None
 
-    def follow(self, parent: Value) -> None:
-        """Record that this value directly replaced `parent`. A value can be replaced only once."""
-        if parent.child is not None:
-            raise Contradiction(self.writer, parent.child.writer, parent.writer)
-        self.parent = parent
-        parent.child = self
+    def link_after(self, previous: Value) -> None:
+        """Record that this value directly replaced `previous`. A value can be replaced only once."""
+        if previous.next is not None:
+            raise Contradiction(self.writer, previous.next.writer, previous.writer)
+        self.previous = previous
+        previous.next = self
 
-    def read_by(self, read: Operation) -> None:
+    def add_read(self, read: Operation) -> None:
         """Record a read of this value, updating `first_read` and `last_read` as needed."""
         if self.first_read is None or read.returned < self.first_read.returned:  # type: ignore[operator]
             self.first_read = read
@@ -89,9 +87,9 @@ class Value:
             self.last_read = read
 
     @property
-    def happened(self) -> bool:
+    def took_effect(self) -> bool:
         """Whether the write is known to have taken effect."""
-        return self.writer.outcome == "ok" or bool(self.first_read or self.child)
+        return self.writer.outcome == "ok" or bool(self.first_read or self.next)
 
 
 class _Zone:
@@ -107,6 +105,8 @@ class _Zone:
     __slots__ = ("first", "first_return", "head", "last", "last_invocation")
 
     def __init__(self, head: Value) -> None:
+        # Walk the chain in its required order: a write, its reads, the next write, and so on. Check each
+        # against the latest invocation so far, then let it update `first` and `last`.
         first = last = head.writer
         value: Value | None = head
         while value is not None:
@@ -125,7 +125,7 @@ class _Zone:
                     first = value.first_read
                 if value.last_read.invoked > last.invoked:
                     last = value.last_read
-            value = value.child
+            value = value.next
 
         self.head = head
         self.first = first
@@ -139,11 +139,17 @@ class _Zone:
 
 
 def check_chains(values: Iterable[Value]) -> None:
-    """Raise `Contradiction` unless these values' writes and reads can be linearized."""
+    """Raise `Contradiction` unless these values' writes and reads can be linearized.
+
+    Chain A must precede chain B if A's first return is before B's last invocation, and this relation must
+    have no cycle. Two chains form a cycle if and only if their forward zones overlap, or one's backward zone
+    lies inside the other's forward zone. Longer cycles need no test: their chain with the earliest first
+    return must precede all the others, so it forms a cycle of two with its own predecessor.
+    """
     forward: list[_Zone] = []
     backward: list[_Zone] = []
     for value in values:
-        if value.parent is None and value.happened:
+        if value.previous is None and value.took_effect:
             zone = _Zone(value)
             if zone.first_return < zone.last_invocation:
                 forward.append(zone)
@@ -181,8 +187,8 @@ def _return_position(operation: Operation) -> float:
 def _evidence(value: Value, operation: Operation) -> list[Operation]:
     """Return `operation`, the write of `value`, and any read that revealed the value's chain position."""
     operations = [operation, value.writer]
-    if value.proof is not None:
-        operations.append(value.proof)
+    if value.revealed_by is not None:
+        operations.append(value.revealed_by)
     return operations
 
 
@@ -192,7 +198,7 @@ def conflict(operations: Sequence[Operation], initial: Any) -> list[Operation]:
         values = {canonical(initial): Value(BEFORE_ALL)}
         has_unsuccessful_cas = _add_writers(values, operations)
         _add_reads(values, operations)
-        _link(values)
+        _link_cas_values(values)
         check_chains(values.values())
     except Contradiction as contradiction:
         return contradiction.operations
@@ -225,33 +231,33 @@ def _add_reads(values: dict[Any, Value], operations: Sequence[Operation]) -> Non
             value = values.get(canonical(op.result))
             if value is None:
                 raise Contradiction(op)
-            value.read_by(op)
+            value.add_read(op)
 
 
-def _link(values: dict[Any, Value]) -> None:
+def _link_cas_values(values: dict[Any, Value]) -> None:
     """For each cas that took effect, link its new value to its expected value. Reject cycles."""
-    cas_values = [value for value in values.values() if value.writer.f == "cas" and value.happened]
+    cas_values = [value for value in values.values() if value.writer.f == "cas" and value.took_effect]
     for value in cas_values:  # the list grows during the loop
         expected = value.writer.value[0]
-        parent = values.get(canonical(expected))
-        if parent is None:
+        previous = values.get(canonical(expected))
+        if previous is None:
             raise Contradiction(value.writer)
-        if parent.writer.f == "cas" and not parent.happened:
-            cas_values.append(parent)  # its value was replaced, so that cas took effect too
-        value.follow(parent)
+        if previous.writer.f == "cas" and not previous.took_effect:
+            cas_values.append(previous)  # its value was replaced, so that cas took effect too
+        value.link_after(previous)
 
     if _has_cycle(cas_values):
         raise Contradiction(*(value.writer for value in cas_values))
 
 
 def _has_cycle(values: list[Value]) -> bool:
-    """Whether following `parent` leads from one of the values back to itself."""
+    """Whether following `previous` leads from one of the values back to itself."""
     unchecked = set(values)
     while unchecked:
         start = value = unchecked.pop()
-        while value.parent in unchecked:
-            value = value.parent
+        while value.previous in unchecked:
+            value = value.previous
             unchecked.remove(value)
-        if value.parent is start:
+        if value.previous is start:
             return True
     return False

@@ -1,4 +1,11 @@
-"""The entry point of the linearizability checker: split a history by key, and pick each key's algorithm."""
+"""The entry point of the linearizability checker: split a history by key, and pick each key's algorithm.
+
+A specialized, near-linear algorithm decides a key where one applies, for example on a register whose written
+values are unique. The other keys go to a backtracking search, whose cost is counted in *nodes*, the search
+states that it visits. A violation is then shrunk to a small counterexample.
+
+An operation's outcome is "ok", "fail" (it had no effect) or "info" (no response, so its effect is unknown).
+"""
 
 from __future__ import annotations
 
@@ -47,8 +54,10 @@ def check_linearizable(history: Iterable[Operation], model: Model, budget: int =
             undecided.append(subhistory)
 
     judgement = _search_all(undecided, operation_count, budget)
-    if not judgement:
+    if judgement.verdict != "ok":
         return judgement
+
+    # The witness is an example of a linearization. It is computed only if the caller looks at it.
     witness = Witness(subhistory.linearization for subhistory in subhistories)
     return replace(judgement, witness=witness)
 
@@ -65,7 +74,7 @@ def _search_all(subhistories: list[_Object], operation_count: int, budget: int) 
             nodes += outcome.nodes
             if outcome.legal is False and outcome.stuck is not None:
                 return subhistory.violation([outcome.stuck], nodes)
-            if outcome.legal is None:
+            if outcome.legal is None:  # the search reached its limit
                 undecided.append(subhistory)
 
         if undecided and nodes >= budget:
@@ -108,7 +117,7 @@ class _Object:
         except NotApplicable:
             return None
 
-    def is_violation(self, operations: Sequence[Operation]) -> tuple[bool, int]:
+    def test_candidate(self, operations: Sequence[Operation]) -> tuple[bool, int]:
         """Return (whether `operations` are certainly not linearizable, number of search nodes used)."""
         conflicting = self.fast_conflict(operations)
         if conflicting is not None:
@@ -123,7 +132,7 @@ class _Object:
 
     def violation(self, suspects: Sequence[Operation], nodes: int) -> Judgement:
         """Report a violation, with a counterexample that is shrunk starting from `suspects`."""
-        violation = prove(self.operations, suspects, self.model, self.key, self.is_violation)
+        violation = prove(self.operations, suspects, self.model, self.key, self.test_candidate)
         return Judgement("violation", violation.sentence, violation, nodes=nodes)
 
 

@@ -1,37 +1,32 @@
-"""Fast linearizability check for counters that are always incremented by the same amount, such as 1.
+"""Fast linearizability check for counters that are always incremented by the same amount, in O(n log n).
 
 A read of such a counter reveals how many adds took effect before it, but not which ones. The check therefore
-numbers the increments 1, 2, 3 and so on, calls each of them a *slot*, and tries to assign an add to each
-slot.
+numbers the increments 1, 2, 3 and so on, calls each of them a *slot*, and tries to assign an add to each.
 
-The reads limit when a slot can take effect. Slot k comes after every read that counted fewer than k adds, and
-before every read that counted k or more. So the slot's *window* opens at the last invocation of a read of the
-first kind, and closes at the first return of a read of the second kind. An add *fits* a slot if it was in
-progress at some time in that window. For example, if a read of 0 was invoked at time 3 and a read of 1
-returned at time 8, then slot 1 needs an add that was in progress at some time between 3 and 8.
+For example, suppose that a read of 0 was invoked at time 3, and a read of 1 returned at time 8. The first
+increment must have happened in between, so the *window* of slot 1 is from 3 to 8. An add that ran from 5 to 9
+overlaps the window, and *fits* the slot. An add that ran from 9 to 10 does not.
 
 The history is linearizable if and only if no window closes before it opens, and the adds can be matched to
 distinct slots that they fit, such that:
 
 1. Every slot up to the highest count that was read has an add.
 2. Every completed add has a slot. Spare slots above the highest count take the adds that no read saw. An add
-   with an unknown outcome may stay unmatched, because it may never have happened.
+   without a response needs no slot, because it may never have happened.
 
-Such a matching may put two adds in the wrong real-time order. That is harmless: the adds have the same
-effect, and a higher slot's window never opens or closes earlier than a lower slot's. The two adds can
-therefore swap slots.
+The two conditions are tested separately: if each is satisfied by some matching, then a single matching
+satisfies both (the Mendelsohn-Dulmage theorem, 1958). Both tests go through the slots in order, and give each
+slot the fitting add that will run out of slots soonest. This is optimal, because each add fits a consecutive
+range of slots (Glover, "Maximum matching in a convex bipartite graph", 1967).
 
-The two conditions are tested separately. If each is satisfied by some matching, then a single matching
-satisfies both (the Mendelsohn-Dulmage theorem, 1958). Since each add fits a consecutive range of slots, each
-test is earliest-deadline-first scheduling: go through the slots in order. Among the unused adds that fit a
-slot, choose the add whose range ends first (Glover, "Maximum matching in a convex bipartite graph", 1967).
-The cost is O(n log n).
+A matching may put two adds in the wrong real-time order. That is harmless: the adds have the same effect, and
+a higher slot's window never opens or closes earlier than a lower slot's, so the two can swap slots.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections import deque
+from collections import defaultdict
 from collections.abc import Sequence
 from heapq import heappop, heappush
 from itertools import accumulate
@@ -40,8 +35,8 @@ from typing import Any
 from labkit.consistency.linearizability.chains import NEVER, Contradiction, NotApplicable
 from labkit.nodes.history import Operation
 
-Span = tuple[int, int, int, Operation]
-"""The slots that an add fits: (first slot, last slot, the add's id as a tie-breaker, the add)."""
+Candidate = tuple[int, int, Operation]
+"""An add as a heap entry: (the last slot that it fits, its id as a tie-breaker, the add)."""
 
 
 def conflict(operations: Sequence[Operation], initial: Any) -> list[Operation]:
@@ -57,7 +52,12 @@ def conflict(operations: Sequence[Operation], initial: Any) -> list[Operation]:
 
     try:
         counted_reads = [(_observed_adds(op, amount, initial, len(adds)), op) for op in reads]
-        _match_adds(adds, _Slots(counted_reads, len(adds)))
+        slots = _Slots(counted_reads, len(adds))
+        _check_windows(slots)
+
+        adds_by_first_slot = _group_by_first_slot(adds, slots)
+        _check_observed_slots_get_adds(adds_by_first_slot, slots)
+        _check_completed_adds_get_slots(adds_by_first_slot, slots)
     except Contradiction as contradiction:
         return contradiction.operations
     return []
@@ -72,7 +72,7 @@ def _common_amount(adds: list[Operation]) -> int:
 
 
 def _observed_adds(read: Operation, amount: int, initial: int, add_count: int) -> int:
-    """Return the number of adds that this read observed."""
+    """Return the number of adds that the read saw. Raise `Contradiction` if no number explains its result."""
     if type(read.result) not in (int, float) or (read.result - initial) % amount:
         raise Contradiction(read)
     count = int((read.result - initial) // amount)
@@ -82,80 +82,86 @@ def _observed_adds(read: Operation, amount: int, initial: int, add_count: int) -
 
 
 class _Slots:
-    """The time window of each slot: slot k, from 1 to `total`, lies between `opens[k]` and `closes[k]`.
+    """The slots, numbered from 1 to `total`. Slot k must take effect between `opens[k]` and `closes[k]`.
 
-    `counted_reads` pairs each read with the number of adds that it observed, and `observed` is the highest
-    such number. The constructor raises `Contradiction` if a window closes before it opens.
+    `counted_reads` pairs each read with its count, the number of adds that it saw.
     """
 
     def __init__(self, counted_reads: list[tuple[int, Operation]], add_count: int) -> None:
-        self.counted = counted_reads
-        self.observed = max((count for count, _ in counted_reads), default=0)
-        self.total = self.observed + add_count
+        self._counted_reads = counted_reads
+        self.highest_observed = max((count for count, _ in counted_reads), default=0)
+        self.total = self.highest_observed + add_count  # enough spare slots for every add
 
-        # A read bounds the slots on either side of its count, so the lists need a spare entry at each end.
-        opens = [-1.0] * (self.total + 2)
-        closes = [NEVER] * (self.total + 2)
-        for count, op in counted_reads:
-            opens[count + 1] = max(opens[count + 1], op.invoked)
-            closes[count] = min(closes[count], _return_position(op))
+        # A read with count k took effect after slot k and before slot k + 1. Since k may be 0 or `total`,
+        # the lists have an extra entry at each end.
+        opens = [-1.0] * (self.total + 2)  # before the history began
+        closes = [NEVER] * (self.total + 2)  # infinity
+        for count, read in counted_reads:
+            closes[count] = min(closes[count], _return_position(read))
+            opens[count + 1] = max(opens[count + 1], read.invoked)
 
         # No window opens before that of a lower slot, or closes after that of a higher slot.
         self.opens = list(accumulate(opens, max))
-        self.closes = list(accumulate(closes[::-1], min))[::-1]
-        for slot in range(1, self.observed + 1):
-            if self.closes[slot] < self.opens[slot]:
-                raise Contradiction(*self.reads_at(slot))
+        self.closes = list(accumulate(reversed(closes), min))
+        self.closes.reverse()
 
-    def span(self, add: Operation) -> Span:
-        first = bisect_right(self.closes, add.invoked, 1)
-        last = bisect_left(self.opens, _return_position(add), 1, self.total + 1) - 1
-        return first, last, add.id, add
-
-    def reads_at(self, slot: int) -> list[Operation]:
-        """Return the reads that bound the window of slot `slot`."""
-        before = [op for count, op in self.counted if count < slot]
-        after = [op for count, op in self.counted if count >= slot]
-        opening_read = sorted(before, key=lambda op: op.invoked)[-1:]
-        closing_read = sorted(after, key=_return_position)[:1]
-        return opening_read + closing_read
+    def bounding_reads(self, slot: int) -> list[Operation]:
+        """Return the read that opens the slot's window and the read that closes it, where they exist."""
+        before = [read for count, read in self._counted_reads if count < slot]
+        after = [read for count, read in self._counted_reads if count >= slot]
+        last_invoked = sorted(before, key=lambda read: read.invoked)[-1:]
+        first_returned = sorted(after, key=_return_position)[:1]
+        return last_invoked + first_returned
 
 
-def _match_adds(adds: list[Operation], slots: _Slots) -> None:
-    """Raise `Contradiction` unless all observed slots and all completed adds can be matched."""
-    spans = sorted(map(slots.span, adds))
-    _fill_slots(spans, slots, slots.observed, every_slot=True)
-    completed = [span for span in spans if span[-1].outcome == "ok"]
-    _fill_slots(completed, slots, slots.total, every_slot=False)
+def _check_windows(slots: _Slots) -> None:
+    """Check that no window closes before it opens, as when a read of 0 starts after a read of 1 returned."""
+    for slot in range(1, slots.highest_observed + 1):
+        if slots.closes[slot] < slots.opens[slot]:
+            raise Contradiction(*slots.bounding_reads(slot))
 
 
-def _fill_slots(spans: list[Span], slots: _Slots, last_slot: int, *, every_slot: bool) -> None:
-    """Fill slots 1 to `last_slot` in order, each with the unused add whose range of slots ends first.
+def _group_by_first_slot(adds: list[Operation], slots: _Slots) -> dict[int, list[Candidate]]:
+    """Find the range of slots that each add fits, and group the adds by the start of that range.
 
-    `spans` must be sorted. If `every_slot` is true, raise `Contradiction` if a slot gets no add. Otherwise,
-    raise it if an add gets no slot.
+    An add fits the slots that close after its invocation and open before its return.
     """
-    upcoming = deque(spans)
-    waiting: list[tuple[int, int, Operation]] = []  # a heap of the adds whose range has begun, by its end
-    for slot in range(1, last_slot + 1):
-        while upcoming:
-            first, last, add_id, add = upcoming[0]
-            if first > slot:
-                break
-            upcoming.popleft()
-            heappush(waiting, (last, add_id, add))
+    adds_by_first_slot: dict[int, list[Candidate]] = defaultdict(list)
+    for add in adds:
+        first_slot = bisect_right(slots.closes, add.invoked, lo=1)
+        last_slot = bisect_left(slots.opens, _return_position(add), lo=1, hi=slots.total + 1) - 1
+        adds_by_first_slot[first_slot].append((last_slot, add.id, add))
+    return adds_by_first_slot
 
-        while waiting:
-            last, _, add = heappop(waiting)
-            if last >= slot:
-                break  # this add fills the slot
-            if not every_slot:
-                raise Contradiction(add, *slots.reads_at(slot))
-        else:  # no add fits the slot
-            if every_slot:
-                raise Contradiction(*slots.reads_at(slot))
-            if not upcoming:
-                return
+
+def _check_observed_slots_get_adds(adds_by_first_slot: dict[int, list[Candidate]], slots: _Slots) -> None:
+    """Check condition 1: an add explains every increment that a read saw."""
+    unmatched: list[Candidate] = []
+    for slot in range(1, slots.highest_observed + 1):
+        for candidate in adds_by_first_slot.get(slot, ()):
+            heappush(unmatched, candidate)
+
+        is_filled = False
+        while unmatched and not is_filled:
+            last_slot, _, _ = heappop(unmatched)
+            is_filled = last_slot >= slot  # otherwise the add returned too early, and is discarded
+        if not is_filled:
+            raise Contradiction(*slots.bounding_reads(slot))
+
+
+def _check_completed_adds_get_slots(adds_by_first_slot: dict[int, list[Candidate]], slots: _Slots) -> None:
+    """Check condition 2: no acknowledged add was lost."""
+    unmatched: list[Candidate] = []
+    for slot in range(1, slots.total + 1):
+        for candidate in adds_by_first_slot.get(slot, ()):
+            _, _, add = candidate
+            if add.outcome == "ok":
+                heappush(unmatched, candidate)
+
+        if unmatched:
+            last_slot, _, add = heappop(unmatched)
+            if last_slot < slot:  # no slot that it fits is left
+                raise Contradiction(add, *slots.bounding_reads(slot))
 
 
 def _return_position(operation: Operation) -> float:

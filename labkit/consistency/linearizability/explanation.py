@@ -1,18 +1,19 @@
-"""Shrink a linearizability violation to a minimal counterexample, and explain it.
+"""Shrink a linearizability violation to a minimal counterexample, and explain it, for `check_linearizable`.
+
+For example, a long history with one stale read may shrink to three consecutive operations: write(1), write(2)
+and read() = 1. These three are the *core*. The read is the *culprit*: the history is linearizable until just
+before its response. In a minimal core, the culprit is the operation that returns last.
 
 Shrinking uses delta debugging (Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input",
 2002). It cannot simply delete a write: the reads of that value would become a new, false violation. Instead
-it *weakens* operations. A weakened read is dropped. A weakened write loses its response and becomes
-indeterminate: it may take effect at any time after its invocation, or never. Weakening never makes a
-linearizable history invalid, so a violation that remains is real. In a queue, a value's enqueue and dequeue
-are dropped together, which does not affect the order of the other values.
+it *weakens* the operations outside the core:
 
-The operations that were not weakened are the *core*. Unless shrinking reached one of its limits, the core is
-minimal: weakening any one more operation makes the history linearizable.
+- A read is dropped.
+- A write loses its response (outcome "info"), so it may take effect any time after its invocation, or never.
+- In a queue, a value's enqueue and dequeue are dropped together, which does not affect the other values.
 
-The *culprit* is the operation to blame: the history is linearizable until just before that operation's
-response, but not once that response is included. In a minimal core, the culprit is the operation that returns
-last.
+Weakening never makes a linearizable history invalid, so a violation that remains is real. Unless shrinking
+reached one of its limits, weakening any one more operation makes the history linearizable.
 """
 
 from __future__ import annotations
@@ -29,12 +30,15 @@ from labkit.consistency.models import Model, Queue, canonical
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
 
-BUDGET = 2_000_000  # the budget for shrinking: the total number of operations in all the candidates checked
+# Limits on finding the core. Reaching one may leave the core larger than necessary.
+BUDGET = 2_000_000  # the total number of operations in all the candidates checked
 NODE_COST = 20  # each search node is charged to BUDGET as this many operations
-CULPRIT_BUDGET = 20_000  # search nodes allowed for ordering the core
-MAX_WEAKENED = 60  # the maximum number of weakened operations to test individually for relevance
-MAX_FAILURES = 150  # stop shrinking after this many failed removals in a row
-RELEVANCE_BUDGET = 1_000  # search nodes allowed for testing the relevance of one weakened operation
+MAX_FAILURES = 150  # failed removals in a row
+
+# Limits on explaining the core. Reaching one makes the explanation less precise.
+CULPRIT_BUDGET = 20_000  # search nodes for ordering the core
+MAX_WEAKENED = 60  # weakened operations that are tested individually for relevance
+RELEVANCE_BUDGET = 1_000  # search nodes for each of those tests
 MAX_STATES_LISTED = 4
 
 ViolationTest = Callable[[Sequence[Operation]], tuple[bool, int]]
@@ -53,8 +57,8 @@ def prove(
     Shrinking starts from `suspects`. `is_violation` tests whether a candidate is still a violation.
     """
     shrinking = _Shrinking(operations, model, is_violation)
-    core = shrinking.core(suspects)
-    relevant, outcome = shrinking.culprit(core)
+    core = shrinking.find_core(suspects)
+    relevant, outcome = shrinking.find_culprit(core)
     explanation = reason(outcome.stuck, core, operations, model) if outcome.stuck else ""
     return Contradiction(
         sentence=_sentence(key, outcome.stuck, outcome.states, core, explanation),
@@ -70,13 +74,13 @@ def prove(
 
 
 def _sentence(
-    key: Any, stuck: Operation | None, states: Sequence[Any], core: Sequence[Operation], explanation: str
+    key: Any, culprit: Operation | None, states: Sequence[Any], core: Sequence[Operation], explanation: str
 ) -> str:
     where = "" if key is None else f"key {shortened(key)}: "
-    if stuck is None:
+    if culprit is None:
         return f"not linearizable: {where}there is no valid order for {counted(len(core), 'operation')}"
 
-    headline = f"not linearizable: {where}{described(stuck)} by {stuck.process} cannot be ordered"
+    headline = f"not linearizable: {where}{described(culprit)} by {culprit.process} cannot be ordered"
     if explanation:
         return f"{headline}; {explanation}"
     if len(core) == 1 or not states:  # states computed without the weakened writes would mislead
@@ -104,21 +108,24 @@ class _Shrinking:
         self.is_violation = is_violation
         self.budget_left = BUDGET
         self.completed = sorted((op for op in operations if op.outcome == "ok"), key=_return_position)
-        self.partners = _queue_partners(operations) if type(model) is Queue and not model.initial else {}
-        self.weakened = {
-            op.id: op if op.outcome == "info" else unanswered(op)
-            for op in operations
-            if not model.is_read(op) and op.id not in self.partners
-        }
 
-    def core(self, suspects: Sequence[Operation]) -> list[Operation]:
+        self.partners: dict[int, list[Operation]] = {}
+        if type(model) is Queue and not model.initial:
+            self.partners = _queue_partners(operations)
+
+        self.weakened: dict[int, Operation] = {}
+        for op in operations:
+            if not model.is_read(op) and op.id not in self.partners:
+                self.weakened[op.id] = op if op.outcome == "info" else unanswered(op)
+
+    def find_core(self, suspects: Sequence[Operation]) -> list[Operation]:
         """Return a small set of completed operations that is a violation even if all others are weakened."""
         completed_ids = {op.id for op in self.completed}
         suspects_by_id = {op.id: op for op in suspects}
         core = [op for op in suspects_by_id.values() if op.id in completed_ids]
-        if not self._still_violates(core):
+        if not self._try_candidate(core):
             core = self._violating_window()
-        core = minimal(core, self._still_violates, lambda: self.budget_left > 0)
+        core = minimal(core, self._try_candidate, lambda: self.budget_left > 0)
         return sorted(self._with_partners(core), key=lambda op: op.invoked)
 
     def _with_partners(self, core: Sequence[Operation]) -> list[Operation]:
@@ -129,11 +136,13 @@ class _Shrinking:
                 by_id[partner.id] = partner
         return list(by_id.values())
 
-    def culprit(self, core: Sequence[Operation]) -> tuple[list[Operation], Outcome]:
-        """Return the weakened operations worth showing, and the result of the search that finds the culprit.
+    def find_culprit(self, core: Sequence[Operation]) -> tuple[list[Operation], Outcome]:
+        """Return the weakened writes worth showing, and the failed search for an order of them and the core.
 
-        If there are too many weakened operations to show, only the culprit is returned, without an order or
-        states.
+        A write is worth showing if it helps to explain the core, for example because a read saw its value.
+        In the search's outcome, `stuck` is the culprit, `order` is the longest legal order, and `states`
+        lists the object's possible values at that point. If there are too many writes to show, or the search
+        runs out of budget, only the culprit is reported.
         """
         last = max(core, key=_return_position)
         culprit_only = Outcome(legal=False, nodes=0, stuck=last)
@@ -186,10 +195,10 @@ class _Shrinking:
     def _search(self, operations: Sequence[Operation], budget: int = CULPRIT_BUDGET) -> Outcome:
         return find_order(operations, self.model, self.model.initial_for(self.completed[0].key), budget)
 
-    def _still_violates(self, core: Sequence[Operation]) -> bool:
-        """Whether the violation remains when all operations outside `core` are weakened.
+    def _try_candidate(self, core: Sequence[Operation]) -> bool:
+        """Test whether `core` is a violation with all other operations weakened, and charge the budget.
 
-        Return False if the shrinking budget is exhausted.
+        Return False if the budget is exhausted, so that the caller keeps its larger, confirmed core.
         """
         core = self._with_partners(core)
         weakened = self._weakened_outside(core)
@@ -206,13 +215,13 @@ class _Shrinking:
         high = len(self.completed)
         while low + 1 < high and self.budget_left > 0:
             middle = (low + high) // 2
-            if self._still_violates(self.completed[:middle]):
+            if self._try_candidate(self.completed[:middle]):
                 high = middle
             else:
                 low = middle
 
         size = 2
-        while size < high and not self._still_violates(self.completed[high - size : high]):
+        while size < high and not self._try_candidate(self.completed[high - size : high]):
             size *= 2
         return self.completed[max(0, high - size) : high]
 
@@ -252,7 +261,7 @@ def _queue_partners(operations: Sequence[Operation]) -> dict[int, list[Operation
     enqueued: set[Any] = set()
     for op in operations:
         value = canonical(op.value if op.f == "enqueue" else op.result)
-        if value is None or value == "":
+        if value is None or value == "":  # a dequeue that returned no value
             continue
         if op.f == "enqueue":
             if value in enqueued:

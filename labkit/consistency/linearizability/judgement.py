@@ -1,7 +1,12 @@
 """The result types of all consistency checkers: a verdict, and a counterexample for a violation.
 
-This module only holds results and formats them as text. Figures use the ``core``, ``possible``, ``order`` and
-``stuck`` attributes of a `Contradiction`.
+Every checker returns a `Judgement`. For a violation, it holds a `Contradiction`, which prints as a sentence
+and a timeline such as this one:
+
+    a  |- write(1) |
+    b                |- read() = 0 |   <-- cannot be ordered
+
+Figures use the ``core``, ``possible``, ``order`` and ``stuck`` attributes of a `Contradiction`.
 """
 
 from __future__ import annotations
@@ -77,7 +82,10 @@ class Contradiction:
     key: Any = None
     judged: int = 0
     remark: str = ""
-    """The part of `sentence`, if it occurs there, that holds only for the `core` and not for the run."""
+    """A clause such as "; in the minimal counterexample, the value would be 1", which may end `sentence`.
+
+    It is true of `core` but not of the whole run, so a caller that describes the run can remove it.
+    """
 
     @property
     def others(self) -> int:
@@ -133,7 +141,10 @@ class Judgement:
 
 
 def needs_complete_run(checker: Checker) -> Checker:
-    """Decorate a checker to return "unknown" if the run stopped at an exercise that is still a stub."""
+    """Decorate a checker to return "unknown" if the run stopped at an exercise that is still a stub.
+
+    The history of such a run names the student's unfinished exercise in its attribute `unwritten`.
+    """
 
     @wraps(checker)
     def guarded(history: Any, *args: Any, **kwargs: Any) -> Judgement:

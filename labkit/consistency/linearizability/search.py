@@ -1,27 +1,21 @@
-"""The general linearizability search, which works for any sequential specification.
+"""The general linearizability search, which `attempts.find_order` runs for any sequential specification.
 
-This is Wing and Gong's backtracking search ("Testing and verifying concurrent objects", 1993) with Lowe's
-cache of visited configurations ("Testing for linearizability", 2017).
+The search builds a linearization from left to right; to *place* an operation is to append it. It goes through
+the history's returns in time order, and can pass an operation's return only once that operation is placed.
+Until then, it tries the *open* operations, those that were invoked but have not yet returned. For example:
 
-The search builds a linearization from left to right; to *place* an operation is to append it. The search goes
-through the history's returns in time order, and can pass an operation's return only once that operation is
-placed. Until then, the search tries to place one of the *open* operations, those that were invoked but have
-not yet returned. If the specification allows none of them, the search backtracks. Four optimizations reduce
-the search space:
+    |-- write(1) --|
+      |-- write(2) --|
+                       |-- read() = 1 --|
 
-- A cached *configuration* is just (next return, open operations already placed, object state). It need not
-  list the operations that returned earlier, because they are all placed.
-- A legal read is placed immediately. It changes no state, so moving it here from a later position keeps a
-  linearization valid.
-- Of several open operations with the same call and result, the one that returns first is placed first. They
-  can be swapped in any linearization that has them the other way around.
-- An *indeterminate* write, one without a response, may be placed once or never. It is placed (*spent*) only
-  when the search stops making progress, and only if some operation could observe its effect. A configuration
-  is skipped if it was reached before by spending a subset of the same writes, since that earlier visit had at
-  least the same options.
+Both writes are open at the first return. The search places write(1) and write(2), and finds that the read is
+then illegal. It backtracks, and succeeds with write(2), write(1), read.
 
-If the search fails, it blames the operation whose return it never passed. That return ends the shortest
-prefix of the history that is not linearizable, so the blame does not depend on the search order.
+An *indeterminate* write, one without a response, may take effect once or never. Trying every subset of these
+writes is expensive, so the search uses one only when it stops making progress without it.
+
+This is Wing and Gong's algorithm ("Testing and verifying concurrent objects", 1993) with Lowe's cache of
+visited configurations ("Testing for linearizability", 2017).
 """
 
 from __future__ import annotations
@@ -32,26 +26,28 @@ from heapq import heappop, heappush
 from typing import Any
 
 from labkit.consistency.linearizability.steps import INITIAL_STATE, NOT_LEGAL, Steps
+from labkit.consistency.linearizability.trail import Trail, trail_to_list
 from labkit.consistency.linearizability.window import Window
 from labkit.nodes.history import Operation
 
 STALL_NODES = 50  # the number of search nodes without progress before an indeterminate write is tried
-COMPARISONS_PER_NODE = (
-    16  # the number of comparisons with cached configurations that count as one search node
-)
+# Cache lookups take time too, so this many comparisons with earlier visits are charged as one search node.
+COMPARISONS_PER_NODE = 16
 
-# The search creates the following in its inner loop, so they are plain tuples. In them, an operation is an
-# index into `Window.completed`. The negative number ~k stands for ``Window.indeterminate[k]``.
-Trail = tuple["Trail", int] | None
-"""The placed operations as a linked list: (earlier trail, last operation)."""
+# The search creates the following in its inner loop, so they are plain tuples.
 SearchNode = tuple[int, int, int, frozenset[int], Trail]
-"""(next_return, placed, state, spent, trail)
+"""A point in the search: (next_return, placed, state, used, trail).
 
-- next_return: the operation whose return the search must pass next.
-- placed: a bit mask of the open operations that are placed.
-- state: the id of the object's state in the transition table `Steps`.
-- spent: the indexes in `Window.indeterminate` of the writes that are placed.
+- next_return: the index in `Window.completed` of the operation whose return the search must pass next.
+- placed: a bit mask of the open operations that are placed. Those that returned earlier are all placed.
+- state: the id of the object's state.
+- used: the indexes in `Window.indeterminate` of the indeterminate writes that are placed.
+- trail: all placed operations, as a linked list of (earlier trail, last operation).
 """
+Configuration = tuple[int, int, int]
+"""The part of a node that is its cache key: (next_return, placed, state)."""
+Move = tuple[SearchNode, int, bool]
+"""A write to try at a node: (node, the write's index, is_indeterminate)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,104 +67,121 @@ class Outcome:
 
 
 class OrderSearch:
-    """One run of the search, which is exact unless an approximation is chosen.
+    """One run of the search over one object's operations.
 
-    With `hasty`, each configuration is visited at most once, regardless of which writes were spent. A
-    linearization may therefore be missed. With `generous`, a write may be spent repeatedly, so an invalid
-    history may be accepted.
+    `window` indexes the operations. It lists the completed ones in order of return, and says which are open
+    at each return. It gives each its bit in the mask, and its *call*: an id for its name, argument and
+    result. `steps` is the specification as a table: ``rows[state][call]`` is the next state, or `NOT_LEGAL`.
+
+    The search is exact unless one of two approximations is chosen:
+
+    - `visit_once`: never revisit a configuration with other indeterminate writes. May miss a linearization.
+    - `reuse_writes`: let an indeterminate write take effect repeatedly. May accept an invalid history.
     """
 
-    def __init__(self, steps: Steps, window: Window, *, hasty: bool = False, generous: bool = False) -> None:
+    def __init__(
+        self, steps: Steps, window: Window, *, visit_once: bool = False, reuse_writes: bool = False
+    ) -> None:
         self.steps = steps
         self.window = window
-        self.hasty = hasty
-        self.generous = generous
+        self.visit_once = visit_once
+        self.reuse_writes = reuse_writes
 
-        # For each configuration, the sets of spent writes with which it was reached.
-        self.visits: dict[tuple[int, int, int], list[frozenset[int]]] = {}
-        # A stack of the moves to try, as (node, operation to place).
-        self.moves: list[tuple[SearchNode, int]] = []
-        # A heap of the nodes at which a write could still be spent. The first three fields are the priority:
-        # the furthest node comes first, then the one with the fewest spent writes, then the oldest.
+        # The work that is left. Each entry of the heap `to_revisit` is a node whose indeterminate writes
+        # are still to be tried, after three numbers that give its priority.
+        self.moves: list[Move] = []  # a stack
         self.to_revisit: list[tuple[int, int, int, SearchNode]] = []
-        # For each state, the indeterminate operations with an observable effect.
-        self.observable_writes: dict[int, list[int]] = {}
 
+        # Caches.
+        self.visits: dict[Configuration, list[frozenset[int]]] = {}  # the `used` set of each visit
+        self.observable_by_state: dict[int, list[int]] = {}  # see `_indeterminate_candidates`
+
+        # Progress.
         self.nodes = 0
-        self.stall_limit = STALL_NODES  # once `nodes` exceeds this, a write is spent
+        self.stall_limit = STALL_NODES  # the search has stalled once `nodes` exceeds this
         self.furthest_return = -1
         self.furthest_trail: Trail = None
 
     def run(self, budget: int) -> Outcome:
         """Search for a linearization, visiting at most `budget` nodes."""
         if not self.window.completed:
-            return self._success()
-        if self._advance(next_return=0, placed=0, state=INITIAL_STATE, spent=frozenset(), trail=None):
-            return self._success()
+            return Outcome(legal=True, nodes=0, order=[])
 
-        while self.moves or self.to_revisit:
+        linearization = self._visit(
+            next_return=0, placed=0, state=INITIAL_STATE, used=frozenset(), trail=None
+        )
+        while linearization is None:
+            if not self.moves and not self.to_revisit:
+                return self._failure()
             if self.nodes >= budget:
-                return Outcome(None, self.nodes)
+                return Outcome(legal=None, nodes=self.nodes)
+
             is_stalled = not self.moves or self.nodes > self.stall_limit
             if is_stalled and self.to_revisit:
                 self.stall_limit = self.nodes + STALL_NODES
                 _, _, _, node = heappop(self.to_revisit)
-                self.moves += [(node, ~index) for index in self._spendable(node)]
+                self.moves += [(node, index, True) for index in self._indeterminate_candidates(node)]
             else:
-                node, index = self.moves.pop()
-                if self._place(node, index):
-                    return self._success()
-        return self._failure()
+                linearization = self._make_move(self.moves.pop())
+        return Outcome(legal=True, nodes=self.nodes, order=linearization)
 
-    def _place(self, node: SearchNode, index: int) -> bool:
-        """Place operation `index` at `node`. Return True if that completes the linearization."""
-        next_return, placed, state, spent, trail = node
-        if index >= 0:
+    def _make_move(self, move: Move) -> list[Operation] | None:
+        """Place the move's write and visit the resulting node. Return the linearization if it is complete."""
+        node, index, is_indeterminate = move
+        next_return, placed, state, used, trail = node
+        if is_indeterminate:
+            write = self.window.indeterminate[index]
+            call = self.window.indeterminate_calls[index]
+            if not self.reuse_writes:
+                used = used | {index}
+        else:
+            write = self.window.completed[index]
             call = self.window.calls[index]
             placed |= self.window.bits[index]
-        else:
-            call = self.window.indeterminate_calls[~index]
-            if not self.generous:
-                spent = spent | {~index}
+
         next_state = self.steps.rows[state][call]
-        return self._advance(next_return, placed, next_state, spent, (trail, index))
+        return self._visit(next_return, placed, next_state, used, (trail, write))
 
-    def _advance(
-        self, next_return: int, placed: int, state: int, spent: frozenset[int], trail: Trail
-    ) -> bool:
-        """Place the legal reads and advance past the returns of placed operations.
+    def _visit(
+        self, next_return: int, placed: int, state: int, used: frozenset[int], trail: Trail
+    ) -> list[Operation] | None:
+        """Pass as many returns as possible without placing another write, then push the writes to try next.
 
-        Return True if the linearization is complete.
+        Return the linearization if all returns were passed.
         """
+        completed = self.window.completed
         bits = self.window.bits
         calls = self.window.calls
         transitions = self.steps.rows[state]
+
         reads = self.window.open_reads[next_return]
         while True:
+            # Place every legal read at once. A read changes no state, so delaying it cannot help.
             for read in reads:
                 if not placed & bits[read] and transitions[calls[read]] == state:
                     placed |= bits[read]
-                    trail = (trail, read)
-            if not placed & bits[next_return]:
-                break
+                    trail = (trail, completed[read])
+
+            can_pass_return = placed & bits[next_return]
+            if not can_pass_return:
+                self._push_moves((next_return, placed, state, used, trail))
+                return None
 
             placed ^= bits[next_return]  # the operation is no longer open, which frees its bit
             next_return += 1
-            if next_return == len(bits):
-                self.furthest_trail = trail
-                return True
+            if next_return == len(completed):
+                return trail_to_list(trail)
             reads = self.window.new_reads[next_return]  # the other reads were already tried in this state
 
-        self._expand((next_return, placed, state, spent, trail))
-        return False
-
-    def _expand(self, node: SearchNode) -> None:
+    def _push_moves(self, node: SearchNode) -> None:
         """Cache the node and push its moves, unless an earlier visit already covers it."""
-        next_return, placed, state, spent, trail = node
+        next_return, placed, state, used, trail = node
+
+        # An earlier visit that had used a subset of these indeterminate writes had at least the same options.
         visits = self.visits.setdefault((next_return, placed, state), [])
-        if visits and (self.hasty or any(spent_earlier <= spent for spent_earlier in visits)):
+        if visits and (self.visit_once or any(used_earlier <= used for used_earlier in visits)):
             return
-        visits.append(spent)
+        visits.append(used)
         self.nodes += 1 + len(visits) // COMPARISONS_PER_NODE
 
         if next_return > self.furthest_return:
@@ -176,20 +189,25 @@ class OrderSearch:
             self.furthest_trail = trail
             self.stall_limit = self.nodes + STALL_NODES
 
-        self.moves += [(node, index) for index in self._placeable(next_return, placed, state)]
-        if self.window.indeterminate_invoked[next_return] > len(spent):
-            heappush(self.to_revisit, (-next_return, len(spent), self.nodes, node))
+        self.moves += [
+            (node, index, False) for index in self._completed_candidates(next_return, placed, state)
+        ]
+        has_unused_writes = self.window.indeterminate_invoked[next_return] > len(used)
+        if has_unused_writes:
+            # Revisit the furthest node first, then the one that used the fewest writes, then the oldest.
+            heappush(self.to_revisit, (-next_return, len(used), self.nodes, node))
 
-    def _placeable(self, next_return: int, placed: int, state: int) -> list[int]:
-        """Return the open writes that can be placed next, one per distinct call, most promising last.
+    def _completed_candidates(self, next_return: int, placed: int, state: int) -> list[int]:
+        """Return the indexes of the open writes to try next, with the best last, for the top of the stack.
 
-        A write is promising if the operation that returns next is legal after that write. Ties go to the
-        earliest return.
+        Prefer a write after which the operation that returns next is legal. Ties go to the earliest return.
         """
         bits = self.window.bits
         calls = self.window.calls
         rows = self.steps.rows
 
+        # Of several writes with the same call, try only the one that returns first. They can be swapped in
+        # any linearization that has them the other way around.
         first_by_call: dict[int, int] = {}
         for write in self.window.open_writes[next_return]:
             if not placed & bits[write]:
@@ -200,37 +218,40 @@ class OrderSearch:
         returning_call = calls[next_return]
         return sorted(legal, key=lambda write: rows[state_after[write]][returning_call] != NOT_LEGAL)
 
-    def _spendable(self, node: SearchNode) -> Iterator[int]:
-        """Per distinct call, yield the index of the oldest unspent indeterminate write invoked so far."""
-        next_return, _, state, spent, _ = node
-        if state not in self.observable_writes:
+    def _indeterminate_candidates(self, node: SearchNode) -> Iterator[int]:
+        """Yield the indexes of the indeterminate writes to try at `node`.
+
+        A write qualifies if it has been invoked, is unused, and has an effect that some operation could
+        observe. Of several writes with the same call, only the oldest is tried.
+        """
+        next_return, _, state, used, _ = node
+        if state not in self.observable_by_state:
             calls = enumerate(self.window.indeterminate_calls)
-            self.observable_writes[state] = [
+            self.observable_by_state[state] = [
                 index for index, call in calls if self.steps.matters(state, call)
             ]
 
         tried_calls = set()
-        for index in self.observable_writes[state]:
+        for index in self.observable_by_state[state]:
             if index >= self.window.indeterminate_invoked[next_return]:
-                return
+                return  # this write and all later ones have not been invoked yet
             call = self.window.indeterminate_calls[index]
-            if index not in spent and call not in tried_calls:
+            if index not in used and call not in tried_calls:
                 tried_calls.add(call)
                 yield index
 
-    def _success(self) -> Outcome:
-        return Outcome(True, self.nodes, self._order())
-
     def _failure(self) -> Outcome:
-        last = self.furthest_return
-        states = dict.fromkeys(state for next_return, _, state in self.visits if next_return == last)
-        values = [self.steps.states[state] for state in states]
-        return Outcome(False, self.nodes, self._order(), self.window.completed[last], values)
+        """Blame the first operation whose return the search never passed.
 
-    def _order(self) -> list[Operation]:
-        order = []
-        trail = self.furthest_trail
-        while trail is not None:
-            trail, index = trail
-            order.append(self.window.completed[index] if index >= 0 else self.window.indeterminate[~index])
-        return order[::-1]
+        That return ends the shortest prefix of the history that is not linearizable, so the blame does not
+        depend on the search order.
+        """
+        furthest = self.furthest_return
+        states = dict.fromkeys(state for next_return, _, state in self.visits if next_return == furthest)
+        return Outcome(
+            legal=False,
+            nodes=self.nodes,
+            order=trail_to_list(self.furthest_trail),
+            stuck=self.window.completed[furthest],
+            states=[self.steps.states[state] for state in states],
+        )

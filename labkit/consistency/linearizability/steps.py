@@ -2,6 +2,9 @@
 
 A search visits the same few states repeatedly. Integers use less memory and compare faster, and the model's
 states do not have to be hashable.
+
+For example, a register that starts as None has state 0. If write(7) is call 0, then looking up ``rows[0][0]``
+runs the model once, gives the value 7 the state id 1, and returns 1.
 """
 
 from __future__ import annotations
@@ -100,7 +103,7 @@ class Steps:
             state_with = with_call[next_call]
             state_without = without_call[next_call]
             if state_with in (NOT_LEGAL, state_without):
-                continue
+                continue  # after `call`, the next call is illegal or ends in the same state anyway
             is_no_op_in_both = state_with == next_state and state_without == state
             if not is_no_op_in_both:
                 return True

@@ -2,11 +2,17 @@
 
 Completed operations are numbered in order of return. When the search reaches return i, it has linearized
 operations 0 to i - 1. The candidates to come next are the *open* operations: those numbered i or higher that
-were invoked before return i.
+were invoked before return i. For example:
+
+    operation 0   |------|
+    operation 1      |----------|
+    operation 2             |------|
+
+Operations 0 and 1 are open at return 0, and operations 1 and 2 are open at return 1.
 
 The search uses a bit mask to record which open operations it has already linearized. Operations that overlap
 in time get different bits, and a bit is reused once its operation has returned, so masks stay small in long
-histories. Indeterminate writes (those without a response) get no bit and are tracked separately.
+histories. Indeterminate writes (no response, outcome "info") get no bit and are tracked separately.
 """
 
 from __future__ import annotations

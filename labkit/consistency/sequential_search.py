@@ -1,0 +1,194 @@
+"""The backtracking search for a legal interleaving of the processes, which `check_sequential` runs.
+
+A *session* is one process's completed operations. The search repeatedly chooses a session and *places* its
+next operation at the end of the order. It backtracks when no session's next operation is legal. For example:
+
+    session 0: write(1), read() = 2
+    session 1: write(2)
+
+After write(1), the read is not legal yet. The search places write(2), and can then place the read.
+
+An *indeterminate* write, one without a response, is not part of a session. It may be placed at any point
+after its process's earlier operations, or never.
+
+For speed, `IndexedHistory` numbers the sessions, keys, states and *calls* (an operation's name, argument and
+result). Its ``tables[key].rows[state][call]`` is the key's next state, or `NOT_LEGAL`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from labkit.consistency.linearizability.steps import INITIAL_STATE, NOT_LEGAL
+from labkit.consistency.linearizability.trail import Trail, trail_to_list
+from labkit.consistency.models import Model
+from labkit.consistency.sequential_index import IndexedHistory
+from labkit.nodes.history import Operation
+
+# The search creates the following in its inner loop, so they are plain tuples.
+Positions = tuple[int, ...]
+"""For each session, the number of its operations that are placed."""
+States = tuple[int, ...]
+"""For each key, the id of its current state."""
+SearchNode = tuple[Positions, States, frozenset[int], Trail]
+"""A point in the search: (positions, states, used, trail).
+
+- used: the indexes of the indeterminate writes that are placed.
+- trail: all placed operations, as a linked list of (earlier trail, last operation).
+"""
+Move = tuple[SearchNode, int, bool]
+"""A write to try at a node: (node, index, is_indeterminate).
+
+- (node, 2, False) places the next operation of session 2.
+- (node, 2, True) places indeterminate write 2.
+"""
+
+
+class InterleavingSearch:
+    """One run of the search. After `run`, three attributes describe how far it got:
+
+    - `nodes`: the number of search nodes visited.
+    - `longest_order`: the complete order on success, and otherwise the partial order that got furthest.
+    - `next_operations`: the next operation of each session that `longest_order` leaves unfinished.
+    """
+
+    def __init__(self, operations: Sequence[Operation], model: Model) -> None:
+        self.nodes = 0
+        self.next_operations: list[Operation] = []
+        self._history = IndexedHistory(operations, model)
+        self._longest_length = 0
+        self._longest_trail: Trail = None
+
+        # For each combination of positions and states, the sets of used writes with which it was reached.
+        self._visits: dict[tuple[Positions, States], list[frozenset[int]]] = {}
+        self._moves: list[Move] = []  # a stack
+        # When no move is left, these nodes are revisited to try their indeterminate writes.
+        self._to_revisit: list[SearchNode] = []
+
+    @property
+    def longest_order(self) -> list[Operation]:
+        return trail_to_list(self._longest_trail)
+
+    def run(self, budget: int) -> bool | None:
+        """Return whether a legal order exists, or None if `budget` nodes were not enough."""
+        positions = (0,) * len(self._history.sessions)
+        states = (INITIAL_STATE,) * len(self._history.tables)
+        if self._visit(positions, states, used=frozenset(), trail=None):
+            return True
+
+        while self._moves or self._to_revisit:
+            if self.nodes >= budget:
+                return None
+            if not self._moves:
+                node = self._to_revisit.pop()
+                self._moves += [(node, index, True) for index in self._indeterminate_candidates(node)]
+            elif self._try_move(self._moves.pop()):
+                return True
+        return False
+
+    def _operation_of(self, move: Move) -> Operation:
+        (positions, _, _, _), index, is_indeterminate = move
+        if is_indeterminate:
+            return self._history.indeterminate[index].operation
+        return self._history.sessions[index][positions[index]]
+
+    def _try_move(self, move: Move) -> bool:
+        """Place the move's operation if that is allowed. Return True if the order is then complete."""
+        (positions, states, used, trail), index, is_indeterminate = move
+        op = self._operation_of(move)
+        key, call = self._history.key_and_call[op.id]
+        state = states[key]
+        next_state = self._history.tables[key].rows[state][call]
+        if next_state == NOT_LEGAL:
+            return False
+        # A value that is written only once cannot come back, so all its reads must precede its overwriting.
+        if next_state != state and self._has_pending_reads(key, state, positions):
+            return False
+
+        states = (*states[:key], next_state, *states[key + 1 :])
+        if is_indeterminate:
+            used |= {index}
+        else:
+            positions = _advanced(positions, index)
+        return self._visit(positions, states, used, (trail, op))
+
+    def _has_pending_reads(self, key: int, state: int, positions: Positions) -> bool:
+        """Whether `state` is a unique value of `key` that some session has yet to read."""
+        last_reads = self._history.last_reads.get((key, state), {})
+        return any(positions[session] <= last_read for session, last_read in last_reads.items())
+
+    def _visit(self, positions: Positions, states: States, used: frozenset[int], trail: Trail) -> bool:
+        """Place all legal reads, then record and expand the node. Return True if all sessions are done."""
+        positions, trail = self._place_reads(positions, states, trail)
+        sessions = self._history.sessions
+        unfinished = [index for index, session in enumerate(sessions) if positions[index] < len(session)]
+
+        # An earlier visit that had used a subset of these writes had at least the same options.
+        visits = self._visits.setdefault((positions, states), [])
+        if unfinished and any(used_earlier <= used for used_earlier in visits):
+            return False
+        visits.append(used)
+        self.nodes += 1
+
+        if not unfinished or sum(positions) >= self._longest_length:
+            self._longest_length = sum(positions) + len(used)
+            self._longest_trail = trail
+            self.next_operations = [sessions[index][positions[index]] for index in unfinished]
+
+        node = positions, states, used, trail
+        self._moves += self._moves_from(node, unfinished)
+        self._to_revisit.append(node)
+        return not unfinished
+
+    def _moves_from(self, node: SearchNode, unfinished: list[int]) -> list[Move]:
+        """Return the writes to try first: each session's next one, and indeterminate writes that were read.
+
+        The write that was invoked first comes last, so that it ends up on top of the stack.
+        """
+        positions, _, used, _ = node
+        moves = []
+        for session in unfinished:
+            is_read, _, _ = self._history.encoded_sessions[session][positions[session]]
+            if not is_read:
+                moves.append((node, session, False))
+        for index in self._history.observed_writes:
+            write = self._history.indeterminate[index]
+            if index not in used and positions[write.session] >= write.position:
+                moves.append((node, index, True))
+        moves.sort(key=lambda move: -self._operation_of(move).invoked)
+        return moves
+
+    def _place_reads(self, positions: Positions, states: States, trail: Trail) -> tuple[Positions, Trail]:
+        """Advance each session past its legal reads. A read changes nothing, so delaying it cannot help."""
+        history = self._history
+        advanced = list(positions)
+        for session, encoded_session in enumerate(history.encoded_sessions):
+            for position in range(positions[session], len(encoded_session)):
+                is_read, key, call = encoded_session[position]
+                state = states[key]
+                if not is_read or history.tables[key].rows[state][call] != state:
+                    break
+                trail = trail, history.sessions[session][position]
+                advanced[session] += 1
+        return tuple(advanced), trail
+
+    def _indeterminate_candidates(self, node: SearchNode) -> list[int]:
+        """Return the indexes of the indeterminate writes to try at `node`.
+
+        Skip writes that cannot help to make another operation legal. If several writes have the same key,
+        function and value, return only the first.
+        """
+        history = self._history
+        positions, states, used, _ = node
+        first_by_call: dict[tuple[int, int], int] = {}
+        for index, write in enumerate(history.indeterminate):
+            if index in used or positions[write.session] < write.position:
+                continue
+            key, call = history.key_and_call[write.operation.id]
+            if history.tables[key].matters(states[key], call):
+                first_by_call.setdefault((key, call), index)
+        return list(first_by_call.values())
+
+
+def _advanced(positions: Positions, session: int) -> Positions:
+    return (*positions[:session], positions[session] + 1, *positions[session + 1 :])
