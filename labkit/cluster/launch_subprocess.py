@@ -134,7 +134,9 @@ class Piped:
         self.dead.set()
 
     def _complete_request(self, request_id: int, error: str | None, result: Any) -> None:
-        future = self._pending.pop(request_id)
+        future = self._pending.pop(request_id, None)
+        if future is None:  # ``ask`` has already failed it: the host counts as dead, but still responds
+            return
         if error is None:
             future.set_result(result)
         else:

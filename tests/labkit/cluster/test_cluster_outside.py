@@ -10,6 +10,7 @@ import shutil
 import signal
 import sys
 import tempfile
+import threading
 import warnings
 from collections.abc import Iterator
 from pathlib import Path
@@ -18,6 +19,7 @@ import pytest
 
 from labkit.cluster import Cluster, ClusterError
 from labkit.cluster.host.machine import started
+from labkit.cluster.process import ProcessDied
 from labkit.cluster.session import _is_abandoned, _name, _root, session
 from labkit.figures import panel
 from labkit.notebook.start_cluster import Recorded
@@ -75,6 +77,24 @@ def test_a_node_that_cannot_write_its_log_exits_and_reports_the_cause(
     assert {e.id for e in beats.trace if e.kind == "deliver" and e.peer == "n1"} <= sent
     beats.restart("n1")
     wait(beats, heard(beats, "n1"))
+
+
+@pytest.mark.skipif(not hasattr(resource, "prlimit"), reason="needs Linux, to limit another process")
+def test_a_response_from_a_failed_host_is_ignored(beats: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A host that cannot write its log counts as dead, but its process still responds to commands."""
+    thread_errors = []
+    monkeypatch.setattr(threading, "excepthook", lambda failure: thread_errors.append(failure.exc_value))
+    member = beats._fleet.members["n1"]
+    resource.prlimit(member.pid, resource.RLIMIT_FSIZE, (1, 1))
+    assert member.process.dead.wait(5)
+
+    os.kill(member.pid, signal.SIGSTOP)  # so that the response arrives after the request has failed
+    assert isinstance(member.process.ask("hello").exception(5), ProcessDied)
+    os.kill(member.pid, signal.SIGCONT)
+
+    member.process._child.stdin.close()  # the host responds, and then exits
+    member.process._reader.join(5)
+    assert thread_errors == []
 
 
 # -- deleted files --------------------------------------------------------------------------------
