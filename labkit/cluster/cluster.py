@@ -2,7 +2,11 @@
 
 A cluster supports most ``Simulation`` methods and produces the same kinds of trace, history and facts, but
 runs in real time once constructed. Wait with ``await cluster.until(...)``, which keeps the notebook
-responsive. Inspect the cluster or inject faults at any time, then ``close`` it (or use ``with``).
+responsive. Inspect the cluster or inject faults at any time, then ``close`` it (or use ``with``)::
+
+    with Cluster(Server, System.of(3, "Server")) as cluster:
+        cluster.crash("n1")
+        await cluster.until(lambda: cluster.observe("n2")["role"] == "leader")
 
 ``launcher`` is "ray", "subprocess" or "either" (LABKIT_CLUSTER if it is set, or else Ray if it can start).
 
@@ -21,11 +25,13 @@ from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from labkit.cluster.fleet import Fleet, program_of
-from labkit.cluster.host.record import pack
+from labkit.cluster.fleet import Fleet
+from labkit.cluster.host.codec import pack
 from labkit.cluster.links import Links
+from labkit.cluster.merge import ENDS, Decoder, history_of, lag_ms
 from labkit.cluster.process import ClusterError
-from labkit.cluster.recording import ENDS, Decoder, Recording, history_of, lag_ms, load_recording
+from labkit.cluster.program_source import program_of
+from labkit.cluster.recording import Recording, load_recording
 from labkit.cluster.waiting import text_of, waiting
 from labkit.cluster.watch import Watch
 from labkit.loading.bundle import Bundle
@@ -57,10 +63,12 @@ class _ScheduledAction(NamedTuple):
 class Cluster:
     """A running `system`, with one real process for each node and client.
 
-    `program` is a bundle, or a node class from a module whose source is available.  Each millisecond
-    of scenario time (timers, delays and ``now_ms``) lasts `time_scale` real milliseconds.  `classes`
-    gives the message classes used to decode the trace, by default those of the program.  `address`
-    connects to an existing Ray cluster instead of starting one.
+    - `program` is a ``Bundle`` of source code, or a node class from a module whose source is available.
+    - `link` sets the latency and fault rates of all links. By default, none are injected.
+    - `derive` lists functions that extract additional facts from events.
+    - Each millisecond of scenario time (timers, delays and ``now_ms``) lasts `time_scale` real milliseconds.
+    - `classes` gives the message classes used to decode the trace, by default those of the program.
+    - `address` connects to an existing Ray cluster instead of starting one.
     """
 
     def __init__(
@@ -223,9 +231,10 @@ class Cluster:
         """
         deadline = time.monotonic() + timeout_s
         while not condition():
-            if self._step():
+            self._step()
+            if self._watch.has_violation:
                 return False
-            self._running_fleet()  # raises if closed: the condition could never become true
+            self._use_fleet()  # raises if closed: the condition could never become true
             if time.monotonic() >= deadline:
                 raise TimeoutError(
                     f"timed out after {timeout_s:g} s waiting for {text_of(condition)}. "
@@ -237,7 +246,10 @@ class Cluster:
     @waiting
     async def run(self, until_ms: float) -> Cluster:
         """Wait until scenario time `until_ms` or the first violation, and return self. Use with ``await``."""
-        while self.now_ms < until_ms and not self._step():
+        while self.now_ms < until_ms:
+            self._step()
+            if self._watch.has_violation:
+                break
             remaining_s = max(0, until_ms - self.now_ms) / 1000 * self.time_scale
             await asyncio.sleep(min(POLL_INTERVAL_S, remaining_s))
         return self
@@ -252,44 +264,43 @@ class Cluster:
         heapq.heappush(self._schedule, scheduled)
         return self
 
-    def _step(self) -> bool:
-        """Run the actions that are due and read the logs. Return True if an invariant was violated."""
+    def _step(self) -> None:
+        """Run the actions that are due, and read the logs."""
         self.used_at = time.monotonic()
         while self._schedule and self._schedule[0].time_us <= self.now_ms * 1000:
             due = heapq.heappop(self._schedule)
             due.action(*due.args)
         self._watch.poll()
-        return self._watch.has_violation
 
     # -- faults ---------------------------------------------------------------------------------
 
     def crash(self, id: NodeId) -> None:
         """Kill the node with SIGKILL. It loses its attributes and timers, and keeps its storage."""
-        if self._running_fleet().members[id].up:
+        if self._use_fleet().members[id].up:
             self._watch.add_rows(self._fleet.kill(id))
 
     def crash_within(self, id: NodeId, effects: int | None) -> None:
         """Crash the node after `effects` effects (sends, saves) of its next handler. Pass None to cancel."""
-        if self._running_fleet().members[id].up:
+        if self._use_fleet().members[id].up:
             self._fleet.call(id, "crash_within", effects)
 
     def restart(self, id: NodeId) -> None:
         """Restart a crashed node in a new process, with its stable storage intact."""
         self._watch.poll()
-        if not self._running_fleet().members[id].up:
+        if not self._use_fleet().members[id].up:
             self.faults["restart"] += 1
             self._watch.add_rows(self._fleet.restart(id))
 
     def pause(self, id: NodeId) -> None:
         """Pause the node with SIGSTOP. Its messages and timers wait until ``resume``."""
-        member = self._running_fleet().members[id]
+        member = self._use_fleet().members[id]
         if member.up and not member.paused:
             self._fleet.pause(id)
             self._watch.record_fault("pause", id)
 
     def resume(self, id: NodeId) -> None:
         """Resume a paused node with SIGCONT. It then handles the waiting messages and timers."""
-        if self._running_fleet().members[id].paused:
+        if self._use_fleet().members[id].paused:
             self._watch.record_fault("resume", id)
             self._fleet.resume(id)
 
@@ -329,7 +340,7 @@ class Cluster:
 
     def set_clock(self, id: NodeId, *, skew_ms: float = 0, drift_ppm: int = 0) -> None:
         """Offset the node's clock by `skew_ms`, and make it run fast by `drift_ppm` parts per million."""
-        member = self._running_fleet().members[id]
+        member = self._use_fleet().members[id]
         member.clock = round(skew_ms * 1000), drift_ppm
         if member.up:  # otherwise the clock setting takes effect at the next restart
             self._fleet.call(id, "set_clock", *member.clock)
@@ -337,7 +348,7 @@ class Cluster:
 
     def invoke(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> None:
         """Queue an operation for a client, to run after its earlier operations."""
-        self._running_fleet().call(client, "invoke", pack((f, key, value)))
+        self._use_fleet().call(client, "invoke", pack((f, key, value)))
 
     # -- shutdown -------------------------------------------------------------------------------
 
@@ -360,7 +371,7 @@ class Cluster:
 
     # -- helpers --------------------------------------------------------------------------------
 
-    def _running_fleet(self) -> Fleet:
+    def _use_fleet(self) -> Fleet:
         """Record that the cluster is in use, and return its fleet. Raises ClusterError if it is closed."""
         if self._watch.is_closed:
             raise ClusterError("this cluster is closed. Start a new one.")
@@ -372,5 +383,5 @@ class Cluster:
 
     def _change_links(self, change: NetworkChange, method: str, *args: Any, **kwargs: Any) -> None:
         """Call a ``Network`` method in every process, and record it in the trace as `change`."""
-        at_us = self._running_fleet().change_links(method, *args, **kwargs)
-        self._watch.record_fault("net", "", change.encoded(), at_us)
+        at_us = self._use_fleet().change_links(method, *args, **kwargs)
+        self._watch.record_fault("net", member_id="", data=change.encoded(), at_us=at_us)

@@ -1,6 +1,6 @@
-"""Run a scenario on real processes for a check: ``@checks(..., runtime="cluster")``.
+"""Run a scenario on real processes, for a check of a student's code: ``@checks(..., runtime="cluster")``.
 
-Such a check receives the student's program as source text, and runs it with ``played``. Timing problems on a
+Such a check receives the program as source text, and passes it to ``run_on_cluster``. Timing problems on a
 busy machine are not the student's fault: a timeout, or a process that cannot start, makes the verdict
 "unknown", never "failed".
 """
@@ -17,8 +17,10 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes.system import System
 
 
-def played(program: Bundle, system: System, play: Callable[[Cluster], Any], **options: Any) -> Cluster:
-    """Start `system`, run the scenario ``await play(cluster)``, and return the closed cluster.
+def run_on_cluster(
+    program: Bundle, system: System, scenario: Callable[[Cluster], Any], **options: Any
+) -> Cluster:
+    """Start `system`, run ``await scenario(cluster)``, and return the closed cluster.
 
     `options` are passed to ``Cluster``. The scenario runs in its own thread, because a notebook's event loop
     is busy running the calling cell.
@@ -27,5 +29,5 @@ def played(program: Bundle, system: System, play: Callable[[Cluster], Any], **op
         ThreadPoolExecutor(1) as executor,
         Cluster(program, system, launcher="subprocess", **options) as cluster,
     ):
-        executor.submit(asyncio.run, play(cluster)).result()
+        executor.submit(asyncio.run, scenario(cluster)).result()
     return cluster

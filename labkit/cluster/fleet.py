@@ -1,17 +1,19 @@
-"""Process management for one cluster: start members, send them commands and signals, and read their logs.
+"""Process management for a ``Cluster``: start its members, send them commands, and read their logs.
 
-A *member* is a node or a client. Every call to a process has a timeout. Link changes are numbered and
-broadcast with a start time slightly in the future, so that all members apply them at the same time.
+A *member* is a node or a client, and has its own process. A *launcher* (Ray or subprocesses) creates that
+process at a *place*, which is its id for a machine. Four commands (RPCs to ``host.Host``) start a member:
 
-A *launcher* (Ray or subprocesses) creates the processes, and a *place* is its id for a machine. The commands
-are listed in ``host.COMMANDS``. A member's log has one *row* for each event (see ``host.record``).
+1. "hello": the process reports its pid and its machine.
+2. "prepare": it loads the program, and returns the address at which it listens.
+3. "locate": all running members learn each other's addresses.
+4. "start": the member begins to run handlers, and appends one *row* to its log for each event.
+
+Every call to a process has a timeout.
 """
 
 from __future__ import annotations
 
-import inspect
 import secrets
-import sys
 import weakref
 from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import wait
@@ -19,17 +21,24 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
+from labkit.cluster.host.clock import Clock, monotonic_ns
+from labkit.cluster.host.config import Change, IncarnationConfig, PrepareRequest
 from labkit.cluster.host.machine import machine_name
-from labkit.cluster.host.record import Clock, Row, log_name, monotonic_ns
+from labkit.cluster.host.record import Row, log_name
 from labkit.cluster.launchers import hold, launcher_for
 from labkit.cluster.members import LiveMember
-from labkit.cluster.process import ClusterError, Launcher, Process, answers, clock_offset, wait_in_halves
+from labkit.cluster.process import (
+    ClusterError,
+    Launcher,
+    Process,
+    clock_offset,
+    wait_for_responses,
+    wait_in_halves,
+)
 from labkit.cluster.session import session
-from labkit.loading.bundle import Bundle, Section
+from labkit.loading.bundle import Bundle
 from labkit.nodes.loading_guard import refuse_while_loading
 from labkit.nodes.message import NodeId
-from labkit.nodes.node import Node
-from labkit.nodes.program import LocalProgram, ProgramError
 from labkit.nodes.system import Members, System
 from labkit.nodes.trace import KIND
 from labkit.runs.network import Link, Network
@@ -59,7 +68,7 @@ class Fleet:
     ) -> None:
         refuse_while_loading()
         self.network = Network(link=link, fifo=system.fifo)
-        self.changes: list[tuple[Any, ...]] = []
+        self.changes: list[Change] = []
         """The link changes so far, as (method, args, kwargs). A restarted member replays them."""
 
         self._launcher = launcher_for(launcher, address)
@@ -72,9 +81,15 @@ class Fleet:
         self.late_us = 0
         """The longest delay with which a member has applied a link change."""
 
-        self._program = {"bundle": bundle.encoded(), "system": system.encoded(), "link": asdict(link)}
-        self._settings = {"seed": seed, "secret": secrets.token_bytes(SECRET_BYTES), "time_scale": time_scale}
-        self._processes: dict[NodeId, Process] = {}
+        # The settings that every new process receives.
+        self._encoded_bundle = bundle.encoded()
+        self._encoded_system = system.encoded()
+        self._link = link
+        self._seed = seed
+        self._secret = secrets.token_bytes(SECRET_BYTES)
+        self._time_scale = time_scale
+
+        self._processes: dict[NodeId, Process] = {}  # the processes that still need to be cleaned up
 
         release_launcher = hold(self._launcher)
         self._finalizer = weakref.finalize(
@@ -82,7 +97,7 @@ class Fleet:
         )
         try:
             self.members = self._assign_machines(system)
-            self._launcher.preload(self._program["bundle"])
+            self._launcher.preload(self._encoded_bundle)
             self._boot(self.members.values())
         except BaseException:
             self._finalizer()
@@ -149,16 +164,17 @@ class Fleet:
     ) -> None:
         """Send each member its program and settings, and record the address at which it then listens."""
         configs = {
-            member_id: self._config(member, machine_names[member_id]) for member_id, member in members.items()
+            member_id: self._prepare_request(member, machine_names[member_id])
+            for member_id, member in members.items()
         }
         requests = {
             member_id: member.process.ask("prepare", configs[member_id])
             for member_id, member in members.items()
         }
-        for member_id, address in answers(requests, BOOT_TIMEOUT_S, "prepare").items():
+        for member_id, address in wait_for_responses(requests, BOOT_TIMEOUT_S, "prepare").items():
             members[member_id].address = tuple(address)
 
-    def _config(self, member: LiveMember, machine: str) -> dict[str, Any]:
+    def _prepare_request(self, member: LiveMember, machine: str) -> PrepareRequest:
         """Build the argument of the "prepare" command. For a remote `machine`, measure its clock offset."""
         epoch_us = self.clock.epoch_us
         if machine != machine_name():
@@ -166,16 +182,24 @@ class Fleet:
             epoch_us, error_us = clock_offset(member.process, self.clock.now_us)
             self.skew_us = max(self.skew_us, error_us)
 
-        settings = {
-            **self._settings,
-            "id": member.id,
-            "number": member.incarnation,
-            "epoch_us": epoch_us,
-            "clock": member.clock,
-            "sent": sum(row[KIND] == "send" for row in member.rows),
-            "folder": str(Path(member.log).parent),
-        }
-        return {**self._program, "changes": self.changes, "incarnation": settings}
+        settings = IncarnationConfig(
+            id=member.id,
+            number=member.incarnation,
+            seed=self._seed,
+            secret=self._secret,
+            folder=str(Path(member.log).parent),
+            epoch_us=epoch_us,
+            clock=member.clock,
+            time_scale=self._time_scale,
+            sent=sum(row[KIND] == "send" for row in member.rows),
+        )
+        return PrepareRequest(
+            bundle=self._encoded_bundle,
+            system=self._encoded_system,
+            link=asdict(self._link),
+            changes=self.changes,
+            incarnation=asdict(settings),
+        )
 
     def kill(self, member_id: NodeId) -> list[Row]:
         """Kill a member with SIGKILL, and return its unread log rows."""
@@ -250,7 +274,10 @@ class Fleet:
     # -- commands -------------------------------------------------------------------------------
 
     def change_links(self, method: str, *args: Any, **kwargs: Any) -> int:
-        """Call a ``Network`` method on all members at the same time, and return that time."""
+        """Call a ``Network`` method, such as "partition", on all members at the same time. Return that time.
+
+        The changes are numbered, so that a member that receives them late still applies them in order.
+        """
         getattr(self.network, method)(*args, **kwargs)
         change = (method, list(args), kwargs)
         self.changes.append(change)
@@ -267,7 +294,7 @@ class Fleet:
         member = self.members[member_id]
         response = member.process.ask(command, *args)
         if not member.paused:
-            answers({member_id: response}, RESPONSE_TIMEOUT_S, command)
+            wait_for_responses({member_id: response}, RESPONSE_TIMEOUT_S, command)
 
     def observe(self, ids: Iterable[NodeId]) -> dict[NodeId, dict[str, Any]]:
         """Return each member's public state.
@@ -300,7 +327,7 @@ class Fleet:
             has_responded = future.done() and not future.exception()
             if not has_responded and not self.members[member_id].process.is_reachable():
                 del awaited[member_id]
-        return answers(awaited, RESPONSE_TIMEOUT_S, command)
+        return wait_for_responses(awaited, RESPONSE_TIMEOUT_S, command)
 
     def _call_all(
         self,
@@ -311,7 +338,7 @@ class Fleet:
     ) -> dict[NodeId, Any]:
         """Send a command to `members`, and return their responses. Raises ClusterError unless all respond."""
         requests = {member_id: member.process.ask(command, *args) for member_id, member in members.items()}
-        return answers(requests, timeout_s, command)
+        return wait_for_responses(requests, timeout_s, command)
 
 
 def _clean_up(
@@ -325,31 +352,3 @@ def _clean_up(
         launcher.remove_folder(folder)
     finally:
         release_launcher()
-
-
-def program_of(program: Bundle | type[Node], system: System) -> tuple[Bundle, Mapping[str, type]]:
-    """Return the program's bundle and message classes. Raises ProgramError if a node class is missing."""
-    bundle = program if isinstance(program, Bundle) else _bundle_of(program)
-    loaded = bundle.load()
-    local_program = LocalProgram(loaded.namespace)
-    for member_id, class_name in system.members:
-        try:
-            local_program.handle(class_name, member_id, (), (), "")  # only to check that the class exists
-        except ProgramError as error:
-            raise ProgramError("; ".join([str(error), *loaded.problems])) from None
-
-    if isinstance(program, Bundle):
-        return bundle, local_program.classes
-    return bundle, LocalProgram.of(program).classes
-
-
-def _bundle_of(node_class: type[Node]) -> Bundle:
-    """Return a bundle (a program as source text) of the module that defines `node_class`."""
-    try:
-        source = inspect.getsource(sys.modules[node_class.__module__])
-    except (KeyError, OSError, TypeError):
-        raise ClusterError(
-            f"{node_class.__name__} was defined at a prompt or in a notebook, so a separate process "
-            "cannot load its source. Pass Cluster a Bundle, or a class from a module."
-        ) from None
-    return Bundle(sections=(Section(node_class.__module__, source),))

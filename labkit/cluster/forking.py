@@ -21,8 +21,7 @@ from typing import Any
 from labkit.cluster.host.fork_server import FORK, PID_BYTES, PRELOAD
 from labkit.cluster.host.machine import start_time
 from labkit.cluster.process import ClusterError
-from labkit.cluster.session import Session
-from labkit.cluster.session import end as kill_processes
+from labkit.cluster.session import Session, kill_processes
 
 RESPONSE_TIMEOUT_S = 120
 EXIT_POLL_INTERVAL_S = 0.002

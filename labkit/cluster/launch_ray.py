@@ -6,7 +6,7 @@ are disabled, and nodes never see its failure detection.
 
 A local Ray starts with the first cluster and runs until it is idle (``launchers``). It listens only on the
 loopback interface, requires a private token, keeps its files in a private folder (``session``), and contacts
-no address outside the machine (``_without_extras``). Some of this depends on Ray's version: see
+no address outside the machine (``EXTRAS``). Some of this depends on Ray's version: see
 ``tests/labkit/cluster/test_ray_assumptions.py``.
 """
 
@@ -17,13 +17,9 @@ import logging
 import os
 import secrets
 import sys
-import threading
 import time
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
-from functools import cache
+from collections.abc import Mapping
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 from labkit.cluster.host import Host
@@ -31,12 +27,17 @@ from labkit.cluster.host.machine import remove
 from labkit.cluster.interrupts import uninterrupted
 from labkit.cluster.leftovers import users_of
 from labkit.cluster.limits import cores
-from labkit.cluster.process import LOOPBACK, ClusterError, Spares, Unreachable
+from labkit.cluster.process import LOOPBACK, Spares, Unreachable
 from labkit.cluster.ray_actors import ACTOR_OPTIONS, RayProcess, RemoteMachine, live_nodes
-from labkit.cluster.ray_actors import END_S as END_S  # re-exported for compatibility
-from labkit.cluster.ray_refusals import WITHOUT, explained, look_before, require_membership, stop
-from labkit.cluster.session import Session
-from labkit.cluster.session import end as kill_processes
+from labkit.cluster.ray_patches import silence_expected_errors, without_services
+from labkit.cluster.ray_refusals import (
+    WITHOUT,
+    explain_start_failures,
+    look_before,
+    require_membership,
+    shut_down_ray,
+)
+from labkit.cluster.session import Session, kill_processes
 
 UV_HOOK = "RAY_ENABLE_UV_RUN_RUNTIME_ENV"
 """The environment variable that controls Ray's uv integration, which labkit turns off.
@@ -74,9 +75,6 @@ Ray has no public switch for them. ``include_dashboard=False`` still starts the 
 which queries the metadata endpoints of three cloud providers before it checks whether usage reports are
 enabled (``ray/dashboard/modules/usage_stats/usage_stats_head.py``, ``run``).
 """
-
-EXPECTED_ERRORS = ("worker_died", "worker_pool_large")
-"""Ray's error types (``ray/_private/ray_constants.py``) that are normal here and should not be printed."""
 
 RAY_FOLDER = "r"
 """Ray's subfolder of the session folder. Its name is short because socket paths have a length limit."""
@@ -188,7 +186,7 @@ def _start_or_connect(session: Session, address: str | None) -> Any:
 
     began = time.monotonic()
     try:
-        ray = _connect(address) if address else _started(session)
+        ray = _connect(address) if address else _start_local(session)
     except KeyboardInterrupt:
         print(" interrupted")
         _shut_down(session)
@@ -206,18 +204,18 @@ def _import_ray() -> Any:
     with uninterrupted():  # after half an import, Ray cannot be imported again in this process
         import ray
 
-        _silence_expected_errors()
+        silence_expected_errors()
     return ray
 
 
-def _started(session: Session) -> Any:
+def _start_local(session: Session) -> Any:
     """Start a private, local Ray instance, retrying once after a timeout. Return the ``ray`` module."""
     os.environ.update(LOCAL_SETTINGS)
     os.environ["RAY_AUTH_TOKEN"] = TOKEN
     os.environ.pop("RAY_ADDRESS", None)
-    with explained():
+    with explain_start_failures():
         ray = _import_ray()
-        with _without_extras():
+        with without_services(EXTRAS):
             try:
                 ray.init(address="local", _temp_dir=str(session.folder / RAY_FOLDER), **LOCAL_OPTIONS)
             except Exception as error:
@@ -231,29 +229,8 @@ def _started(session: Session) -> Any:
 
 def _shut_down(session: Session) -> None:
     """Shut down Ray, and kill any processes left by a failed start. Ray would keep them until we exit."""
-    stop()
+    shut_down_ray()
     kill_processes([*users_of(session.folder / RAY_FOLDER), *users_of(session.folder / RETRY_FOLDER)])
-
-
-@contextmanager
-def _without_extras() -> Iterator[None]:
-    """Temporarily disable ``EXTRAS``, so that Ray contacts no address outside the machine during startup."""
-    from ray._private.node import Node
-
-    original_methods = {name: getattr(Node, name, None) for name in EXTRAS}
-    if None in original_methods.values():
-        raise ClusterError(
-            "labkit cannot stop this version of Ray from contacting addresses outside this machine. "
-            "Install the version pinned in constraints.txt.",
-            alternative=WITHOUT,
-        )
-    for name in EXTRAS:
-        setattr(Node, name, lambda *_args, **_options: None)
-    try:
-        yield
-    finally:
-        for name, method in original_methods.items():
-            setattr(Node, name, method)
 
 
 def _connect(address: str) -> Any:
@@ -261,36 +238,9 @@ def _connect(address: str) -> Any:
     if "RAY_AUTH_TOKEN" in os.environ or "RAY_AUTH_TOKEN_PATH" in os.environ:
         os.environ.setdefault("RAY_AUTH_MODE", "token")
     os.environ.setdefault(UV_HOOK, "0")
-    with explained():
+    with explain_start_failures():
         ray = _import_ray()
         if not ray.is_initialized():
             require_membership(address)
             ray.init(address=address, log_to_driver=False, logging_level=logging.ERROR)
     return ray
-
-
-@cache
-def _silence_expected_errors() -> None:
-    """Suppress Ray's errors about dead workers and large worker pools. Both are normal in the labs."""
-    from ray._private import worker
-
-    module: Any = worker
-    original_listen: Any = getattr(module, "listen_error_messages", None)
-
-    def listen(driver: Any, stopped: threading.Event) -> None:
-        """Run Ray's error listener on a stand-in for `driver`, which never reports the expected errors."""
-        subscriber = driver.gcs_error_subscriber
-        job_id = driver.current_job_id
-
-        def poll() -> tuple[Any, Any]:
-            key, error = subscriber.poll()
-            if error and error["type"] not in EXPECTED_ERRORS:
-                return key, error
-            return key, None
-
-        filtered_subscriber = SimpleNamespace(subscribe=subscriber.subscribe, poll=poll)
-        original_listen(
-            SimpleNamespace(gcs_error_subscriber=filtered_subscriber, current_job_id=job_id), stopped
-        )
-
-    module.listen_error_messages = listen

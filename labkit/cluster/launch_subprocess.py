@@ -55,7 +55,11 @@ def _start_host(session: Session, stderr: IO[bytes]) -> subprocess.Popen[bytes]:
 
 
 class Piped:
-    """A ``Process`` that is a child process, controlled through its standard input and output."""
+    """A ``Process`` that is a child process, controlled through its standard input and output.
+
+    ``ask`` writes a numbered request and returns a future. A background thread reads the responses, and
+    completes the future with the same number. If `server` is given, the child is forked from that process.
+    """
 
     place = ""  # the local machine
 

@@ -1,6 +1,7 @@
 """The state that a ``Cluster`` tracks for each *member* (node or client): its process and its event log.
 
-The member's process appends one *row* to its log for each event. ``host.record`` describes the format.
+The member's process appends one *row* to its log for each event. A row starts with
+``(time_us, kind, node, peer, data, id)``; ``host.record`` has an example.
 """
 
 from __future__ import annotations
@@ -9,16 +10,8 @@ from collections.abc import Mapping
 from concurrent.futures import Future
 from typing import Any
 
-from labkit.cluster.host.record import (
-    EFFECT_COUNT,
-    EFFECTS,
-    READ_BYTES,
-    Row,
-    pack,
-    parse,
-    saved_names,
-    unpack,
-)
+from labkit.cluster.host.codec import pack, saved_names, unpack
+from labkit.cluster.host.record import EFFECT_COUNT, EFFECT_KINDS, READ_BYTES, Row, parse
 from labkit.cluster.process import Process
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId
@@ -26,14 +19,14 @@ from labkit.nodes.trace import DATA, KIND, TIME
 
 
 class LiveMember:
-    """A node or client, with its current process and its log.
+    """A node or client, with its current process and its log. The ``Fleet`` sets the process's attributes.
 
-    The log is parsed lazily. ``read`` returns the rows in the last ``latest`` bytes of each chunk. It also
-    returns all *urgent* rows, such as crashes and errors (``record.URGENT``). The remaining rows are parsed
-    when ``rows`` is accessed.
+    A live display shows only recent events, so the log is parsed lazily. ``read`` returns only the newest
+    rows and the *urgent* ones, such as crashes and errors. ``rows`` parses and returns all of them.
     """
 
-    latest = 8_000
+    eager_bytes = 8_000
+    """``read`` returns every row in this many bytes at the end of each chunk that it reads."""
 
     def __init__(self, id: NodeId, place: str, log: str) -> None:
         self.id = id
@@ -73,12 +66,12 @@ class LiveMember:
             self.last_state = dict(unpack(request.result(), classes))
 
     def read(self) -> list[Row]:
-        """Read the new part of the log. Return its most recent rows and all of its urgent rows."""
+        """Read the new part of the log, and return its newest and urgent rows. A crash row clears ``up``."""
         new_rows: list[Row] = []
         has_more = True
         while has_more:
             chunk = self.process.read(self.log, self._log_offset)
-            rows, complete_bytes = parse(chunk, len(chunk) - self.latest)
+            rows, complete_bytes = parse(chunk, urgent_only_until=len(chunk) - self.eager_bytes)
             new_rows += rows
             self._log_offset += complete_bytes
             self._unparsed_chunks.append(chunk[:complete_bytes])
@@ -144,7 +137,7 @@ class LiveMember:
 
         last_handler = max(index for index, row in enumerate(rows) if _ran_handler(row))
         expected = rows[last_handler][EFFECT_COUNT]
-        applied = sum(row[KIND] in EFFECTS for row in rows[last_handler:])
+        applied = sum(row[KIND] in EFFECT_KINDS for row in rows[last_handler:])
         return applied if applied < expected else None
 
 

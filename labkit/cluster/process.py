@@ -12,7 +12,7 @@ process's files directly from disk, so they are available even when the process 
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from concurrent.futures import Future, wait
 from typing import Any, NamedTuple, Protocol
 
@@ -158,28 +158,22 @@ def wait_in_halves(wait_for: Callable[[float], object], timeout_s: float) -> Non
     wait_for(timeout_s / 2)
 
 
-def answers(
-    asked: Mapping[str, Future[Any]], timeout_s: float, doing: str, late: Iterable[str] = ()
-) -> dict[str, Any]:
-    """Wait for the responses to a command, and return them by node id.
+def wait_for_responses(requests: Mapping[str, Future[Any]], timeout_s: float, command: str) -> dict[str, Any]:
+    """Wait for the responses to `command`, and return them by node id.
 
-    - `asked` maps each node id to the future that ``Process.ask`` returned.
-    - `doing` is the command's name, for error messages.
-    - `late` lists the nodes that are allowed to time out. If they do, they are omitted from the result.
-
-    Raises ClusterError if a command fails, or if any other node times out.
+    `requests` maps each node id to the future that ``Process.ask`` returned. Raises ClusterError if the
+    command fails or times out on any node.
     """
-    wait_in_halves(lambda seconds: wait(asked.values(), seconds), timeout_s)
+    wait_in_halves(lambda seconds: wait(requests.values(), seconds), timeout_s)
 
     responses = {}
-    for node_id, future in asked.items():
-        if future.done():
-            responses[node_id] = _result(node_id, future, doing)
-        elif node_id not in late:
+    for node_id, future in requests.items():
+        if not future.done():
             raise ClusterError(
-                f"{node_id} did not respond to {doing!r} within {timeout_s:g} s: it is paused, "
+                f"{node_id} did not respond to {command!r} within {timeout_s:g} s: it is paused, "
                 "or stuck in a handler that never returns. Crash it, or close the cluster."
             )
+        responses[node_id] = _result(node_id, future, command)
     return responses
 
 
@@ -214,7 +208,7 @@ def _sample_clock(process: Process, now_us: Callable[[], int]) -> _ClockSample:
     """Ask a process for its time, and assume that it read its clock halfway through the round trip."""
     sent_us = now_us()
     request = process.ask("hello")
-    (response,) = answers({"": request}, CLOCK_TIMEOUT_S, "read the clock").values()
+    (response,) = wait_for_responses({"": request}, CLOCK_TIMEOUT_S, "read the clock").values()
     round_trip_us = now_us() - sent_us
 
     halfway_us = sent_us + round_trip_us // 2

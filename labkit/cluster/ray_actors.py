@@ -22,9 +22,16 @@ from typing import Any
 from labkit.cluster.agent import Agent
 from labkit.cluster.host.machine import SIGNAL_COMMAND, send_signal
 from labkit.cluster.host.record import read as read_file
-from labkit.cluster.process import KILLED, ClusterError, HostError, ProcessDied, Unreachable, answers
+from labkit.cluster.process import (
+    KILLED,
+    ClusterError,
+    HostError,
+    ProcessDied,
+    Unreachable,
+    wait_for_responses,
+)
 
-END_S = 6
+EXIT_TIMEOUT_S = 6
 """How many seconds to wait for a killed process to exit."""
 AGENT_TIMEOUT_S = 6
 AGENT_START_TIMEOUT_S = 60
@@ -88,7 +95,7 @@ class RemoteMachine:
         self._agent = ray.remote(Agent).options(**self.actor_options).remote()
         agent_name = f"The agent on host {self.address}"
         try:
-            responses = answers({agent_name: self._ask("folder")}, AGENT_START_TIMEOUT_S, "start")
+            responses = wait_for_responses({agent_name: self._ask("folder")}, AGENT_START_TIMEOUT_S, "start")
         except ClusterError as error:
             self.is_lost = True
             ray.kill(self._agent)
@@ -130,7 +137,7 @@ class RemoteMachine:
             raise self._unreachable_error()
 
         self._overdue_request = None
-        responses = answers({self.address: future}, 0, command)  # raises if the command failed
+        responses = wait_for_responses({self.address: future}, timeout_s=0, command=command)
         return responses[self.address]
 
     def _unreachable_error(self) -> Unreachable:
@@ -212,7 +219,7 @@ class RayProcess:
         ray.kill(self._actor)
 
         if self.is_reachable():
-            self.dead.wait(END_S)
+            self.dead.wait(EXIT_TIMEOUT_S)
 
     def _is_pid_known(self) -> bool:
         return self._hello.done() and not self._hello.exception()

@@ -11,7 +11,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from labkit.cluster.host import windows
-from labkit.cluster.limits import cores as cores  # re-exported for compatibility
 from labkit.cluster.limits import free_bytes
 from labkit.cluster.process import ClusterError
 
@@ -106,7 +105,7 @@ def _require_reachable(address: str) -> None:
 
 
 def require_membership(address: str) -> None:
-    """Fail fast if this machine runs no raylet, which a driver needs. Ray itself would wait for a minute."""
+    """Fail fast if this machine runs no raylet (Ray's daemon). Ray itself would wait a minute for one."""
     from ray._private import services
 
     if address == "auto" or address.startswith("ray://"):
@@ -142,18 +141,18 @@ def _refuse_foreign_ray() -> None:
 
 
 @contextmanager
-def explained() -> Iterator[None]:
+def explain_start_failures() -> Iterator[None]:
     """If Ray fails to start, shut it down and turn its exception into a readable ClusterError."""
     try:
         yield
     except BaseException as error:
-        stop()
+        shut_down_ray()
         if not isinstance(error, Exception) or isinstance(error, ClusterError):
             raise
-        raise ClusterError(f"Ray {_why(error)}", alternative=WITHOUT) from None
+        raise ClusterError(f"Ray {_explain_failure(error)}", alternative=WITHOUT) from None
 
 
-def _why(error: Exception) -> str:
+def _explain_failure(error: Exception) -> str:
     """Explain why Ray failed to start. Ray raises generic exceptions, so this has to match their text."""
     text = " ".join(str(error).split())
     for pattern, explanation in _KNOWN_FAILURES:
@@ -164,7 +163,7 @@ def _why(error: Exception) -> str:
     return f"could not start ({type(error).__name__}: {text[:200]})."
 
 
-def stop() -> None:
+def shut_down_ray() -> None:
     """Shut Ray down, if this process has imported it."""
     ray = sys.modules.get("ray")
     if ray is not None:

@@ -81,15 +81,15 @@ class Session:
 
 
 _cluster_numbers = count(1)
-_last: list[Session] = []
+_sessions: list[Session] = []
 """The sessions that this process has created. The last one is current."""
 
 
 def session() -> Session:
     """Return this process's session. It is created on first use, and again if its folder was deleted."""
-    if not _last or not _last[-1].folder.is_dir():
-        _last.append(Session())
-    return _last[-1]
+    if not _sessions or not _sessions[-1].folder.is_dir():
+        _sessions.append(Session())
+    return _sessions[-1]
 
 
 def clean_up(root: Path) -> None:
@@ -109,12 +109,12 @@ def remove_session(folder: Path) -> None:
         running = [(pid, started_at) for pid, started_at in candidates if _is_running(pid, started_at)]
         if not running:
             break
-        end(running)
+        kill_processes(running)
         time.sleep(KILL_INTERVAL_S)
     shutil.rmtree(folder, ignore_errors=True)
 
 
-def end(processes: Iterable[tuple[int, str]]) -> None:
+def kill_processes(processes: Iterable[tuple[int, str]]) -> None:
     """Kill these processes, given by pid and start time. A pid that has been reused is left alone."""
     for pid, started_at in processes:
         if _is_running(pid, started_at):
@@ -128,6 +128,8 @@ def _is_running(pid: int, started_at: str) -> bool:
 
 def _name(pid: int, started_at: str) -> str:
     """Return a folder name that encodes its owner's pid, start time and pid namespace.
+
+    For example, pid 0x4d2, start time 0x10 and namespace 0xfffc give "0004d2" + "00000010" + "fffc".
 
     If `started_at` is empty, the name encodes only the pid. This is the case on macOS, where the socket path
     limit is shorter.
@@ -159,6 +161,7 @@ def _pid_namespace() -> int:
 
 def _is_abandoned(name: str) -> bool:
     """Whether `name` is the name of a session folder whose owner has exited."""
+    # This reverses ``_name``. In a name that has only a pid, the other two fields count as 0.
     after_pid = name[PID_DIGITS:].zfill(START_TIME_DIGITS + NAMESPACE_DIGITS)
     try:
         pid = int(name[:PID_DIGITS], 16)
@@ -225,7 +228,7 @@ def _ensure_private_folder(root: Path) -> bool:
         return (
             stat.S_ISDIR(status.st_mode)
             and status.st_uid == os.getuid()
-            and not status.st_mode & 0o077
+            and not status.st_mode & (stat.S_IRWXG | stat.S_IRWXO)
             and os.access(root, os.W_OK)
         )
     except OSError:

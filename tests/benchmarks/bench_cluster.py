@@ -20,7 +20,7 @@ from typing import Any
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from labkit.cluster import Cluster
-from labkit.cluster.host.record import pack, unpack
+from labkit.cluster.host.codec import pack, unpack
 from labkit.nodes.message import message
 from labkit.nodes.node import Node
 from labkit.nodes.system import System

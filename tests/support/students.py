@@ -15,7 +15,7 @@ from typing import Any
 
 from jupyter_client.blocking import BlockingKernelClient
 
-from labkit.cluster.host.machine import started, strike
+from labkit.cluster.host.machine import send_signal, start_time
 from tests.support.direct_http import fetch
 from tests.support.ray_runs import ROOT, eventually
 
@@ -78,7 +78,7 @@ class Student:
                     found.append(int(entry.name))
         for pid in found:
             found += [child for child, parent in parents.items() if parent == pid and child not in found]
-        return [pid for pid in found if started(pid)]
+        return [pid for pid in found if start_time(pid)]
 
     def close(self) -> None:
         """Kill the server, and then any of its processes that are still running."""
@@ -88,7 +88,7 @@ class Student:
         self.server.wait()
         eventually(lambda: not self.processes(), 30)
         for pid in self.processes():
-            strike(pid, "SIGKILL")
+            send_signal(pid, "SIGKILL")
 
     def _is_up(self) -> bool:
         assert self.server.poll() is None, (self.home / "log").read_text()

@@ -16,9 +16,11 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from labkit.cluster.host.incarnation import Incarnation, IncarnationConfig
+from labkit.cluster.host.clock import monotonic_ns
+from labkit.cluster.host.codec import pack, unpack
+from labkit.cluster.host.config import Change, IncarnationConfig, PrepareRequest
+from labkit.cluster.host.incarnation import Incarnation
 from labkit.cluster.host.machine import machine_name, start_time
-from labkit.cluster.host.record import monotonic_ns, pack, unpack
 from labkit.cluster.host.wire import Incoming
 from labkit.loading.bundle import Bundle
 from labkit.nodes.message import NodeId
@@ -26,9 +28,6 @@ from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.nodes.views import within_size_limit
 from labkit.runs.network import Link, Network
-
-Change = tuple[str, list[Any], dict[str, Any]]
-"""A ``Network`` method call, as (method name, positional arguments, keyword arguments)."""
 
 GC_ALLOCATIONS = 20_000
 """The number of allocations between two garbage collections."""
@@ -83,7 +82,7 @@ class Host:
         now_us = monotonic_ns() // 1000
         return {"pid": pid, "started": start_time(pid), "machine": machine_name(), "now_us": now_us}
 
-    async def _prepare(self, config: Mapping[str, Any]) -> tuple[str, int]:
+    async def _prepare(self, config: PrepareRequest) -> tuple[str, int]:
         """Load the member without starting it, and return the address at which it listens."""
         program = LocalProgram(Bundle.from_encoded(config["bundle"]).load().namespace)
         system = System.from_encoded(config["system"], program.classes)
@@ -109,6 +108,7 @@ class Host:
         return address
 
     def _locate(self, addresses: Mapping[NodeId, tuple[str, int]]) -> None:
+        """Record the (IP address, port) at which each peer listens."""
         for peer, (ip_address, port) in addresses.items():
             if self._incarnation.knows(peer):
                 self._incarnation.locate(peer, (ip_address, port))
@@ -139,13 +139,15 @@ class Host:
         return pack(within_size_limit(state))
 
     def _crash_within(self, effects: int | None) -> None:
+        """Crash after this many effects (sends, saves, ...) of the next handler. None cancels the crash."""
         self._incarnation.crash_after = effects
 
     def _set_clock(self, skew_us: int, drift_ppm: int) -> None:
-        self._incarnation.skew_us = skew_us
-        self._incarnation.drift_ppm = drift_ppm
+        self._incarnation.time.skew_us = skew_us
+        self._incarnation.time.drift_ppm = drift_ppm
 
     def _invoke(self, call: bytes) -> None:
+        """Queue a client operation. `call` is a serialized (function name, key, value)."""
         self._incarnation.add_call(unpack(call, self._classes))
 
 

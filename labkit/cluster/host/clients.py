@@ -12,7 +12,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
-from labkit.cluster.host.record import monotonic_ns
+from labkit.cluster.host.clock import monotonic_ns
 from labkit.nodes.history import History, Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.system import Call
@@ -37,15 +37,18 @@ class Calls:
         self._is_busy = False
 
     @property
-    def left(self) -> bool:
+    def has_next(self) -> bool:
         """Whether any calls are still waiting to be invoked."""
         return self._next_call < len(self._calls)
 
-    def add(self, call: Call) -> bool:
-        """Append a call. Return True if the client is idle and can invoke it immediately."""
-        is_idle = not self.left and not self._is_busy
+    @property
+    def is_idle(self) -> bool:
+        """Whether no operation is in progress or waiting."""
+        return not self.has_next and not self._is_busy
+
+    def add(self, call: Call) -> None:
+        """Append a call to the queue."""
         self._calls = (*self._calls, call)
-        return is_idle
 
     def begin(self, invoke: Callable[[Operation, int], None]) -> None:
         """Call `invoke` with the next operation and its start time in nanoseconds."""
@@ -62,17 +65,17 @@ class Calls:
             now_ns = monotonic_ns()
         invoke(operation, now_ns)
 
-    def end(self, kind: str, id: int, result: Any = None) -> int:
-        """Complete operation `id`, and return its end time. Raises ValueError if it already ended.
+    def end(self, outcome: str, operation_id: int, result: Any = None) -> int:
+        """Complete operation `operation_id`, and return its end time. Raises ValueError if it already ended.
 
-        `kind` is "ok", "fail", or "info" for an unknown outcome.
+        `outcome` is "ok", "fail", or "info" for an unknown outcome.
         """
         self._last_end_ns = monotonic_ns()
         self._is_busy = False
 
-        local_id = (id - self._first_id) // self._id_step
-        if kind == "ok":
+        local_id = (operation_id - self._first_id) // self._id_step
+        if outcome == "ok":
             self._history.ok(local_id, result)
         else:
-            getattr(self._history, kind)(local_id)
+            getattr(self._history, outcome)(local_id)
         return self._last_end_ns

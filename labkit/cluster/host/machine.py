@@ -91,10 +91,10 @@ def _start_time_from_ps(pid: int) -> str:
     return "" if state[0] in EXITED_STATES else "-".join(date)
 
 
-def is_alive(pid: int, since: str) -> bool:
+def is_alive(pid: int, started_at: str) -> bool:
     """Whether the process with this pid and start time is running. On macOS, only the pid is checked."""
     if has_numeric_start_times():
-        return start_time(pid) == since
+        return start_time(pid) == started_at
     try:
         os.kill(pid, 0)  # signal 0 only tests whether the process exists
     except OSError as error:
@@ -117,7 +117,7 @@ def remove(folder: str) -> None:
 
 
 SIGNAL_COMMAND = "strike"
-"""The name of ``send_signal`` in requests to another machine."""
+"""The name of ``send_signal`` in requests to another machine, which may run an earlier release."""
 
 SERVICES: dict[str, Callable[..., object]] = {"read": read, SIGNAL_COMMAND: send_signal, "remove": remove}
 """The operations that a ``Cluster`` can request on another machine (see ``cluster.agent``)."""
@@ -145,8 +145,3 @@ class TaggedOutput(io.TextIOBase):
             else:
                 self._outside(line)
         return len(text)
-
-
-# Aliases, for compatibility.
-started = start_time
-strike = send_signal

@@ -1,18 +1,18 @@
-"""A node's write-ahead log: an append-only file of the node's events. The log survives SIGKILL.
+"""A node's write-ahead log: an append-only file with one msgpack *row* for each event of the node.
 
-The same file is both the trace and the stable storage, so the two cannot disagree. A row is written before
-its effect leaves the process, and a restart rebuilds the storage from the ``save`` rows, truncating any
-partly written last row. The ``Cluster`` reads the file directly, which works even if the node is paused or
-dead.
+The node's process writes the log, and the ``Cluster`` reads the file, even if the node is paused or dead. For
+example, n1 receives message 7 from n2, and its handler has two *effects*, a save and a send::
 
-A row is ``[time_us, kind, node, peer, data, id, effects, machine_ns]`` in msgpack; see ``labkit.nodes.trace``
-for the first six fields. ``data`` is the output of ``pack``, because messages are already in that form.
-``effects`` is the number of sends, saves and other effects that a handler returned, not counting prints; if
-fewer rows follow, the node was killed partway. ``machine_ns`` is the monotonic clock, for client events. A
-row may omit the last two fields if they do not apply.
+    time_us  kind       node  peer  data               id  effect count
+    1500     "deliver"  "n1"  "n2"  pack(Ping())       7   2
+    1510     "save"     "n1"  None  pack({"seen": 1})  0
+    1520     "send"     "n1"  "n2"  pack(Pong())       9
 
-There is no fsync: a machine failure can lose the tail of the log. Only the simulator models the loss of
-unsynced writes in a node crash.
+The log is also the node's stable storage: a restart rebuilds the storage from the "save" rows. The recorded
+events and the storage therefore cannot disagree. A row is written before its effect leaves the process.
+
+The log survives SIGKILL, but there is no fsync, so a machine failure can lose the last rows. Only the
+simulator models the loss of unsynced writes in a node crash.
 """
 
 from __future__ import annotations
@@ -20,85 +20,57 @@ from __future__ import annotations
 import hashlib
 import os
 import re
-import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import cache, partial
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from threading import get_ident
 from typing import Any
 
-from labkit.cluster.host.windows import IS_WINDOWS
-from labkit.nodes.classes import name_of
-from labkit.nodes.message import decode, encode, is_message
+from labkit.cluster.host.clock import Clock
+from labkit.cluster.host.codec import pack, unpack
+from labkit.nodes.message import NodeId
 from labkit.nodes.trace import DATA, KIND
 
 Row = Sequence[Any]
 
 TRACE_FIELDS = 6
-"""The number of fields that a log row has in common with a trace row."""
-
-# The positions of the two fields that follow them.
+"""Every row has six fields, ``time_us`` to ``id``, as in ``nodes.trace``. Two optional fields may follow."""
 EFFECT_COUNT = 6
+"""The index of a handler's number of effects. If fewer effects follow, the node was killed partway."""
 MACHINE_NS = 7
-
-monotonic_ns = time.perf_counter_ns if IS_WINDOWS else time.monotonic_ns
-"""A monotonic clock shared by all processes. On Windows, ``time.monotonic`` is too coarse (16 ms)."""
+"""The index of the machine's monotonic time, in a row that starts or ends a client's operation."""
 
 MEGABYTE = 1024 * 1024
 LOG_BYTES_MAX = 256 * MEGABYTE
 READ_BYTES = 16 * MEGABYTE
-SURROGATES = "surrogatepass"
-"""The error handler that lets strings with lone surrogates through."""
-
-EFFECTS = frozenset(
+EFFECT_KINDS = frozenset(
     (
-        "send", "save", "sync", "set_timer", "cancel_timer", "ok", "fail", "info",
-        "fact", "error", "unwritten",
+        "send", "save", "sync", "set_timer", "cancel_timer",
+        "ok", "fail", "info",  # a client's operation succeeded, failed, or has an unknown outcome
+        "fact",  # a claim to check against those of other nodes, such as who leads a term
+        "error",  # the handler raised an exception
+        "unwritten",  # the handler reached an exercise that the student has not written yet
     )
 )  # fmt: skip
 """The kinds of rows that record a handler's effects, one row per effect. Prints do not count."""
 
-URGENT = frozenset(("start", "crash", "drop", "fact", "error", "unwritten", "storm"))
-"""The kinds of rows that ``parse`` never skips, because a ``Cluster`` must notice them immediately."""
+URGENT_KINDS = frozenset(("start", "crash", "drop", "fact", "error", "unwritten", "storm"))
+"""The kinds of rows that ``parse`` never skips, because a ``Cluster`` must notice them immediately.
+
+A "drop" is a lost message. A "storm" means that the node halted because its log exceeded ``LOG_BYTES_MAX``.
+"""
+
+WINDOWS_RESERVED_NAME = r"con|prn|aux|nul|com\d|lpt\d"
 
 
-class Clock:
-    """A hybrid logical clock, in microseconds since `epoch_us`.
-
-    It is never behind the machine's monotonic clock, and runs ahead only as far as causality requires. See
-    Kulkarni et al., "Logical Physical Clocks" (2014); here the physical and logical parts share one integer.
-    """
-
-    __slots__ = ("_last_us", "epoch_us", "read_us")
-
-    def __init__(self, epoch_us: int) -> None:
-        self.epoch_us = epoch_us
-        self.read_us = 0  # the physical time at the last tick
-        self._last_us = -1  # the timestamp of the last tick
-
-    def now_us(self) -> int:
-        """Return the physical time since the epoch."""
-        return monotonic_ns() // 1000 - self.epoch_us
-
-    def tick(self, seen: int = 0) -> int:
-        """Return a timestamp that is later than both the previous event and the received time `seen`."""
-        # This runs for every row, so it avoids calling ``now_us`` and ``max``.
-        now_us = monotonic_ns() // 1000 - self.epoch_us
-        self.read_us = now_us
-        last_us = self._last_us if self._last_us > seen else seen
-        self._last_us = now_us if now_us > last_us else last_us + 1
-        return self._last_us
-
-
-def log_name(id: str) -> str:
-    """Return the log file name for a node or client. Hash `id` if it is not a portable file name.
+def log_name(node_id: str) -> str:
+    """Return the log file name for a node or client. Hash `node_id` if it is not a portable file name.
 
     Windows forbids ``a:1`` and ``aux``. Like macOS, it also treats ``A`` and ``a`` as the same file.
     """
-    name = str(id)
-    if not re.fullmatch(r"(?!(con|prn|aux|nul|com\d|lpt\d)$)[a-z0-9_-]{1,32}", name):
+    name = str(node_id)
+    is_portable = re.fullmatch(r"[a-z0-9_-]{1,32}", name) and not re.fullmatch(WINDOWS_RESERVED_NAME, name)
+    if not is_portable:
         # The digest is 40 characters long, so it cannot collide with an unhashed id.
-        name = hashlib.sha256(ascii(id).encode()).hexdigest()[:40]
+        name = hashlib.sha256(ascii(node_id).encode()).hexdigest()[:40]
     return f"{name}.log"
 
 
@@ -139,16 +111,31 @@ class IncarnationLog:
             remaining = remaining[written:]
 
     @property
-    def full(self) -> bool:
+    def is_full(self) -> bool:
         """Whether the log exceeds its size limit, which indicates a message storm."""
         return self._file_size > LOG_BYTES_MAX
 
 
-def parse(data: bytes, latest: int = 0) -> tuple[list[Row], int]:
-    """Return the complete rows at the start of `data`, and their size in bytes.
+class EventLogger:
+    """Builds the rows for events that have no peer, and adds them to `log` with a timestamp from `clock`."""
 
-    Rows that end at or before offset `latest` are left out, unless their kind is in ``URGENT``. Skipping a
-    row takes about half as long as keeping it.
+    def __init__(self, node_id: NodeId, log: IncarnationLog, clock: Clock) -> None:
+        self._node_id = node_id
+        self.log = log
+        self.clock = clock
+
+    def add(self, kind: str, data: Any, event_id: int = 0, machine_ns: int | None = None) -> None:
+        row: Row = (self.clock.tick(), kind, self._node_id, None, pack(data), event_id)
+        if machine_ns is not None:
+            row = (*row, None, machine_ns)  # None fills the place of the effect count
+        self.log.add(row)
+
+
+def parse(data: bytes, urgent_only_until: int = 0) -> tuple[list[Row], int]:
+    """Return the complete rows at the start of `data`, and the offset at which they end.
+
+    Up to the offset `urgent_only_until`, only rows of the ``URGENT_KINDS`` are returned. This lets a reader
+    keep up with a busy node, because skipping a row takes about half as long as keeping it.
     """
     import msgpack
 
@@ -158,7 +145,7 @@ def parse(data: bytes, latest: int = 0) -> tuple[list[Row], int]:
     unpacker.feed(data)
     for row in unpacker:
         end = unpacker.tell()
-        if end > latest or row[KIND] in URGENT:
+        if end > urgent_only_until or row[KIND] in URGENT_KINDS:
             rows.append(row)
     return rows, end
 
@@ -172,80 +159,3 @@ def read(path: str, offset: int) -> bytes:
             return file.read(max(0, min(size, READ_BYTES)))
     except FileNotFoundError:
         return b""
-
-
-def pack(value: Any) -> bytes:
-    """Serialize a message or other immutable data. A top-level dict becomes sorted (key, value) pairs."""
-    if isinstance(value, dict):
-        plain_keys = map(str.__str__, value)  # a key may be an instance of a subclass of str
-        value = tuple(sorted(zip(plain_keys, value.values(), strict=True)))
-    packed: bytes = _packer(get_ident())(value)
-    return packed
-
-
-def unpack(data: bytes, classes: Mapping[str, type]) -> Any:
-    """Deserialize the output of ``pack``. Raises ValueError for malformed data."""
-    import msgpack
-
-    try:
-        hook = partial(_from_msgpack, classes)
-        return msgpack.unpackb(
-            data, use_list=False, object_hook=hook, max_ext_len=0, unicode_errors=SURROGATES
-        )
-    except (ValueError, TypeError, LookupError) as error:
-        raise ValueError(f"not packed plain data: {error}") from error
-
-
-def saved_names(data: bytes) -> Iterator[str]:
-    """Yield the names in the payload of a ``save`` row, without decoding the values."""
-    import msgpack
-
-    unpacker = msgpack.Unpacker(max_buffer_size=0)
-    unpacker.feed(data)
-    for _ in range(unpacker.read_array_header()):
-        unpacker.read_array_header()  # a (name, value) pair
-        yield unpacker.unpack()
-        unpacker.skip()
-
-
-@cache
-def _packer(_thread_id: int) -> Any:
-    """Return this thread's pack function. Sharing one is unsafe: threads can switch in ``_to_msgpack``."""
-    import msgpack
-
-    return msgpack.Packer(strict_types=True, default=_to_msgpack, unicode_errors=SURROGATES).pack
-
-
-def _to_msgpack(value: Any) -> Any:
-    """Convert the outermost level of an unsupported value to types that msgpack can serialize."""
-    if value.__class__ is tuple:
-        return [*value]
-    if is_message(value):
-        encode_message = _message_encoder(value.__class__)
-        return encode_message(value)
-    return encode(value)
-
-
-@cache
-def _message_encoder(cls: Any) -> Callable[[Any], Any]:
-    """Compile a function that encodes a message, which is faster than looping over its field names.
-
-    For a class ``Vote`` with a field ``term``, it is ``lambda message: {'message': ['Vote', message.term]}``.
-    """
-    values = "".join(f", message.{name}" for name in cls.__message_fields__)
-    encoder: Callable[[Any], Any] = eval(f"lambda message: {{'message': [{name_of(cls)!r}{values}]}}")
-    return encoder
-
-
-def _from_msgpack(classes: Mapping[str, type], tagged: dict[str, Any]) -> Any:
-    """Rebuild a value from the ``{tag: body}`` of ``_to_msgpack``. Nested values are already decoded."""
-    ((tag, body),) = tagged.items()
-    if tag != "message":
-        return frozenset(body) if tag == "set" else decode(tagged, classes)
-
-    class_name = body[0]
-    cls: Any = classes[class_name]
-    if not hasattr(cls, "__message_checks__"):
-        raise ValueError(f"{class_name} is not a message class")
-    field_values = body[1:]
-    return cls.__message_restore__(*field_values)

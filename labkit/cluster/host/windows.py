@@ -110,8 +110,3 @@ class EventLoop(asyncio.SelectorEventLoop):
 
     def time(self) -> float:
         return time.perf_counter()
-
-
-# Aliases, for compatibility.
-started = start_time
-strike = send_signal

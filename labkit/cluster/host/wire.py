@@ -3,8 +3,7 @@
 Each node opens one connection to each peer, and messages flow one way on it. Before any frame is read, the
 two ends exchange nonces. Each end then sends an HMAC of both nonces to prove that it knows the cluster's
 secret. Each direction uses its own label, to prevent reflection attacks. A frame is ``[time_us, number,
-message]``. The message has a size limit, and decodes only to plain data and the program's own message
-classes.
+message]``. The message has a size limit, and has already been serialized by ``codec``.
 
 The handshake has three steps:
 
@@ -105,8 +104,13 @@ class Incoming(asyncio.Protocol):
 class Outgoing(asyncio.Protocol):
     """A connection to one peer. ``send(frame)`` queues a frame, and ``push`` writes the queue to the socket.
 
-    Frames stay queued while connecting, and are dropped if connecting fails. Dropped frames are reported by
-    calling ``lost(peer, frames)``.
+    What ``push`` does depends on the connection's state:
+
+    - Disconnected: it starts connecting. Within ``RETRY_DELAY_S`` of a failed attempt, it drops the frames.
+    - Connecting (``_connecting`` is set): the frames wait, and are dropped if the attempt fails.
+    - Authenticated (``_ready``): it writes the frames.
+
+    Dropped frames are reported by calling ``lost(peer, frames)``.
     """
 
     def __init__(self, sender: Receiver, peer: NodeId, lost: Callable[[NodeId, list[Frame]], None]) -> None:
@@ -124,6 +128,11 @@ class Outgoing(asyncio.Protocol):
         self._connecting: asyncio.Task[None] | None = None
         self._ready = False
         self._retry_at = 0.0
+
+        # The state of the handshake, which ``_establish`` sets for each attempt.
+        self._nonce: bytes
+        self._received: bytes
+        self._authenticated: asyncio.Future[bool]
 
     def locate(self, address: tuple[str, int]) -> None:
         """Reconnect if the peer's address has changed. Messages in flight to the old address are lost."""
@@ -171,7 +180,7 @@ class Outgoing(asyncio.Protocol):
 
     async def _establish(self, address: tuple[str, int]) -> None:
         """Connect and complete the handshake, then write the queued frames."""
-        self._authenticated: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
+        self._authenticated = asyncio.get_running_loop().create_future()
         self._received = b""
         self._nonce = secrets.token_bytes(NONCE_BYTES)
         try:

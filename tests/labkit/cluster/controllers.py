@@ -9,7 +9,7 @@ import sys
 import textwrap
 from pathlib import Path
 
-from labkit.cluster.host.machine import started
+from labkit.cluster.host.machine import start_time
 from labkit.cluster.session import users_of
 from tests.support.ray_runs import watchdog_of
 
@@ -64,10 +64,10 @@ def killed_kernel_leaves_nothing(launcher: str) -> None:
         victim.kill()
         victim.wait()
     if launcher == "subprocess":
-        assert started(pids[0]), "a stopped process does not notice"
+        assert start_time(pids[0]), "a stopped process does not notice"
     with controller("make()", launcher) as next_one:
         told(next_one, "pids")
-        assert [pid for pid in pids if started(pid)] == []
+        assert [pid for pid in pids if start_time(pid)] == []
         assert not Path(folder).exists()
         assert list(users_of(Path(folder))) == []
         next_one.wait()

@@ -10,12 +10,12 @@ from typing import Any
 import pytest
 
 from labkit.cluster import Cluster, load_recording
-from labkit.cluster.cluster_check import played
-from labkit.cluster.fleet import program_of
-from labkit.cluster.host.machine import started
-from labkit.cluster.host.record import pack
+from labkit.cluster.cluster_check import run_on_cluster
+from labkit.cluster.host.codec import pack
+from labkit.cluster.host.machine import start_time
 from labkit.cluster.members import LiveMember
-from labkit.cluster.recording import Decoder, client_events_in, history_of
+from labkit.cluster.merge import Decoder, client_events_in, history_of
+from labkit.cluster.program_source import program_of
 from labkit.judging.verdict import Verdict, checks, expect, run_check
 from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.system import System
@@ -31,7 +31,7 @@ def test_a_crash_ends_the_process_and_loses_no_event(beats: Cluster) -> None:
     member = beats._fleet.members["n1"]
     wait(beats, heard(beats, "n2"))
     beats.crash("n1")
-    assert started(member.pid) == ""
+    assert start_time(member.pid) == ""
     assert not beats.is_up("n1")
     sent = {e.id for e in beats.trace if e.kind == "send" and e.node == "n1"}
     arrived = {e.id for e in beats.trace if e.kind == "deliver" and e.peer == "n1"}
@@ -51,7 +51,7 @@ def test_since_with_a_limit_of_zero_returns_only_lifecycle_events(beats: Cluster
 
 
 def test_each_event_is_unread_exactly_once(beats: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(LiveMember, "latest", 0)
+    monkeypatch.setattr(LiveMember, "eager_bytes", 0)
     positions: dict[str, int] = {}
     events = beats.unread_events(positions)
     wait(beats, heard(beats, "n2"))
@@ -64,7 +64,7 @@ def test_each_event_is_unread_exactly_once(beats: Cluster, monkeypatch: pytest.M
 def test_rows_omitted_from_the_live_view_are_still_in_the_trace(
     beats: Cluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(LiveMember, "latest", 0)
+    monkeypatch.setattr(LiveMember, "eager_bytes", 0)
     wait(beats, heard(beats, "n2"))
     assert "deliver" not in {event.kind for event in beats.since(0, 99)[0]}
     beats.close()
@@ -248,7 +248,7 @@ def cluster_verdict(play: Any) -> Verdict:
     """Return the verdict of a check that runs three heartbeat nodes, loaded from source text."""
 
     def nobody_dies(program: Bundle) -> None:
-        run = played(program, System.of(3, "Beat"), play)
+        run = run_on_cluster(program, System.of(3, "Beat"), play)
         expect(not run.trace.of_kind("crash"), "a node died")
 
     check = checks("1.1", "nobody dies", runtime="cluster")(nobody_dies)

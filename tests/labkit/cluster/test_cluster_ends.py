@@ -13,7 +13,7 @@ import psutil
 import pytest
 
 from labkit.cluster import Cluster, ClusterError
-from labkit.cluster.host.machine import started
+from labkit.cluster.host.machine import start_time
 from labkit.cluster.process import Spares
 from labkit.cluster.session import session
 from labkit.loading.bundle import Bundle, Section
@@ -60,7 +60,7 @@ def test_a_closed_cluster_is_read_only(beats: Cluster) -> None:
     pids = [member.pid for member in beats._fleet.members.values()]
     beats.pause("n3")
     beats.close()
-    assert [pid for pid in pids if started(pid)] == []
+    assert [pid for pid in pids if start_time(pid)] == []
     assert beats.observe("n2")["got"] >= 3
     assert len(beats.trace) > 10
     assert beats.trace.of_kind("crash") == [], "the end of a cluster is no crash"
@@ -74,7 +74,7 @@ def test_a_garbage_collected_cluster_shuts_down() -> None:
     pids = [member.pid for member in cluster._fleet.members.values()]
     del cluster
     gc.collect()
-    assert [pid for pid in pids if started(pid)] == []
+    assert [pid for pid in pids if start_time(pid)] == []
 
 
 # -- startup errors -------------------------------------------------------------------------------

@@ -18,7 +18,7 @@ from pathlib import Path
 import pytest
 
 from labkit.cluster import Cluster, ClusterError
-from labkit.cluster.host.machine import started
+from labkit.cluster.host.machine import start_time
 from labkit.cluster.process import ProcessDied
 from labkit.cluster.session import _is_abandoned, _name, _root, session
 from labkit.figures import panel
@@ -132,7 +132,7 @@ def test_the_session_folder_has_a_path_that_ray_accepts_and_survives_a_logout(
 
 def test_a_session_name_identifies_its_owner_even_without_process_start_times() -> None:
     mine, dead = os.getpid(), 4_194_305  # larger than any pid
-    assert not _is_abandoned(_name(mine, started(mine)))
+    assert not _is_abandoned(_name(mine, start_time(mine)))
     assert _is_abandoned(_name(dead, "12"))
     assert len(_name(dead, "")) == 6
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from labkit.cluster import Cluster, ClusterError, launchers
-from labkit.cluster.host.machine import started, strike
+from labkit.cluster.host.machine import send_signal, start_time
 from tests.support import cluster_programs as p
 from tests.support.cluster_runs import heard, make, wait
 
@@ -38,20 +38,20 @@ def test_forked_hosts_crash_restart_and_exit(beats: Cluster) -> None:
     wait(beats, heard(beats, "n1"))
     first = members["n1"].pid
     beats.crash("n1")
-    assert not started(first)
+    assert not start_time(first)
     beats.restart("n1")
     wait(beats, heard(beats, "n1"))
     pids = {server_of(beats), *(member.pid for member in members.values())}
     assert len(pids - {first}) == 4
     beats.close()
     launchers.close_all()
-    assert not any(map(started, pids))
+    assert not any(map(start_time, pids))
 
 
 def test_a_dead_fork_server_is_reported(beats: Cluster) -> None:
-    strike(server_of(beats), "SIGKILL")
+    send_signal(server_of(beats), "SIGKILL")
     beats.crash("n1")
     with pytest.raises(ClusterError, match="the fork server does not respond"):
         beats.restart("n1")
     with make(p.Beat, 3) as later:
-        assert started(server_of(later))
+        assert start_time(server_of(later))

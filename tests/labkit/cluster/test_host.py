@@ -14,8 +14,10 @@ import msgpack
 import pytest
 
 from labkit.cluster.host.clients import Calls
-from labkit.cluster.host.machine import is_alive, started
-from labkit.cluster.host.record import Clock, IncarnationLog, pack, parse, unpack
+from labkit.cluster.host.clock import Clock
+from labkit.cluster.host.codec import pack, unpack
+from labkit.cluster.host.machine import is_alive, start_time
+from labkit.cluster.host.record import IncarnationLog, parse
 from labkit.cluster.host.wire import FRAME_BYTES_MAX, Incoming, Outgoing, proof
 from labkit.nodes.history import Operation
 from labkit.nodes.message import encode
@@ -209,7 +211,7 @@ def test_an_operation_starts_after_the_previous_one_has_ended() -> None:
     assert began_ns < ended_ns < again_ns
     assert (one.id, two.id) == (1, 3), "the other client has 0 and 2"
     assert (one.process, two.process) == ("c2", "c2/2"), "after an unknown end it goes on as another process"
-    assert not calls.left
+    assert not calls.has_next
     calls.end("ok", two.id)
     with pytest.raises(ValueError, match="already ended"):
         calls.end("ok", two.id)
@@ -217,5 +219,5 @@ def test_an_operation_starts_after_the_previous_one_has_ended() -> None:
 
 def test_a_process_is_identified_by_its_pid_and_start_time() -> None:
     me = os.getpid()
-    assert is_alive(me, started(me))
+    assert is_alive(me, start_time(me))
     assert not is_alive(me, "1")

@@ -31,7 +31,7 @@ def test_a_response_that_is_read_just_after_a_freeze_is_in_time(monkeypatch):
     response = Future()
     waits = iter([lambda: "frozen until the timeout", lambda: response.set_result("started")])
     monkeypatch.setattr(process, "wait", lambda *_: next(waits)())
-    assert process.answers({"n1": response}, 2, "start") == {"n1": "started"}
+    assert process.wait_for_responses({"n1": response}, 2, "start") == {"n1": "started"}
 
 
 @pytest.mark.slow

@@ -98,7 +98,7 @@ def test_cleanup_kills_only_ray_and_hosts(abandoned: Path, spawn: Spawn, tmp_pat
 
 def test_a_recorded_process_is_killed_unless_its_pid_was_reused(abandoned: Path, spawn: Spawn) -> None:
     host, stranger = (spawn("idle", abandoned / "log") for _ in range(2))
-    since = machine.started(host.pid)
+    since = machine.start_time(host.pid)
     (abandoned / "processes").write_text(f"{host.pid} {since}\n{stranger.pid} {since}0\n")
     session.clean_up(abandoned.parent)
     assert (is_running(host), is_running(stranger)) == (False, True)
@@ -107,8 +107,8 @@ def test_a_recorded_process_is_killed_unless_its_pid_was_reused(abandoned: Path,
 def test_a_process_that_has_exited_has_no_start_time() -> None:
     with subprocess.Popen([sys.executable, "-c", ""]) as process:
         os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
-        assert machine.started(process.pid) == "", "a zombie"
-    assert machine.started(process.pid) == ""
+        assert machine.start_time(process.pid) == "", "a zombie"
+    assert machine.start_time(process.pid) == ""
 
 
 def test_the_session_of_a_running_kernel_is_kept(tmp_path: Path) -> None:

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from labkit.cluster import Cluster, load_recording
-from labkit.cluster.host.machine import started, strike
+from labkit.cluster.host.machine import send_signal, start_time
 from labkit.cluster.launch_ray import LOCAL_SETTINGS
 from labkit.cluster.launchers import launcher_for
 from labkit.cluster.session import session, users_of
@@ -41,7 +41,7 @@ def test_nodes_on_ray_recover_from_crashes_pauses_and_cuts(tmp_path: Path) -> No
     with Cluster(p.Counter, system) as cluster:
         pid = cluster._fleet.members["n1"].pid
         cluster.crash("n1")
-        assert started(pid) == ""
+        assert start_time(pid) == ""
         cluster.pause("n2")
         assert cluster.observe("n2") == {} or "total" in cluster.observe("n2")
         cluster.cut("c1", "n3")
@@ -139,7 +139,7 @@ def test_a_worker_that_is_still_starting_exits_with_its_kernel() -> None:
     with controller(body, "ray") as process:
         (late,) = told(process, "late")
         assert process.wait() == 0
-    assert started(int(late)) == ""
+    assert start_time(int(late)) == ""
 
 
 @pytest.mark.slow
@@ -227,7 +227,7 @@ def test_an_externally_started_ray_can_be_used(tmp_path: Path) -> None:
         assert refusal.startswith("this kernel is already connected to another Ray")
     finally:
         for pid, _ in users_of(folder):
-            strike(pid, "SIGKILL")
+            send_signal(pid, "SIGKILL")
         shutil.rmtree(folder, ignore_errors=True)
 
 

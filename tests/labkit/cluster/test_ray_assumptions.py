@@ -136,7 +136,9 @@ def test_the_ray_version_is_supported() -> None:
 def test_rays_error_for_a_missing_token_is_explained() -> None:
     from ray._private.authentication.authentication_constants import TOKEN_AUTH_ERROR_MESSAGE
 
-    assert "Set RAY_AUTH_TOKEN to its token" in ray_refusals._why(ConnectionError(TOKEN_AUTH_ERROR_MESSAGE))
+    assert "Set RAY_AUTH_TOKEN to its token" in ray_refusals._explain_failure(
+        ConnectionError(TOKEN_AUTH_ERROR_MESSAGE)
+    )
 
 
 WITH_A_TPU = """

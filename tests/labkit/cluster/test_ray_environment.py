@@ -20,7 +20,7 @@ UNFINISHED = """
 import os, signal, time
 from pathlib import Path
 from labkit.cluster import launch_ray
-from labkit.cluster.host.machine import started
+from labkit.cluster.host.machine import start_time
 from labkit.cluster.tasks import on_ray
 signal.signal(signal.SIGINT, signal.default_int_handler)
 launch_ray.LOCAL_OPTIONS["num_cpus"] = 2
@@ -44,7 +44,7 @@ try:
     list(on_ray(task, [(False,), (True,)], 2, "runs"))
 except (KeyboardInterrupt, ClusterError, ZeroDivisionError) as error:
     print("raised", repr(error))
-while started(int(marker.read_text())):
+while start_time(int(marker.read_text())):
     time.sleep(0.05)
 print("then", sorted(on_ray(lambda x: -x, [(1,), (2,)], 2, "runs")))
 """

@@ -54,7 +54,7 @@ def test_a_failed_precondition_gives_a_one_line_error(before: str, sentence: str
 def test_startup_is_retried_on_a_busy_machine() -> None:
     done = fresh(
         "import labkit.cluster.launch_ray as launch\n"
-        "started = launch._started\n"
+        "started = launch._start_local\n"
         "def patched(session):\n"
         "    import os; os.environ.update(launch.LOCAL_SETTINGS)\n"
         "    import ray; real, tries = ray.init, []\n"
@@ -64,7 +64,7 @@ def test_startup_is_retried_on_a_busy_machine() -> None:
         "        return real(**given)\n"
         "    ray.init = late\n"
         "    return started(session)\n"
-        "launch._started = patched\n"
+        "launch._start_local = patched\n"
         "with Cluster(Beat, System.of(1, 'Beat')) as cluster: print(cluster.is_up('n1'))"
     )
     assert "this machine is busy; retrying ... ready in" in done.stdout
@@ -89,8 +89,8 @@ def test_startup_is_retried_on_a_busy_machine() -> None:
 def test_a_ray_exception_becomes_a_one_line_error(
     error: str, sentence: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(ray_refusals, "stop", lambda: None)  # the other tests need their Ray
-    with pytest.raises(ClusterError) as found, ray_refusals.explained():
+    monkeypatch.setattr(ray_refusals, "shut_down_ray", lambda: None)  # the other tests need their Ray
+    with pytest.raises(ClusterError) as found, ray_refusals.explain_start_failures():
         raise RuntimeError(error)
     assert sentence in str(found.value)
     assert "\n" not in str(found.value)

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from labkit.cluster.host.machine import started
+from labkit.cluster.host.machine import start_time
 from labkit.cluster.session import users_of
 from tests.support.network_namespace import loopback_only
 from tests.support.ray_hosts import can_create_hosts, kernel_on
@@ -123,7 +123,7 @@ def test_labkit_lab_and_the_doctor_explain_a_read_only_home(student: dict[str, A
 def test_another_user_cannot_read_the_trace_or_the_token(student: dict[str, Any]) -> None:
     assert Path(student["log"]).stat().st_size
     assert "Permission denied" in as_another_user("cat", student["log"])
-    pids = [pid for pid in [*student["pids"], watchdog_of(student["folder"])] if started(pid)]
+    pids = [pid for pid in [*student["pids"], watchdog_of(student["folder"])] if start_time(pid)]
     assert len(pids) >= 8
     for pid in pids:
         assert student["token"] not in called(pid), "command lines are public"
@@ -153,10 +153,10 @@ def test_every_port_of_ray_demands_the_token(student: dict[str, Any]) -> None:
 
 def assert_nothing_is_left_after_sigkill(found: dict[str, Any]) -> None:
     folder = Path(found["folder"])
-    pids = {pid: started(pid) for pid in [*found["pids"], watchdog_of(folder)]}
+    pids = {pid: start_time(pid) for pid in [*found["pids"], watchdog_of(folder)]}
 
     def running() -> list[str]:
-        return [called(pid) for pid, since in pids.items() if since and started(pid) == since]
+        return [called(pid) for pid, since in pids.items() if since and start_time(pid) == since]
 
     os.kill(found["pids"][0], 9)
     eventually(lambda: not running(), 45)  # left alone, Ray's agents would exit after 60 s
@@ -184,7 +184,7 @@ def test_the_watchdog_exits_with_a_kernel_that_ends_normally() -> None:
     with kernel_on(["env", f"PYTHONPATH={ROOT}"]) as kernel:
         folder = kernel("from labkit.cluster.session import session; str(session().folder)")
         watchdog = watchdog_of(folder)
-    assert eventually(lambda: not started(watchdog))
+    assert eventually(lambda: not start_time(watchdog))
     assert not Path(folder).exists()
 
 

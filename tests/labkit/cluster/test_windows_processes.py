@@ -20,7 +20,7 @@ from jupyter_client.manager import start_new_kernel
 
 from labkit.cluster import ClusterError, launchers, session
 from labkit.cluster.host import windows
-from labkit.cluster.host.record import pack
+from labkit.cluster.host.codec import pack
 from labkit.cluster.launch_subprocess import SubprocessLauncher
 from labkit.cluster.members import LiveMember
 
@@ -149,7 +149,7 @@ def test_plain_processes_are_the_default_and_ray_is_refused(on_windows, capsys):
 
 def test_a_session_is_abandoned_even_if_its_pid_has_been_reused(on_windows):
     root = session._root()
-    earlier = session._name(os.getpid(), str(int(windows.started(os.getpid())) - 1))
+    earlier = session._name(os.getpid(), str(int(windows.start_time(os.getpid())) - 1))
     for name in (earlier, session._own_name()):
         (root / name).mkdir()
     session.clean_up(root)
@@ -160,8 +160,8 @@ def test_signalling_a_process_that_has_exited_does_nothing():
     with subprocess.Popen([sys.executable, "-S", "-c", ""]) as process:
         process.wait()
         for name in windows.ACTIONS:
-            windows.strike(process.pid, name)
-        assert windows.started(process.pid) == ""
+            windows.send_signal(process.pid, name)
+        assert windows.start_time(process.pid) == ""
 
 
 def test_reading_ends_although_the_log_grows_between_any_two_reads():

@@ -12,7 +12,7 @@ import pytest
 
 from grading.content.course import ROOT
 from labkit.__main__ import main
-from labkit.cluster.host.machine import started
+from labkit.cluster.host.machine import start_time
 from tests.labkit.nodes.mirror_commands import CHECK, HAND_IN, save
 from tests.labkit.notebook.own_test_folder import lab  # noqa: F401
 from tests.support.mirror import NAME, REFERENCE, notebook
@@ -55,7 +55,7 @@ def press_ctrl_c(child, is_ready):
     status, output = finish(child)
     assert "Traceback" not in output
     assert "does not return" not in output
-    assert eventually(lambda: not any(map(started, children)), TIMEOUT_S)
+    assert eventually(lambda: not any(map(start_time, children)), TIMEOUT_S)
     return status
 
 

@@ -1,0 +1,190 @@
+"""Merge the logs of a cluster's processes into one trace and one history, and check their invariants.
+
+The *trace* lists the events of all nodes, and the *history* lists the clients' operations. A log has one
+*row* for each event of its node, ``(time_us, kind, node, peer, data, id)`` (see ``host.record``). A typical
+use, as in ``watch``::
+
+    rows = merge_logs(logs, until_us)
+    trace = trace_of(node_ids, rows, decoder)
+    history = history_of(client_events_in(rows, decoder))
+
+Rows are merged by hybrid logical time, which preserves causality and each node's own order. The history
+orders client events by the monotonic clock that all clients share, so one operation precedes another only if
+it did in real time (see ``host.clients``). The rows up to any time T form a consistent cut, because a send is
+logged before its message leaves.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+from labkit.cluster.host.codec import unpack
+from labkit.cluster.host.record import MACHINE_NS, TRACE_FIELDS, Row
+from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, FactBook, Violation
+from labkit.nodes.history import History
+from labkit.nodes.message import NodeId
+from labkit.nodes.network_change import NetworkChange
+from labkit.nodes.trace import ID, KIND, TIME, Event, Trace
+from labkit.runs.runtime import Derive
+
+FAILURE_KINDS = {"error": RAISED, "unwritten": UNWRITTEN, "storm": STORM}
+"""Maps each kind of log row that reports a failure to the name of the violated invariant.
+
+A handler raised an exception ("error") or reached an exercise that the student has not written ("unwritten"),
+or a node filled its log ("storm").
+
+In a trace, all of these become "error" events, whose ``id`` is the position of their kind in this dict.
+"""
+
+ENDS = ("ok", "fail", "info")
+"""The outcomes that end a client operation, as in Jepsen: it succeeded, it failed, or it is unknown."""
+
+ClientEvent = list[Any]
+"""The invocation or the completion of a client operation, in the form that recordings store as JSON.
+
+Either ``["invoke", client, function, key, value, time_us]`` or ``[outcome, operation id, result, time_us]``.
+"""
+
+
+class Decoder:
+    """A memoized ``unpack``. Most payloads occur twice, once when sent and once when delivered."""
+
+    def __init__(self, classes: Mapping[str, type]) -> None:
+        self.classes = classes
+        self._cache: dict[bytes, Any] = {}
+
+    def __call__(self, data: bytes) -> Any:
+        if data not in self._cache:
+            self._cache[data] = unpack(data, self.classes)
+        return self._cache[data]
+
+
+def merge_logs(logs: Iterable[list[Row]], until_us: float) -> list[Row]:
+    """Return all rows up to `until_us`, in an order consistent with causality and with each log."""
+    rows: list[Row] = []
+    for log in logs:
+        rows += [row for row in log if row[TIME] <= until_us]
+    rows.sort(key=lambda row: row[TIME])  # the sort is stable, so rows with equal times keep their order
+    return rows
+
+
+def trace_of(nodes: Iterable[NodeId], rows: list[Row], decoder: Decoder) -> Trace:
+    """Convert merged rows to a trace. Operations get the same ids as in the history."""
+    operation_ids = _operation_ids(rows)
+    return Trace(nodes, [event_of(row, decoder, operation_ids) for row in rows])
+
+
+def client_events_in(rows: list[Row], decoder: Decoder) -> list[ClientEvent]:
+    """Return the client events in real-time order.
+
+    An invocation sorts before a response with the same timestamp, so the two operations count as concurrent.
+    """
+    operation_ids = _operation_ids(rows)
+    client_rows = [row for row in rows if _is_client_event(row)]
+    client_rows.sort(key=lambda row: (row[MACHINE_NS], row[KIND] != "invoke"))
+
+    events: list[ClientEvent] = []
+    completed: set[int] = set()
+    for row in client_rows:
+        time_us, kind, node, _, data, logged_id = row[:TRACE_FIELDS]
+        if kind == "invoke":
+            events.append([kind, node, *decoder(data), time_us])
+        elif logged_id in operation_ids and logged_id not in completed:
+            completed.add(logged_id)
+            events.append([kind, operation_ids[logged_id], decoder(data), time_us])
+    return events
+
+
+def history_of(events: Iterable[ClientEvent], unwritten: str = "") -> History:
+    """Build a history from client events. `unwritten` names an unwritten exercise that stopped the run."""
+    history = History(unwritten=unwritten)
+    for kind, *fields, time_us in events:
+        if kind == "invoke":
+            history.invoke(*fields, time_us=time_us)
+        elif kind == "ok":
+            history.ok(*fields, time_us=time_us)
+        else:  # "fail" and "info" have no result
+            operation_id = fields[0]
+            getattr(history, kind)(operation_id, time_us=time_us)
+    return history
+
+
+def check_invariants(
+    trace: Iterable[Event], derive: Iterable[Derive] = ()
+) -> tuple[FactBook, Violation | None]:
+    """Check a trace's invariants. Return its facts and the first violation, if any.
+
+    A *fact* is a (key, value) claim, and two values for one key are a violation (see ``nodes.facts``). Nodes
+    state facts themselves, and the `derive` functions extract more from events.
+    """
+    facts = FactBook()
+    all_violations: list[Violation] = []
+    for index, event in enumerate(trace):
+        all_violations.extend(record_facts(facts, event, index, derive))
+
+    first_violation = all_violations[0] if all_violations else None
+    return facts, first_violation
+
+
+def record_facts(facts: FactBook, event: Event, index: int, derive: Iterable[Derive]) -> Iterator[Violation]:
+    """Add to `facts` those of the trace's event number `index`, and yield the violations that it causes."""
+    if event.kind == "error":
+        invariant = list(FAILURE_KINDS.values())[event.id]
+        yield Violation(invariant, event.data, index)
+
+    new_facts = [event.data] if event.kind == "fact" else []
+    for derive_facts in derive:
+        new_facts.extend(derive_facts(event))
+
+    for key, value in new_facts:
+        violation = facts.state(key, value, event.node, index)
+        if violation:
+            yield violation
+
+
+def lag_ms(trace: Iterable[Event]) -> float:
+    """Return the longest scheduling delay that a node logged, ignoring delays caused by a pause.
+
+    A node logs a delay as a "note" event, whose ``id`` is the delay in microseconds.
+    """
+    worst_us = 0
+    recently_paused: set[NodeId] = set()
+    for event in trace:
+        if event.kind in ("pause", "resume"):
+            recently_paused.add(event.node)
+        elif event.kind == "note" and event.node in recently_paused:
+            recently_paused.discard(event.node)
+        elif event.kind == "note":
+            worst_us = max(worst_us, event.id)
+    return worst_us / 1000
+
+
+def event_of(row: Row, decoder: Decoder, operation_ids: Mapping[int, int]) -> tuple[Any, ...]:
+    """Convert a log row to the fields of a trace event.
+
+    `operation_ids` maps operation ids in the log to those in the history.
+    """
+    time_us, kind, node, peer, data, event_id = row[:TRACE_FIELDS]
+    value = decoder(data)
+    if kind == "save":
+        value = dict(value)
+    elif kind == "net":
+        value = NetworkChange(*value)
+    elif kind in FAILURE_KINDS:
+        event_id = list(FAILURE_KINDS).index(kind)
+        kind = "error"
+    elif kind == "invoke" or kind in ENDS:
+        event_id = operation_ids.get(event_id, event_id)
+    return time_us, kind, node, peer, value, event_id
+
+
+def _operation_ids(rows: list[Row]) -> dict[int, int]:
+    """Map each operation's id in the logs to its id in the history, which counts invocations in real time."""
+    invocations = [row for row in rows if row[KIND] == "invoke"]
+    invocations.sort(key=lambda row: row[MACHINE_NS])
+    return {row[ID]: position for position, row in enumerate(invocations)}
+
+
+def _is_client_event(row: Row) -> bool:
+    return len(row) > MACHINE_NS and (row[KIND] == "invoke" or row[KIND] in ENDS)
