@@ -53,7 +53,8 @@ def main(argv: Sequence[str]) -> int:
 
 
 def _execute(options: argparse.Namespace) -> int:
-    with located_in(Path.cwd()):  # the lab is not known yet, and only its given code runs
+    # The lab's folder is not known yet. This step runs only code that the lab provides, not the student's.
+    with located_in(Path.cwd()):
         all_targets = targets_of(options.what, needs_work=not options.list)
         targets = _selected(all_targets, options.keyword)
 
@@ -147,7 +148,7 @@ def _normalized(text: str) -> str:
 
 
 def _base_seed(text: str) -> str:
-    """Accept a check's seed, or the seed of one of its runs, such as ``17/1/4``."""
+    """Parse ``--seed``. The seed of a single run, such as ``17/1/4``, is reduced to its check's seed, 17."""
     match = re.fullmatch(r"(?P<seed>[\w.-]{1,100})(?:/\d+/\d+)?", text)
     if not match:
         raise argparse.ArgumentTypeError(f"{text!r} is not a seed; use up to 100 letters and digits")

@@ -1,9 +1,10 @@
-"""Run the targets of ``labkit check``, print their reports, and record the student's progress.
+"""Run the checks that ``labkit check`` selected, print their reports, and record the student's progress.
 
-A *target* is one exercise or milestone with its checks. Its *report* has a *verdict* for each check.
+Each ``Target`` is one exercise with its checks, and gives a ``Report`` with a ``Verdict`` for each check. The
+output ends with a summary of the targets, such as "2 of 5 passed (2 not run)".
 
-The milestones of a project all test one program, so their failures often share a cause. Only a project's
-first failure is shown in full. The later ones are *collapsed* to one line each.
+In a *project* lab, the targets are milestones that all test one program, so their failures often share a
+cause. Only a project's first failure is shown in full. The later ones are *collapsed* to one line each.
 """
 
 from __future__ import annotations
@@ -77,6 +78,7 @@ def _run_target(target: Target, options: argparse.Namespace) -> _TargetResult:
         return _TargetResult(target, report, sweep.seed_of(report))
 
     seed = options.seed or "public"
+    # Of these two, only `in_workers` stops at the first failed check.
     executor: Executor = in_workers if options.exitfirst else in_process
     return _TargetResult(target, target.report(options.budget, executor, seed), seed)
 
@@ -89,11 +91,11 @@ def _seeds(first: str | None, count: int) -> list[str]:
 
 
 def _record_progress(target: Target, report: Report) -> None:
-    """Remember the result, for tours and the home page."""
+    """Store the result with the student's progress, which the course's home page shows."""
     has_run_all_checks = not target.names
     if report.has_failed:
         check_history.record_failure(target.lab, target.exercise)
-        if target.should_fail:
+        if target.should_fail:  # the system is wrong on purpose, so this failure completes the exercise
             digest = target.notebook.program_for(target.exercise).digest
             answers.remember(target.lab, "passed", target.exercise, digest)
     elif report.passed and has_run_all_checks:
@@ -101,7 +103,7 @@ def _record_progress(target: Target, report: Report) -> None:
 
 
 def _current_exercise(results: Sequence[_TargetResult]) -> str:
-    """Return the first exercise that failed, or else the last that passed, or else the first."""
+    """Return where the student should continue: the first failure, or the last pass, or the first target."""
     exercise = results[0].target.exercise
     for result in results:
         if result.report.has_failed and not result.target.should_fail:
@@ -170,6 +172,7 @@ class _ReportPrinter:
             print(f"To see a later failure in full, name its milestone and check:  {command}")
 
     def _collapse_failures(self, result: _TargetResult, *, except_first: bool) -> Report:
+        """Return the report with its failures collapsed, and remember the command that shows the first."""
         collapsed = _failures(result.report)
         if except_first:
             collapsed = [verdict for verdict in collapsed if verdict is not _first_failure(result.report)]
@@ -190,6 +193,7 @@ class _ReportPrinter:
     def _repeat_command(self, result: _TargetResult, verdict: Verdict) -> str:
         """Return the command that runs only this verdict's check."""
         options = []
+        # A program that cannot be loaded gets a verdict that belongs to none of the lab's checks.
         is_load_error = all(check.name != verdict.check.name for check in result.target.checks)
         if not is_load_error:
             options += ["-k", verdict.check.name]

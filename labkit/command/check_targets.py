@@ -1,30 +1,29 @@
-"""Resolve the arguments of ``labkit check`` to *targets*: exercises, parts or milestones in saved work.
+"""Resolve the arguments of ``labkit check`` to *targets*: groups of checks, with the code that they test.
 
-A guided lab has *exercises* ("9.1"), and *parts* ("9.E") that test several exercises together. A *project*
-is a lab in which the student writes one program, in a notebook or in Python files, to pass its *milestones*.
+For example, ``labkit check 9`` gives a target for each ``check(...)`` cell in the student's notebooks of lab
+9: for *exercises* such as "9.1", and for *parts* such as "9.E", which test several exercises together.
+
+A *project* is a lab in which the student writes one program, in a notebook or in Python files. It gives a
+target for each of its *milestones*, such as "25.2".
 """
 
 from __future__ import annotations
 
-import re
 import shlex
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from labkit.command.check_arguments import parse_arguments
 from labkit.command.hand_in_notebooks import LabNotebooks
-from labkit.command.saved import SavedNotebook, asked_in
-from labkit.command.work_folder import NoWork, WorkFolder, lab_of_notebook, work_folder
+from labkit.command.saved import SavedNotebook, should_fail_by_question
+from labkit.command.work_folder import NoWork, WorkFolder, work_folder
 from labkit.judging.verdict import Check
 from labkit.notebook.checking.runner import Executor
 from labkit.notebook.course.cells import Cell, MergeConflict, read_notebook
-from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.lab import (
     CourseError,
     Lab,
-    current_lab_id,
-    installed_course,
-    lab_around,
     load_lab,
 )
 from labkit.notebook.display.report import Report
@@ -32,9 +31,6 @@ from labkit.notebook.program.earlier import with_earlier, with_unsaved_answers
 from labkit.notebook.program.project import Project, project_of
 from labkit.notebook.program.project_file import saved_code
 from labkit.notebook.program.warnings import LOCAL_MODULE, local_imports
-
-ID = re.compile(r"(?:lab)?(?P<lab>\d{1,2})(?:\.(?P<exercise>\d+|[A-Za-z]))?")
-"""A lab's number, optionally followed by that of an exercise or milestone, or by the letter of a part."""
 
 
 @dataclass(frozen=True)
@@ -66,35 +62,25 @@ class Target:
 def targets_of(arguments: Sequence[str], *, needs_work: bool = True) -> list[Target]:
     """Return the targets that labs, exercise ids and files name. Raise CourseError if there are none.
 
-    Unless `needs_work` is true, the installed labs are used if the student has no folder here, and a lab's
-    optional notebooks are included.
+    `needs_work` is false for ``--list``, which runs no checks. Optional notebooks are then included, and the
+    installed lab is used if the student has no folder here.
     """
-    lab_ids = []
-    exercises = []
-    paths = []
-    for argument in arguments:
-        if match := ID.fullmatch(argument):
-            lab_ids.append(match["lab"].zfill(2))
-            if match["exercise"]:
-                exercises.append(f"{int(match['lab'])}.{match['exercise'].upper()}")
-        else:
-            paths.append(Path(argument))
-
-    work = _folder(_only_lab(lab_ids, paths), paths, needs_work=needs_work)
-    targets = _targets_at(work, paths, with_optional=bool(exercises) or not needs_work)
+    lab_id, exercises, paths = parse_arguments(arguments)
+    work = _folder(lab_id, paths, needs_work=needs_work)
+    targets = _targets_of_paths(work, paths, with_optional=bool(exercises) or not needs_work)
     return _only_exercises(targets, exercises) if exercises else targets
 
 
-def _targets_at(work: WorkFolder, paths: Sequence[Path], *, with_optional: bool) -> list[Target]:
+def _targets_of_paths(work: WorkFolder, paths: Sequence[Path], *, with_optional: bool) -> list[Target]:
     """Return the targets in the files among `paths`, or else those of the whole lab."""
     if files := [path for path in paths if not path.is_dir()]:
         return [target for path in files for target in _targets_of_file(work.lab, path)]
     notebooks = LabNotebooks(work.lab, work.folder)
     targets = _targets_of_lab(work, notebooks, list(map(str, paths)))
-    return targets if with_optional else _required(targets, notebooks.settings.optional_questions)
+    return targets if with_optional else _without_optional(targets, notebooks.settings.optional_questions)
 
 
-def _required(targets: list[Target], optional: Collection[str]) -> list[Target]:
+def _without_optional(targets: list[Target], optional: Collection[str]) -> list[Target]:
     """Leave out the `optional` questions and say so, unless there are no others."""
     required = [target for target in targets if target.exercise not in optional]
     skipped = [target for target in targets if target.exercise in optional]
@@ -135,12 +121,14 @@ def _targets_of_lab(work: WorkFolder, notebooks: LabNotebooks, arguments: Sequen
     lab = work.lab
     project = project_of(lab)
     targets: list[Target] = []
-    if copies := notebooks.choose(named=[], current=None):
-        for copy in copies:
-            earlier = copy.cells_before(copies)
-            targets += _targets_in(lab, copy.path, copy.cells, arguments, only_asked=True, earlier=earlier)
+    if files := notebooks.choose(named=[], current=None):
+        for file in files:
+            earlier = file.cells_before(files)
+            targets += _build_targets(
+                lab, file.path, file.cells, arguments, needs_check_cells=True, earlier=earlier
+            )
     elif project and (work.folder / project.file).exists():
-        targets += _targets_in(lab, work.folder / project.file, [], arguments)
+        targets += _build_targets(lab, work.folder / project.file, [], arguments)
     else:
         raise CourseError("\n".join([*notebooks.warnings, f"No notebook in {work.folder} can be checked."]))
     if not targets:
@@ -167,26 +155,23 @@ def _targets_of_file(lab: Lab, path: Path) -> list[Target]:
             raise
         targets = _targets_of_file(lab, path.with_name(project.file))
         return _with_warnings(targets, [str(conflict)])
-    return list(_targets_in(lab, path, cells, [str(path)]))
+    return list(_build_targets(lab, path, cells, [str(path)]))
 
 
-def _lab_in_file(path: Path) -> str:
-    return lab_of_notebook(path) if path.is_file() and path.suffix != ".py" else ""
-
-
-def _targets_in(
+def _build_targets(
     lab: Lab,
     path: Path,
     cells: Sequence[Cell],
     arguments: Sequence[str],
     *,
-    only_asked: bool = False,
+    needs_check_cells: bool = False,
     earlier: Sequence[Cell] = (),
 ) -> Iterator[Target]:
     """Yield a target for each check cell among a file's `cells`, or for each milestone of a project.
 
-    A notebook without check cells gets all of the lab's checks, unless `only_asked` is true. `earlier` holds
-    the cells of the lab's preceding notebooks.
+    A notebook without check cells gets all of the lab's checks, unless `needs_check_cells` is true. `cells`
+    is empty for a Python file. `earlier` holds the cells of the lab's preceding notebooks, and `arguments`
+    the command-line arguments that select the file.
     """
 
     def with_earlier_answers(cells: Sequence[Cell]) -> list[Cell]:
@@ -203,10 +188,12 @@ def _targets_in(
             f"{path.name} was not checked: {lab.folder} has no checks. If this is a course folder, "
             "run labkit lab to restore them."
         )
-    exercises = _exercises_to_check(checks, cells, is_project=bool(project), only_asked=only_asked)
+    exercises = _exercises_to_check(
+        checks, cells, is_project=bool(project), needs_check_cells=needs_check_cells
+    )
 
     warnings = []
-    if not code:
+    if not code:  # only a project's modules are handed in
         warnings += [LOCAL_MODULE.format(module) for module in local_imports(cells, path.parent)]
     warnings += notebook.portability_warnings()
 
@@ -224,51 +211,17 @@ def _require_main_file(project: Project | None, path: Path) -> None:
 
 
 def _exercises_to_check(
-    checks: Sequence[Check], cells: Sequence[Cell], *, is_project: bool, only_asked: bool
+    checks: Sequence[Check], cells: Sequence[Cell], *, is_project: bool, needs_check_cells: bool
 ) -> dict[str, bool]:
     """Map each exercise that becomes a target to whether it should fail."""
     in_lab = {check.exercise: False for check in checks}
-    asked = {exercise: should_fail for exercise, should_fail in asked_in(cells).items() if exercise in in_lab}
+    in_notebook = {
+        exercise: should_fail
+        for exercise, should_fail in should_fail_by_question(cells).items()
+        if exercise in in_lab
+    }
     if is_project:
-        return in_lab | asked
-    if asked or only_asked:
-        return asked
+        return in_lab | in_notebook
+    if in_notebook or needs_check_cells:
+        return in_notebook
     return in_lab
-
-
-def _only_lab(ids: Sequence[str], paths: Sequence[Path]) -> str:
-    """Return the number of the lab that the `ids` and `paths` belong to, or else of the working directory."""
-    candidates = [*map(_lab_of, paths), *ids]
-    labs = [lab_id for lab_id in dict.fromkeys(candidates) if lab_id]
-    if len(labs) > 1:
-        raise CourseError(f"Check one lab at a time. You named labs {labs[0]} and {labs[1]}.")
-    if paths and not labs:
-        example = _lab_in_file(paths[0]) or "25"
-        raise CourseError(
-            f"Cannot tell from its name which lab {paths[0]} belongs to. Give the lab's number too, as in: "
-            f"labkit check {example} {shlex.quote(str(paths[0]))}"
-        )
-
-    lab_id = labs[0] if labs else current_lab_id()
-    if not lab_id:
-        raise CourseError("Name the lab to check, as in: labkit check 25. Or change to the lab's folder.")
-    return lab_id
-
-
-def _lab_of(path: Path) -> str:
-    """Return the number of a path's lab, from its folder or its name, or "" if it is unknown."""
-    if lab := lab_around(path):
-        return lab.id
-
-    for lab_folder in lab_folders(installed_course()):
-        lab_id = lab_folder.name[:2]
-        project = project_of(Lab(lab_id, lab_folder))
-        if project and project.file == path.name:
-            return lab_id
-
-    folder = path.resolve() if path.is_dir() else path.resolve().parent
-    for name in (path.stem, folder.name):
-        prefix = name[:2]
-        if prefix.isdecimal():
-            return _lab_in_file(path) or prefix  # the content comes first, since the digits may be a date
-    return ""

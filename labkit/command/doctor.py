@@ -20,13 +20,13 @@ from labkit.command.machines import MACHINES, PROCESSES, RAY, Machine, this_mach
 from labkit.notebook.course.lab import PACKED, course_around
 
 PACKAGES = ("altair", "anywidget", "ipywidgets", "jupyterlab", "msgpack", "pandas", "vl_convert")
-FOR_INSTRUCTORS = {
+OPTIONAL_TOOLS = {
     "bwrap": "the grader's sandbox needs bubblewrap 0.8 or newer",
     "chromium": "the browser tests are skipped without it",
     "node": "the JavaScript tests of the figures are skipped without it",
 }
 LINUX_ONLY = ("bwrap",)
-SHARED = Path("/dev/shm")
+SHARED_MEMORY = Path("/dev/shm")
 """The shared memory that holds Ray's object store."""
 DISK_BYTES_MIN = 200 * 1024 * 1024
 
@@ -36,7 +36,7 @@ def main() -> int:
     machine = this_machine()
     python_version = ".".join(map(str, sys.version_info[:3]))
     print(f"labkit {version('labkit')}, Python {python_version}, {machine.name}")
-    print(f"clusters: {machine.clusters} ({machine.seen})")
+    print(f"clusters: {machine.clusters} ({machine.test_status})")
 
     problems = [
         *_package_problems(),
@@ -49,7 +49,7 @@ def main() -> int:
     if not problems:
         print("- no problems found")
     for tool in _missing_optional_tools():
-        print(f"optional: {tool} is not on PATH. The labs do not need it, but {FOR_INSTRUCTORS[tool]}.")
+        print(f"optional: {tool} is not on PATH. The labs do not need it, but {OPTIONAL_TOOLS[tool]}.")
     return 1 if problems else 0
 
 
@@ -66,7 +66,7 @@ def _cluster_problems(machine: Machine) -> Iterator[str]:
     """Yield the problems with running nodes as real processes."""
     try:
         if machine.clusters in (RAY, PROCESSES):
-            session()
+            session()  # raises if the folder for a cluster's files cannot be set up
     except ClusterError as refusal:
         yield str(refusal)
 
@@ -83,15 +83,15 @@ def _cluster_problems(machine: Machine) -> Iterator[str]:
 def _ray_problems(launcher: str) -> Iterator[str]:
     """Yield the reasons why Ray would not start, or would be slow."""
     try:
-        look_before(default_address())
+        look_before(default_address())  # Ray's preflight checks
     except ClusterError as refusal:
         outcome = "cannot start" if launcher == "ray" else "run as plain processes"
         yield f"{refusal.problem} Until then, clusters {outcome}."
     needed_bytes = LOCAL_OPTIONS["object_store_memory"]
-    if SHARED.exists() and shutil.disk_usage(SHARED).free < needed_bytes:
+    if SHARED_MEMORY.exists() and shutil.disk_usage(SHARED_MEMORY).free < needed_bytes:
         yield (
-            f"{SHARED} is nearly full: Ray is slower with less than {needed_bytes // 10**6} MB free there. "
-            "Delete files in it, or start your container with --shm-size=256m."
+            f"{SHARED_MEMORY} is nearly full: Ray is slower with less than {needed_bytes // 10**6} MB "
+            "free there. Delete files in it, or start your container with --shm-size=256m."
         )
 
 
@@ -119,5 +119,5 @@ def _missing_optional_tools() -> list[str]:
     """In a clone of the repository, return the missing tools that only the grader and the tests need."""
     if not (PACKED.parents[1] / "grading" / "__main__.py").exists():
         return []
-    available = [tool for tool in FOR_INSTRUCTORS if sys.platform == "linux" or tool not in LINUX_ONLY]
+    available = [tool for tool in OPTIONAL_TOOLS if sys.platform == "linux" or tool not in LINUX_ONLY]
     return [tool for tool in available if shutil.which(tool) is None]

@@ -1,31 +1,33 @@
 """``hand_in()`` and ``labkit hand-in``: create a lab's submission ZIP, and check the answers in it.
 
-``hand_in_notebooks`` chooses one of the student's *copies* of each notebook, and ``hand_in_checks`` checks
-them. The ZIP is written before the checks run, so that the student has it even if they never finish. It is
-then written again with their results.
+For example, ``hand_in(9)`` does the following:
 
-In this module, `current` is the notebook in which ``hand_in()`` was called, or None on the command line.
+1. It chooses one saved file for each of lab 9's notebooks, since the student may have duplicated them.
+2. It writes these to ``lab09-hand-in.zip``, so that the student has the ZIP even if the checks never finish.
+3. It runs the public checks, and writes the ZIP again with their results.
+
+In a *project* lab, the student writes one whole program, in the notebook or in Python files beside it.
 """
 
 from __future__ import annotations
 
 import os
-import re
 import time
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
 from pathlib import Path
 
+from labkit.command.hand_in_arguments import Argument, find_work, parse_arguments
 from labkit.command.hand_in_checks import HandInChecker, print_warnings
-from labkit.command.hand_in_notebooks import Copy, LabNotebooks
+from labkit.command.hand_in_notebooks import LabNotebooks
+from labkit.command.notebook_file import NotebookFile
 from labkit.command.update.files import write
-from labkit.command.work_folder import WorkFolder, lab_of_notebook, work_folder
+from labkit.command.work_folder import WorkFolder
 from labkit.loading.statements import parsed
 from labkit.nodes import breakpoints
 from labkit.nodes.plain import counted
 from labkit.notebook.course.cells import Cell, answered_in, lab_in
-from labkit.notebook.course.lab import CourseError, Lab, current_lab_id, is_in_package, is_strict, lab_at
+from labkit.notebook.course.lab import CourseError, Lab, is_in_package, is_strict
 from labkit.notebook.display.shell import notebook_file, notebook_shell
 from labkit.notebook.program.exercise import current_code, recorder
 from labkit.notebook.program.hand_in_file import ARCHIVE_BYTES_MAX, Member, Results, packed
@@ -34,14 +36,10 @@ from labkit.notebook.program.project import project_of
 from labkit.notebook.program.warnings import Ran, unsaved
 from labkit.notebook.saving import without_widget_state
 
-NEWER_PYTHON = (
+NEWER_PYTHON_WARNING = (
     f"You use Python 3.{RUNNING}. Methods that are newer than 3.{OLDEST} may get no warning here, but fail "
     "in a grader with an older Python. Ask your instructor which version grades your work."
 )
-LAB_ARGUMENT = re.compile(r"(?:lab ?)?(?P<number>\d\d?)[a-z]?(?:_\w+)?", re.IGNORECASE)
-"""A way to name a lab, such as "9", "lab 09", "09b" or "09_raft"."""
-
-Argument = str | int | os.PathLike[str]
 
 
 class HandInError(CourseError):
@@ -77,27 +75,28 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
     if budget not in ("small", "public"):
         raise ValueError(f'budget={budget!r} is not valid; use "public" or "small"')
     shell = notebook_shell()
-    current = notebook_file(shell) if shell else None
-    arguments = _parse_arguments(what)
-    work = _find_work(arguments, current)
+    calling_notebook = notebook_file(shell) if shell else None  # there is no shell on the command line
+    arguments = parse_arguments(what)
+    work = find_work(arguments, calling_notebook)
     lab = work.lab
     notebooks = LabNotebooks(lab, work.folder)
-    copies = _choose_copies(work, notebooks, arguments.notebooks, current)
+    submitted = _choose_files(work, notebooks, arguments.notebooks, calling_notebook)
 
-    archive = _write_archive(lab, copies, to or work.folder, results={})
-    _print_contents(lab, copies, archive)
-    notebooks.warnings.extend(dict.fromkeys(notebooks.document(copies).warnings()))
+    archive = _write_archive(lab, submitted, to or work.folder, results={})
+    _print_contents(lab, submitted, archive)
+    document_warnings = notebooks.document(submitted).warnings()  # about the student's text and figures
+    notebooks.warnings.extend(dict.fromkeys(document_warnings))
     print_warnings(notebooks.warnings)
 
-    is_blank = _is_blank(lab, copies)
+    is_blank = _is_blank(lab, submitted)
     interruption = "" if is_blank else " The file is complete, so you can interrupt this."
     print(f"\nChecking the saved answers.{interruption}", flush=True)
-    checker = HandInChecker(notebooks, copies, budget)
+    checker = HandInChecker(notebooks, submitted, budget)
     try:
         checker.run()
     finally:  # also record the results of an interrupted run
         with suppress(CourseError):  # the file is valid without them
-            _write_archive(lab, copies, archive, checker.results)
+            _write_archive(lab, submitted, archive, checker.results)
 
     total = sum(len(notebooks.graded(name)) for name in notebooks.questions)
     if not total:
@@ -107,89 +106,29 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
     if is_blank:
         print(_no_work_message(work, archive))
     else:
-        if RUNNING > OLDEST:
-            print(NEWER_PYTHON)
+        if RUNNING > OLDEST:  # the minor versions of this Python and of the oldest supported one
+            print(NEWER_PYTHON_WARNING)
         print(_upload_message(archive, len(notebooks.warnings)))
     return 1 if checker.passed < total else 0
 
 
-@dataclass
-class _HandInArguments:
-    """The student's arguments, sorted by their meaning. One argument may add to several lists."""
-
-    lab_ids: list[str] = field(default_factory=list)
-    """The labs that the arguments belong to, with "" for a notebook of an unknown lab."""
-    notebooks: list[Path] = field(default_factory=list)
-    """The copies that the student chose by name."""
-    places: list[Path] = field(default_factory=list)
-    """The files and folders at which the search for the student's work starts."""
-
-
-def _parse_arguments(values: Sequence[Argument]) -> _HandInArguments:
-    arguments = _HandInArguments()
-    for text in map(str, values):
-        path = Path(text).expanduser()
-        if path.suffix.lower() == ".py":
-            raise CourseError(
-                f"{path.name} is not a notebook. Name the lab or its notebook instead; "
-                "a project's Python file is included automatically, with the modules that it imports."
-            )
-        if path.is_file():
-            arguments.notebooks.append(path)
-            arguments.places.append(path)
-            arguments.lab_ids.append(lab_of_notebook(path))
-        elif lab := lab_at(path.resolve()):
-            arguments.places.append(path)
-            arguments.lab_ids.append(lab.id)
-        elif match := LAB_ARGUMENT.fullmatch(path.name):
-            if path.is_dir():
-                arguments.places.append(path)
-            arguments.lab_ids.append(match["number"].zfill(2))
-        elif path.is_dir():
-            arguments.places.append(path)
-        else:
-            raise CourseError(f"{text!r} is neither a lab's number, such as 01, nor an existing notebook.")
-    return arguments
-
-
-def _find_work(arguments: _HandInArguments, current: Path | None) -> WorkFolder:
-    """Return the folder of the lab to hand in.
-
-    The lab is inferred from the arguments, or else from the executed cells, or else from the working
-    directory.
-    """
-    named_labs = sorted(set(arguments.lab_ids) - {""})
-    if len(named_labs) > 1:
-        raise CourseError(f"A hand-in file holds one lab, but you named labs {' and '.join(named_labs)}.")
-    named_lab = named_labs[0] if named_labs else None
-    lab_in_kernel = lab_in(ran.cell for ran in recorder.executed())
-    lab_id = named_lab or lab_in_kernel or current_lab_id()
-    if not lab_id:
-        raise CourseError('Name the lab to hand in, as in hand_in("01") or labkit hand-in 01.')
-
-    places = list(arguments.places)
-    if current:
-        places.append(current)
-    return work_folder(lab_id, places)
-
-
-def _choose_copies(
-    work: WorkFolder, notebooks: LabNotebooks, named: Sequence[Path], current: Path | None
-) -> list[Copy]:
+def _choose_files(
+    work: WorkFolder, notebooks: LabNotebooks, named: Sequence[Path], calling_notebook: Path | None
+) -> list[NotebookFile]:
     """Return the notebooks to hand in. Raise CourseError if the work is missing, unusable or unsaved."""
-    copies = notebooks.choose(named, current)
-    if not copies:
-        raise _refusal(work, "No hand-in file was written.", *notebooks.warnings)
-    if not (named or current):
+    submitted = notebooks.choose(named, calling_notebook)
+    if not submitted:
+        raise _not_written_error(work, "No hand-in file was written.", *notebooks.warnings)
+    if not (named or calling_notebook):
         notebooks.warnings.extend(work.other_work())
-    for copy in copies:
-        if copy.program and not copy.program.cells:
-            raise _refusal(work, f"No hand-in file was written: {copy.program.problem}")
-    _refuse_unsaved_edits(work.lab, copies, current, is_chosen_by_name=bool(named))
-    return copies
+    for notebook in submitted:
+        if notebook.program and not notebook.program.cells:  # the project's files are unusable
+            raise _not_written_error(work, f"No hand-in file was written: {notebook.program.problem}")
+    _refuse_unsaved_edits(work.lab, submitted, calling_notebook, is_chosen_by_name=bool(named))
+    return submitted
 
 
-def _refusal(work: WorkFolder, *reasons: str) -> CourseError:
+def _not_written_error(work: WorkFolder, *reasons: str) -> CourseError:
     """Return an error that also points out an earlier ZIP, which the student might take for a new one."""
     lines = list(reasons)
     for path in work.folder.glob(_archive_name(work.lab)):
@@ -201,33 +140,33 @@ def _archive_name(lab: Lab) -> str:
     return f"lab{lab.id}-hand-in.zip"
 
 
-def _print_contents(lab: Lab, copies: Sequence[Copy], archive: Path) -> None:
+def _print_contents(lab: Lab, submitted: Sequence[NotebookFile], archive: Path) -> None:
     print(f"Wrote {archive}")
-    for copy in copies:
-        origin = "" if copy.path.name == copy.name else f", from {copy.path.name}"
-        print(f"  {copy.name}{origin}, saved {_age(copy.path)}")
-        for name in _embedded_files(lab, copy):
-            file = copy.path.with_name(name)
+    for notebook in submitted:
+        origin = "" if notebook.path.name == notebook.name else f", from {notebook.path.name}"
+        print(f"  {notebook.name}{origin}, saved {_age(notebook.path)}")
+        for name in _embedded_files(lab, notebook):
+            file = notebook.path.with_name(name)
             version = f"saved {_age(file)}" if file.exists() else "as embedded earlier"
             print(f"  {file.name}, {version}")
 
 
-def _is_blank(lab: Lab, copies: Sequence[Copy]) -> bool:
+def _is_blank(lab: Lab, submitted: Sequence[NotebookFile]) -> bool:
     """Whether the lab asks for code, and the notebooks have only the starter code."""
     if project_of(lab):
-        return all(copy.program and copy.program.unwritten for copy in copies)
+        return all(notebook.program and notebook.program.unwritten for notebook in submitted)
 
     exercise_cells = []
-    for copy in copies:
-        exercise_cells += [cell for cell in copy.cells if answered_in(cell.source)]
+    for notebook in submitted:
+        exercise_cells += [cell for cell in notebook.cells if answered_in(cell.source)]
     if not exercise_cells or any(map(_has_syntax_error, exercise_cells)):
         return False
-    return not any(copy.answers for copy in copies)
+    return not any(notebook.answers for notebook in submitted)
 
 
 def _has_syntax_error(exercise_cell: Cell) -> bool:
     statements = parsed(exercise_cell.source).statements
-    return not statements
+    return not statements  # a cell that cannot be parsed has none
 
 
 def _no_work_message(work: WorkFolder, archive: Path) -> str:
@@ -242,31 +181,31 @@ def _upload_message(archive: Path, warnings: int) -> str:
     return f"Upload {archive.name}; nothing has been submitted yet.{see_above}"
 
 
-def _embedded_files(lab: Lab, copy: Copy) -> list[str]:
+def _embedded_files(lab: Lab, notebook: NotebookFile) -> list[str]:
     """Return the names of a project's Python files that are handed in with this notebook."""
-    if not copy.program:
+    if not notebook.program:
         return []
     project = project_of(lab)
     if not project:
         return []
-    names = [module.name for module in copy.program.modules]
-    if copy.program.file_text:
+    names = [module.name for module in notebook.program.modules]
+    if notebook.program.file_text:
         names.insert(0, project.file)
     return names
 
 
 def _refuse_unsaved_edits(
-    lab: Lab, copies: Sequence[Copy], current: Path | None, is_chosen_by_name: bool
+    lab: Lab, submitted: Sequence[NotebookFile], calling_notebook: Path | None, is_chosen_by_name: bool
 ) -> None:
     """Raise CourseError if the kernel has run an edited answer that is not in the saved notebook yet."""
     executed = recorder.executed()
     if lab_in(ran.cell for ran in executed) != lab.id:
         return
-    chosen_paths = [copy.path for copy in copies]
-    if current is not None and is_chosen_by_name and current.resolve() not in chosen_paths:
-        return
+    chosen_paths = [notebook.path for notebook in submitted]
+    if calling_notebook is not None and is_chosen_by_name and calling_notebook.resolve() not in chosen_paths:
+        return  # the student is handing in other files than this notebook
 
-    files = [current] if current else chosen_paths
+    files = [calling_notebook] if calling_notebook else chosen_paths
     if edit := unsaved(_cells_to_compare(lab, executed), files):
         raise CourseError(
             f"This notebook has unsaved changes to {edit}, so no hand-in file was written. "
@@ -287,7 +226,9 @@ def _cells_to_compare(lab: Lab, executed: Sequence[Ran]) -> Sequence[Ran]:
     return [*executed, *generated]
 
 
-def _write_archive(lab: Lab, copies: Iterable[Copy], to: Path, results: Mapping[str, Results]) -> Path:
+def _write_archive(
+    lab: Lab, submitted: Iterable[NotebookFile], to: Path, results: Mapping[str, Results]
+) -> Path:
     """Write the ZIP to the file or folder `to`, and return its path."""
     target = to.expanduser().absolute()
     if target.is_dir():
@@ -297,7 +238,10 @@ def _write_archive(lab: Lab, copies: Iterable[Copy], to: Path, results: Mapping[
     if is_in_package(target):
         raise CourseError(f"{target} is inside the installed package. Name another folder with to= or --to.")
 
-    members = (Member(copy.name, copy.path.name, without_widget_state(copy.data)) for copy in copies)
+    members = (
+        Member(notebook.name, notebook.path.name, without_widget_state(notebook.data))
+        for notebook in submitted
+    )
     data = packed(lab.id, members, results)
     if len(data) > ARCHIVE_BYTES_MAX:
         raise CourseError(

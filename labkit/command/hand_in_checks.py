@@ -1,59 +1,55 @@
-"""Run the public checks on the notebooks of a submission, as the grader will see them.
+"""Run the public checks on the notebooks of a submission, for ``hand_in()``.
 
-The grader has only the submitted notebooks. It lacks the answers that labkit has stored on the student's
-machine and, except in a project, the student's local modules. This module hides both from the checks.
+Each *question* gets one line. It is an exercise ("9.1"), a group of checks on the whole system ("9.E"), or a
+milestone of a *project*, a lab that asks for one whole program::
 
-A *question* is an exercise ("9.1"), a group of checks on the whole system ("9.E") or a project's milestone.
+    ✓ 9.1
+    ✗ 9.2: fails 1 of 4 checks
 """
 
 from __future__ import annotations
 
-import ast
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import redirect_stdout
-from dataclasses import replace
-from functools import partial
 from io import StringIO
 from textwrap import indent
 
-from labkit.command.hand_in_notebooks import Copy, LabNotebooks
-from labkit.command.saved import SavedNotebook, asked_in
+from labkit.command.as_graded import as_graded, unavailable_imports
+from labkit.command.hand_in_notebooks import LabNotebooks
+from labkit.command.notebook_file import NotebookFile
+from labkit.command.saved import SavedNotebook, should_fail_by_question
 from labkit.judging.verdict import main_cause
-from labkit.loading.selection import select
-from labkit.loading.statements import parsed, rewritten
 from labkit.nodes.plain import counted
-from labkit.notebook.course.cells import Cell, answered_in, is_in_program
 from labkit.notebook.course.given_edits import clone_warnings
-from labkit.notebook.course.lab import Lab
 from labkit.notebook.display.report import Report, skipped_milestones
 from labkit.notebook.program import answers
-from labkit.notebook.program.earlier import with_earlier, with_unsaved_answers
-from labkit.notebook.program.warnings import LOCAL_MODULE, local_imports
+from labkit.notebook.program.warnings import LOCAL_MODULE
 
 
 class HandInChecker:
-    """Checks the submitted `copies` of a lab's `notebooks`, and prints one line for each question."""
+    """Checks the `submitted` files of a lab's `notebooks`, and prints one line for each question."""
 
-    def __init__(self, notebooks: LabNotebooks, copies: Sequence[Copy], budget: str) -> None:
+    def __init__(self, notebooks: LabNotebooks, submitted: Sequence[NotebookFile], budget: str) -> None:
         self._lab = notebooks.lab
         self._notebooks = notebooks
-        self._copies = copies
+        self._submitted = submitted
         self._budget = budget
-        self._clone_warnings = list(clone_warnings(self._lab))
+        self._edited_lab_warnings = list(clone_warnings(self._lab))
+        """Warnings about edits to the code that the lab provides, if the student works in a Git clone."""
         self.passed = 0
         """The number of questions that have passed so far."""
-        self.results: dict[str, dict[str, dict[str, str]]] = {copy.name: {} for copy in copies}
+        self.results: dict[str, dict[str, dict[str, str]]] = {file.name: {} for file in submitted}
         """The status of each check so far, by notebook name, question and check name."""
 
     def run(self) -> None:
         """Check each required notebook. Its warnings are printed, and added to those of `notebooks`."""
-        for copy in self._copies:
-            print(self._heading(copy.name), flush=True)
-            if copy.name in self._notebooks.settings.optional:
+        for file in self._submitted:
+            print(self._heading(file.name), flush=True)
+            if file.name in self._notebooks.settings.optional:
                 continue
-            notebook = _as_graded(self._lab, self._copies, copy)
-            warnings = self._check_notebook(copy, notebook)
-            warnings += self._clone_warnings
+            notebook = as_graded(self._lab, self._submitted, file)
+            warnings = self._check_notebook(file, notebook)
+            warnings += self._edited_lab_warnings
             warnings += notebook.portability_warnings()
             print_warnings(warnings)
             self._notebooks.warnings.extend(dict.fromkeys(warnings))
@@ -68,16 +64,17 @@ class HandInChecker:
             return f"{name} (worth 0 points, so not checked: {', '.join(ungraded)})"
         return name
 
-    def _check_notebook(self, copy: Copy, notebook: SavedNotebook) -> list[str]:
+    def _check_notebook(self, file: NotebookFile, notebook: SavedNotebook) -> list[str]:
         """Check the graded questions of one notebook, and return the warnings."""
-        questions = self._notebooks.graded(copy.name)
-        should_fail = asked_in(copy.cells)
+        questions = self._notebooks.graded(file.name)
+        should_fail = should_fail_by_question(file.cells)
         stored_answers = answers.kept(self._lab)["answers"]
-        submitted_answers = copy.answers
-        warnings = _program_warnings(copy)
+        submitted_answers = file.answers
+        warnings = _program_warnings(file)
 
         def other_answer_passed(question: str) -> bool:
-            if question not in stored_answers or copy.program:
+            """Whether the answer that labkit stored when the question passed is not the submitted one."""
+            if question not in stored_answers or file.program:
                 return False
             stored_source: str = stored_answers[question]["source"]
             return stored_source.strip() != submitted_answers.get(question)
@@ -86,9 +83,10 @@ class HandInChecker:
             with redirect_stdout(StringIO()):  # discard the output of the student's code
                 report = notebook.report(question, self._budget)
             statuses: dict[str, str] = {verdict.check.name: verdict.status for verdict in report.verdicts}
-            self.results[copy.name][question] = statuses
+            self.results[file.name][question] = statuses
             warnings += report.warnings
 
+            # Some questions check a system that is wrong on purpose, and then a failure is the right result.
             counts_as_pass = report.passed != should_fail.get(question, False)
             if counts_as_pass:
                 self.passed += 1
@@ -97,11 +95,11 @@ class HandInChecker:
                 print(f"  {_failure_line(report)}", flush=True)
                 if other_answer_passed(question):
                     warnings.append(
-                        f"A different answer to {question} passed earlier. Is {copy.path.name} saved?"
+                        f"A different answer to {question} passed earlier. Is {file.path.name} saved?"
                     )
 
             remaining = questions[index + 1 :]
-            if report.never_returned and copy.program and remaining:  # milestones share the hanging program
+            if report.never_returned and file.program and remaining:  # milestones share the hanging program
                 print(indent(skipped_milestones(remaining, report), "  "))
                 warnings.append("The skipped milestones are in the file, and the grader will check them.")
                 break
@@ -114,10 +112,10 @@ def print_warnings(warnings: Iterable[str]) -> None:
         print(f"! {warning}")
 
 
-def _program_warnings(copy: Copy) -> list[str]:
-    warnings = [LOCAL_MODULE.format(module) for module in _local_imports(copy)]
-    if copy.program and copy.program.problem:
-        warnings.append(copy.program.problem)
+def _program_warnings(file: NotebookFile) -> list[str]:
+    warnings = [LOCAL_MODULE.format(module) for module in unavailable_imports(file)]
+    if file.program and file.program.problem:
+        warnings.append(file.program.problem)
     return warnings
 
 
@@ -126,7 +124,8 @@ def _failure_line(report: Report) -> str:
     failed = [verdict for verdict in report.verdicts if not verdict.passed]
     if not failed:
         return f"○ {report.exercise}: passes, but it should fail"
-    if all(verdict.status in ("unwritten", "waits") for verdict in report.verdicts):
+    is_not_started = all(verdict.status in ("unwritten", "waits") for verdict in report.verdicts)
+    if is_not_started:
         return f"○ {report.exercise}: {failed[0].what}"
     if report.never_returned:
         skipped = f", so {counted(report.left, 'more check')} did not run" if report.left else ""
@@ -136,68 +135,3 @@ def _failure_line(report: Report) -> str:
             first_line = verdict.causes[cause].splitlines()[0]
             return f"✗ {report.exercise}: {first_line}"
     return f"✗ {report.exercise}: fails {len(failed)} of {counted(len(report.verdicts), 'check')}"
-
-
-def _local_imports(copy: Copy) -> dict[str, list[ast.stmt]]:
-    """Map each module that the grader will lack to the statements that import it."""
-    if copy.program:  # a project's modules are handed in
-        return {}
-    return local_imports(copy.cells, copy.path.parent)
-
-
-def _as_graded(lab: Lab, copies: Sequence[Copy], copy: Copy) -> SavedNotebook:
-    """Return `copy` as the grader sees it: without local modules, and with the earlier notebooks' answers."""
-    imports: set[ast.stmt] = set()
-    for statements in _local_imports(copy).values():
-        imports.update(statements)
-    cells = [_without_statements(cell, imports) for cell in copy.cells]
-    add_earlier_answers = partial(_with_earlier_answers, lab, copy.cells_before(copies))
-    return SavedNotebook(lab, cells, add_earlier_answers, copy.program)
-
-
-def _with_earlier_answers(lab: Lab, earlier: Sequence[Cell], cells: Sequence[Cell]) -> list[Cell]:
-    """Return `cells` plus the answers that their ``use_answers`` calls load from earlier notebooks.
-
-    labkit stores each passing answer together with its helper functions. The grader sees only the submitted
-    notebooks, so two corrections are needed to match its result. First, `cells` may need a stored helper that
-    no submitted notebook defines. That helper is removed. Second, an answer that was never stored may appear
-    in `earlier`, the cells of the preceding notebooks. In that case, `earlier` is prepended.
-    """
-    program = [cell for cell in cells if is_in_program(cell)]
-    needed_names = select(tuple(cell.source for cell in program)).needed
-    missing_names = needed_names - _names_defined_in([*earlier, *program])
-
-    completed = []
-    for cell in with_earlier(cells, lab.root):
-        if cell in cells or answered_in(cell.source):
-            completed.append(cell)
-        else:  # a cell of stored helpers
-            completed.append(_without_definitions(cell, missing_names))
-    return with_unsaved_answers(earlier, completed)
-
-
-def _names_defined_in(cells: Iterable[Cell]) -> set[str]:
-    names: set[str] = set()
-    for cell in cells:
-        for top_level in parsed(cell.source).statements:
-            names |= top_level.defined_names
-    return names
-
-
-def _without_definitions(cell: Cell, names: frozenset[str]) -> Cell:
-    """Return `cell` without the top-level statements that define any of `names`."""
-    definitions = [
-        top_level.statement for top_level in parsed(cell.source).statements if top_level.defined_names & names
-    ]
-    return _without_statements(cell, definitions)
-
-
-def _without_statements(cell: Cell, statements: Collection[ast.stmt]) -> Cell:
-    """Return `cell` with each of `statements` replaced by ``pass``."""
-    replacements = {}
-    if statements:
-        for top_level in parsed(cell.source).statements:
-            for node in ast.walk(top_level.statement):
-                if isinstance(node, ast.stmt) and node in statements:
-                    replacements[node] = "pass"
-    return replace(cell, source=rewritten(cell.source, replacements))

@@ -1,7 +1,10 @@
-"""Identify a student's saved notebooks for one lab by their content, and choose among duplicates.
+"""Choose which of a student's saved files ``labkit hand-in`` submits and ``labkit check`` checks.
 
-Students rename and duplicate notebooks, so a file's name proves nothing. Its cells are compared with the
-lab's *cell history*, which has the id and text digests of every *released* cell: one that came with the lab.
+Students rename and duplicate notebooks, so files are identified by their content. For example, if
+``NAME.ipynb`` has one answer and ``NAME-Copy1.ipynb`` has three, the second file is handed in, under the
+name of the first. The student gets a warning if the first file's answer is not in it.
+
+In a *project* lab, the student writes one whole program, in the notebook or in Python files beside it.
 """
 
 from __future__ import annotations
@@ -9,71 +12,26 @@ from __future__ import annotations
 import os
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
 from pathlib import Path
 
-from labkit.command.update.cells import cell_digest
+from labkit.command.notebook_file import NotebookFile
+from labkit.command.notebook_identity import NotebookIdentifier
 from labkit.command.update.history import CellHistory, read_history
 from labkit.notebook.course.cells import (
-    OWN,
     Cell,
     MergeConflict,
     cells_in,
     exercise_of,
-    is_in_program,
     kind_of,
     lab_in,
     read_notebook,
-    written_in,
 )
 from labkit.notebook.course.document import Document
 from labkit.notebook.course.lab import CourseError, Lab, course_around, installed_course, load_lab
 from labkit.notebook.course.merge_conflicts import versions
 from labkit.notebook.course.settings import CourseSettings, is_settings_note, read_course_settings
-from labkit.notebook.program.project import Code, project_of
+from labkit.notebook.program.project import project_of
 from labkit.notebook.program.project_file import is_embedded, saved_code, with_embedded
-
-
-@dataclass(frozen=True)
-class Copy:
-    """A student's copy of a lab notebook. `name` is its original file name, even if it was renamed."""
-
-    name: str
-    path: Path
-    data: bytes
-    cells: Sequence[Cell]
-    program: Code | None = None
-    """The project's code, if the lab is a project. Code from separate files is embedded in `data`."""
-    classes: str = ""
-    """The source of the cells that define a project lab's required node classes."""
-
-    @property
-    def answers(self) -> dict[str, str]:
-        """A mapping from each exercise id to the source of the last cell that answers the exercise."""
-        answers = {}
-        for cell in self.cells:
-            for exercise in sorted(written_in(cell)):
-                answers[exercise] = cell.source.strip()
-        if self.classes:
-            answers["project"] = self.classes
-        return answers
-
-    @property
-    def code(self) -> set[str]:
-        """The text of each answer and of each cell that the student added."""
-        texts = set(self.answers.values())
-        for cell in self.cells:
-            if is_in_program(cell) and kind_of(cell.id) == OWN:
-                texts.add(cell.source.strip())
-        return texts - {""}
-
-    def cells_before(self, copies: Iterable[Copy]) -> list[Cell]:
-        """Return the program's cells in those `copies` that are earlier notebooks of the lab."""
-        cells = []
-        for copy in copies:
-            if copy.name < self.name:
-                cells += [cell for cell in copy.cells if is_in_program(cell)]
-        return cells
 
 
 class OtherNotebook(ValueError):
@@ -88,9 +46,10 @@ def _has_same_text(cells: Sequence[Cell], other: bytes, path: Path) -> bool:
 
 
 def _cell_histories(lab: Lab) -> dict[str, CellHistory]:
-    """Return the cell history of each of the lab's notebooks, by file name."""
+    """Return the ids and digests of the original cells of each of the lab's notebooks, by file name."""
     histories = read_history(lab.folder)
-    if not histories and lab.is_standalone:  # copying with * leaves out hidden files
+    if not histories and lab.is_standalone:
+        # The lab was copied out of the course, perhaps with ``cp *``, which skips the hidden history file.
         histories = read_history(load_lab(lab.id, installed_course()).folder)
     if not histories:
         raise CourseError(f"{lab.folder} has no list of its notebooks. To restore it, {lab.remedy}.")
@@ -116,14 +75,7 @@ class LabNotebooks:
         self._unreadable: set[str] = set()
 
         histories = _cell_histories(lab)
-        self._notebook_by_cell_id: dict[str, str] = {}
-        self._cell_id_by_digest: dict[str, str] = {}
-        for name, history in histories.items():
-            for cell_id, digests in history.digests.items():
-                self._notebook_by_cell_id[cell_id] = name
-                for digest in digests:
-                    self._cell_id_by_digest[digest] = cell_id
-
+        self._identifier = NotebookIdentifier(lab.id, histories)
         lab_questions = lab.questions()
         self.questions = {name: _questions_in(histories[name], lab_questions) for name in sorted(histories)}
         """Maps each notebook's original file name to the ids of its checks, such as "9.1" or "9.E"."""
@@ -143,57 +95,57 @@ class LabNotebooks:
             return []
         return [question for question in self.questions[name] if self.settings.points.get(question) != 0]
 
-    def choose(self, named: Sequence[Path], current: Path | None) -> list[Copy]:
-        """Choose one file for each of the lab's notebooks.
+    def choose(self, named: Sequence[Path], current: Path | None) -> list[NotebookFile]:
+        """Choose one file for each of the lab's notebooks, and add any problems to `warnings`.
 
-        Prefer a file in `named`, then the `current` notebook if it has answers, then the copy with the most
-        answers.
+        Prefer a file that the student `named`, then the `current` notebook (which called ``hand_in()``) if it
+        has answers, then the file with the most answers.
         """
-        named_copies = self._named_copies(named)
-        available = self._available_copies(current)
+        named_files = self._read_named(named)
+        available = self._read_available(current)
 
         chosen = []
         for name in self.questions:
-            candidates = [copy for copy in available if copy.name == name]
-            if name in named_copies:
-                chosen.append(named_copies[name])
+            candidates = [file for file in available if file.name == name]
+            if name in named_files:
+                chosen.append(named_files[name])
             elif candidates:
-                chosen.append(self._best(candidates, current))
+                chosen.append(self._choose_and_warn(candidates, current))
             elif questions := self.graded(name):
                 self.warnings.append(self._missing_warning(name, ", ".join(questions)))
         if not (chosen or self.warnings):
             self.warnings.append(f"{self.folder} has no notebook of lab {self.lab.id}.")
         return chosen
 
-    def document(self, copies: Iterable[Copy]) -> Document:
-        """Return the text and figures that the student added to `copies`, as the marker will get them."""
+    def document(self, files: Iterable[NotebookFile]) -> Document:
+        """Return the text and figures that the student added to `files`, for grading by hand."""
         cells = []
-        for copy in copies:
-            cells += [cell for cell in copy.cells if self._is_students_text(cell)]
+        for file in files:
+            cells += [cell for cell in file.cells if self._is_students_text(cell)]
         return Document(cells)
 
     def _is_students_text(self, cell: Cell) -> bool:
         if cell.cell_type == "code":
             return False
-        is_released = cell_digest(cell.source) in self._cell_id_by_digest
+        is_released = self._identifier.has_released_text(cell)
         return not (is_released or is_embedded(cell) or is_settings_note(cell.source))
 
-    def _named_copies(self, named: Sequence[Path]) -> dict[str, Copy]:
+    def _read_named(self, named: Sequence[Path]) -> dict[str, NotebookFile]:
         """Read the files that the student named, and return them by their original names."""
         distinct_paths = dict.fromkeys(path.resolve() for path in named)
-        copies = [self._read(path) for path in distinct_paths]
-        for name, count in Counter(copy.name for copy in copies).items():
+        files = [self._read(path) for path in distinct_paths]
+        for name, count in Counter(file.name for file in files).items():
             if count > 1:
                 raise CourseError(f"You named several copies of {name}. Name only the one to hand in.")
-        return {copy.name: copy for copy in copies}
+        return {file.name: file for file in files}
 
-    def _available_copies(self, current: Path | None) -> list[Copy]:
+    def _read_available(self, current: Path | None) -> list[NotebookFile]:
         """Read the `current` notebook and those in the folder."""
         paths = sorted(self.folder.glob("[!.]*.ipynb"))
         if current:
             paths.insert(0, current)
         distinct_paths = dict.fromkeys(Path(os.path.realpath(path)) for path in paths)
-        return list(self._readable(distinct_paths))
+        return list(self._read_or_warn(distinct_paths))
 
     def _missing_warning(self, name: str, questions: str) -> str:
         if name in self._unreadable:
@@ -203,17 +155,17 @@ class LabNotebooks:
             f"If you moved it, put it back into {self.folder}."
         )
 
-    def _best(self, copies: Sequence[Copy], current: Path | None) -> Copy:
-        """Choose among copies of one notebook. Warn about each other copy with code that would be lost."""
+    def _choose_and_warn(self, files: Sequence[NotebookFile], current: Path | None) -> NotebookFile:
+        """Choose among versions of one notebook. Warn about each other file with code that would be lost."""
 
-        def rank(copy: Copy) -> tuple[bool, int, bool]:
-            is_current = current is not None and copy.path == current.resolve()
-            is_being_worked_on = is_current and bool(copy.answers)
-            has_original_name = copy.path.name == copy.name
-            return is_being_worked_on, len(copy.answers), has_original_name
+        def rank(file: NotebookFile) -> tuple[bool, int, bool]:
+            is_current = current is not None and file.path == current.resolve()
+            is_being_worked_on = is_current and bool(file.answers)
+            has_original_name = file.path.name == file.name
+            return is_being_worked_on, len(file.answers), has_original_name
 
-        best = max(copies, key=rank)
-        for other in copies:
+        best = max(files, key=rank)
+        for other in files:
             if other.answers and not other.code.issubset(best.code):
                 path = other.path.name if other.path.parent == Path.cwd().resolve() else str(other.path)
                 self.warnings.append(
@@ -222,7 +174,7 @@ class LabNotebooks:
                 )
         return best
 
-    def _readable(self, paths: Iterable[Path]) -> Iterator[Copy]:
+    def _read_or_warn(self, paths: Iterable[Path]) -> Iterator[NotebookFile]:
         for path in paths:
             try:
                 yield self._read(path)
@@ -235,18 +187,23 @@ class LabNotebooks:
         """Whether a file was skipped as another lab's notebook, in a folder that is not only for this lab."""
         return isinstance(error, OtherNotebook) and self.folder != self.lab.folder
 
-    def _content(self, path: Path) -> tuple[bytes, list[Cell]]:
+    def _read_content(self, path: Path) -> tuple[bytes, list[Cell]]:
         while True:  # retry if Jupyter saves the file while it is being read
             data = path.read_bytes() if path.is_file() else b""
             try:
                 cells = read_notebook(path)
             except MergeConflict as conflict:
-                return self._first_version(path, data, conflict)
+                return self._resolve_git_conflict(path, data, conflict)
             if data == path.read_bytes():
                 return data, cells
 
-    def _first_version(self, path: Path, data: bytes, conflict: MergeConflict) -> tuple[bytes, list[Cell]]:
-        """Return the first version in a merge conflict if the program is in files, or else raise."""
+    def _resolve_git_conflict(
+        self, path: Path, data: bytes, conflict: MergeConflict
+    ) -> tuple[bytes, list[Cell]]:
+        """Return the first of the two versions in a notebook with Git conflict markers, and add a warning.
+
+        This is safe only for a project whose program is in Python files. Otherwise, raise `conflict`.
+        """
         project = project_of(self.lab)
         if project is None or not saved_code(project, [], path.parent, self.lab.folder).file_text:
             raise conflict
@@ -267,41 +224,17 @@ class LabNotebooks:
             self.warnings.append(warning)
         return first, cells
 
-    def _read(self, path: Path) -> Copy:
-        data, cells = self._content(path)
-        cells = [self._with_released_id(cell) for cell in cells]
-        name = self._original_name(cells)
+    def _read(self, path: Path) -> NotebookFile:
+        data, cells = self._read_content(path)
+        cells = [self._identifier.with_released_id(cell) for cell in cells]
+        name = self._identifier.original_name(cells)
         if lab_in(cells) != self.lab.id or name is None:
             raise OtherNotebook(f"{path.name} is not a notebook of lab {self.lab.id}.")
 
         project = project_of(self.lab)
         if not project:
-            return Copy(name, path, data, cells)
+            return NotebookFile(name, path, data, cells)
         code = saved_code(project, cells, path.parent, self.lab.folder)
         classes = "\n".join(cell.source.strip() for cell in project.defining(cells))
         data = with_embedded(project, data, code.file_text, code.modules)
-        return Copy(name, path, data, cells, code, classes)
-
-    def _original_name(self, cells: Sequence[Cell]) -> str | None:
-        """Return the name of the lab's notebook that most of the cells and answers belong to, if any."""
-        cell_ids = [cell.id for cell in cells]
-        for cell in cells:
-            for exercise in sorted(written_in(cell)):
-                _, _, number = exercise.partition(".")
-                cell_ids.append(f"ex-{self.lab.id}-{number}")  # the id of the exercise's released cell
-
-        votes: Counter[str] = Counter()
-        for cell_id in cell_ids:
-            if cell_id in self._notebook_by_cell_id:
-                votes[self._notebook_by_cell_id[cell_id]] += 1
-        return max(votes, key=lambda name: votes[name], default=None)
-
-    def _with_released_id(self, cell: Cell) -> Cell:
-        """Return `cell` with its original id, in case an editor has replaced the id.
-
-        The original cell is identified by its source text, as it is in the grader.
-        """
-        if kind_of(cell.id) != OWN:
-            return cell
-        released_id = self._cell_id_by_digest.get(cell_digest(cell.source), cell.id)
-        return replace(cell, id=released_id)
+        return NotebookFile(name, path, data, cells, code, classes)

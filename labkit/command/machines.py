@@ -12,32 +12,35 @@ from typing import NamedTuple
 
 
 class Machine(NamedTuple):
-    """A platform, its Python versions and how it runs clusters. `seen` describes its testing status."""
+    """A platform, its Python versions, how it runs clusters, and how far it has been tested."""
 
     name: str
     python: str
     clusters: str
-    seen: str
+    test_status: str
 
 
 FIRST_PYTHON_WITHOUT_RAY = (3, 15)
 RAY = "Ray, one process per node"
 PROCESSES = "plain processes, without Ray"
-UNSEEN = "not tested"
+UNTESTED = "not tested"
 
 MACHINES = {
     "linux": Machine("Linux", "3.11 to 3.14", RAY, "tested on x86_64, not on ARM"),
     "linux new": Machine("Linux", "3.15", PROCESSES, "tested on x86_64, not on ARM"),
-    "darwin": Machine("macOS, Apple silicon", "3.11 to 3.14", RAY, UNSEEN),
-    "darwin new": Machine("macOS, Apple silicon", "3.15", PROCESSES, UNSEEN),
-    "darwin intel": Machine("macOS, Intel", "3.11 to 3.15", PROCESSES, UNSEEN),
-    "wsl": Machine("Windows with WSL2", "3.11 to 3.14", RAY, UNSEEN),
-    "wsl new": Machine("Windows with WSL2", "3.15", PROCESSES, UNSEEN),
+    "darwin": Machine("macOS, Apple silicon", "3.11 to 3.14", RAY, UNTESTED),
+    "darwin new": Machine("macOS, Apple silicon", "3.15", PROCESSES, UNTESTED),
+    "darwin intel": Machine("macOS, Intel", "3.11 to 3.15", PROCESSES, UNTESTED),
+    "wsl": Machine("Windows with WSL2", "3.11 to 3.14", RAY, UNTESTED),
+    "wsl new": Machine("Windows with WSL2", "3.15", PROCESSES, UNTESTED),
     "win32": Machine("Windows without WSL2", "3.11 to 3.15", PROCESSES, "tested under Wine"),
     "hub": Machine("JupyterHub, Binder or a container", "as for Linux", RAY, "only JupyterHub is tested"),
     "emscripten": Machine("Browser (Pyodide)", "none", "none", "not supported"),
 }
-"""The known platforms. The supported ones differ only in how they run clusters."""
+"""The known platforms. The supported ones differ only in how they run clusters.
+
+A key that ends in "new" applies from ``FIRST_PYTHON_WITHOUT_RAY`` on.
+"""
 
 
 def this_machine() -> Machine:

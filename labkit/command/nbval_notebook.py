@@ -1,5 +1,8 @@
 """Collect a course notebook's cells as pytest items, by extending the nbval plugin.
 
+Under ``pytest --nbval``, a notebook gives items such as "setup (cell 2)", "exercise 9.1" and "check 9.1",
+which share one kernel. A *check cell* is one that tests an answer, by calling ``check("9.1")``.
+
 Plain nbval runs whatever the file contains, so a check cell that was edited, deleted or tagged
 ``raises-exception`` would count as passed. These classes run the original check cells instead, in strict
 mode, where a failed check raises an exception. The grader's plugin builds on them.
@@ -26,13 +29,13 @@ from labkit.notebook.checking.check import USES_FAILING
 from labkit.notebook.course.cells import OWN, Cell, exercise_of, is_in_program, kind_of
 from labkit.notebook.program.earlier import used_answers
 
-STRICT = '__import__("os").environ.update(LABKIT_STRICT="1")\nfrom labkit import check\n'
+STRICT_MODE_PRELUDE = '__import__("os").environ.update(LABKIT_STRICT="1")\nfrom labkit import check\n'
 """Code prepended to each check cell, in case an earlier cell disabled strict mode or redefined ``check``."""
 KERNEL_RETRIES = 2
 
 
 class CourseCell(IPyNbCell):  # type: ignore[misc]  # nbval has no type annotations
-    """The pytest item that runs one code cell of a course notebook."""
+    """The pytest item that runs one code cell. Its `parent` is a ``CourseNotebook``."""
 
     question = ""
     """The id that the cell checks, such as "9.1", or "" if it is not a check cell."""
@@ -41,8 +44,8 @@ class CourseCell(IPyNbCell):  # type: ignore[misc]  # nbval has no type annotati
 
     def setup(self) -> None:
         self.output_timeout *= slowdown(self.config)
-        self.parent.catch_up(self)
-        self.parent.recover()
+        self.parent.run_deselected_cells_above(self)
+        self.parent.restart_kernel_if_needed()
         super().setup()
 
     def reportinfo(self) -> tuple[Path, int, str]:
@@ -54,7 +57,7 @@ class CourseCell(IPyNbCell):  # type: ignore[misc]  # nbval has no type annotati
             super().runtest()
         finally:
             if not (self.parent.timed_out or self.question):
-                self.parent.ran(self.cell.source)
+                self.parent.record_for_replay(self.cell.source)
 
 
 class CourseCheck(CourseCell):
@@ -68,7 +71,7 @@ class CourseCheck(CourseCell):
 
     @property
     def uses_failing(self) -> list[str]:
-        """The earlier exercises that this check uses and that also fail, as ``check`` reported them."""
+        """For the grader's plugin: the earlier exercises that this check uses and that also fail."""
         exercises = []
         for output in self.test_outputs or []:
             metadata = output.get("metadata", {})
@@ -84,8 +87,11 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
     runs_in_place: ClassVar[bool] = True
     """Whether the kernel works in the notebook's own folder, where kernels share saved answers."""
 
+    # These two attributes belong to nbval.
     timed_out: bool
     skip_compare: tuple[str, ...]
+
+    # The plugin that creates the collector sets these.
     cells: Sequence[Cell]
     """The notebook's cells, in order. A final extra entry may hold a project's file, and is not executed."""
     checks: Mapping[str, str]
@@ -95,12 +101,14 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
 
     def collect(self) -> Iterator[pytest.Item]:
         """Yield a test item per code cell. Check cells that the student deleted are run at the end."""
-        self._varying = set(varying_cells(self.cells, has_other_answers=self.has_other_answers()))
+        self._cells_with_varying_output = set(
+            varying_cells(self.cells, has_other_answers=self.has_other_answers())
+        )
         self._name_counts: Counter[str] = Counter()
-        self._items = list(self._in_order())
+        self._items = list(self._build_items())
         yield from self._items
 
-    def _in_order(self) -> Iterator[CourseCell]:
+    def _build_items(self) -> Iterator[CourseCell]:
         stored_cells = json.loads(self.saved_file().read_bytes())["cells"]
         pending_checks = dict(self.checks)
         check_id_by_source = {source: check_id for check_id, source in pending_checks.items()}
@@ -108,6 +116,7 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
         for cell in self.first:
             yield self._cell_item("setup (current release)", 0, cell, {})
         for number, (cell, stored) in enumerate(zip(self.cells, stored_cells, strict=False), 1):
+            # An editor may have replaced a check cell's id. A duplicate of a check cell gets no item.
             check_id = cell.id if cell.id in self.checks else check_id_by_source.get(cell.source.strip(), "")
             if check_id in pending_checks:
                 yield self._check_item(number, check_id, pending_checks.pop(check_id))
@@ -120,7 +129,7 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
         """Start a kernel of the current environment, ignoring the kernel that the notebook names."""
         self._executed_sources: list[str] = []
         self.started: set[CourseCell] = set()
-        self.kernel = self._new_kernel()
+        self.kernel = self._start_kernel_with_retries()
         self.setup_sanitize_files()
         self.skip_compare += ("image/svg+xml",)  # a chart's ids and layout depend on earlier charts and fonts
 
@@ -136,22 +145,22 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
         """Whether reference solutions may replace the learner's answers to earlier notebooks."""
         return any(used_answers(cell.source) for cell in self.cells if cell.cell_type == "code")
 
-    def catch_up(self, item: CourseCell) -> None:
+    def run_deselected_cells_above(self, item: CourseCell) -> None:
         """Run the program's cells above `item` that this kernel has not run, without reporting them.
 
         Options such as ``-k`` and ``--last-failed`` leave cells out, which would fail a right answer.
         """
         for earlier in self._items[: self._items.index(item)]:
             if earlier not in self.started and is_in_program(earlier.content):
-                self.recover()
+                self.restart_kernel_if_needed()
                 with suppress(NbCellError, pytest.skip.Exception):
                     earlier.runtest()
 
-    def ran(self, source: str) -> None:
-        """Record an executed cell, so that ``recover`` can replay it in a new kernel."""
+    def record_for_replay(self, source: str) -> None:
+        """Record an executed cell, so that it runs again if the kernel is restarted."""
         self._executed_sources.append(source)
 
-    def recover(self) -> None:
+    def restart_kernel_if_needed(self) -> None:
         """If the last cell timed out or killed the kernel, restart the kernel and replay earlier cells.
 
         Otherwise nbval would mark all later cells as expected failures, and each check would execute the
@@ -161,14 +170,14 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
             return
         with suppress(AttributeError):  # nbval has already stopped the kernel
             self.kernel.stop()
-        self.kernel = self._new_kernel()
+        self.kernel = self._start_kernel_with_retries()
         self.timed_out = False
         for source in self._executed_sources:
             with suppress(Empty):
                 request = self.kernel.execute_cell_input(source, allow_stdin=False)
                 self.kernel.await_idle(request, self.config.option.nbval_cell_timeout)
 
-    def _new_kernel(self) -> RunningKernel:
+    def _start_kernel_with_retries(self) -> RunningKernel:
         for _ in range(KERNEL_RETRIES):
             with suppress(RuntimeError):  # kernels that start at the same time can choose the same port
                 return self._start_kernel()
@@ -184,7 +193,10 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
 
     def _cell_item(self, name: str, number: int, cell: Cell, stored: Mapping[str, Any]) -> CourseCell:
         """Build a cell's test item. nbval's tags and comment markers apply, except in exercise cells."""
-        options = defaultdict(bool, check=self.compare_outputs and cell not in self._varying)
+        # nbval's option "check" means: compare the cell's output with the saved one.
+        options = defaultdict(
+            bool, check=self.compare_outputs and cell not in self._cells_with_varying_output
+        )
         if kind_of(cell.id) != "ex" and isinstance(stored.get("metadata"), dict):
             options.update([*find_metadata_tags(stored["metadata"]), *find_comment_markers(cell.source)])
 
@@ -202,7 +214,9 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
         return item
 
     def _check_item(self, number: int, cell_id: str, source: str) -> CourseCheck:
-        node = nbformat.from_dict({"source": STRICT + source, "execution_count": None, "outputs": []})
+        node = nbformat.from_dict(
+            {"source": STRICT_MODE_PRELUDE + source, "execution_count": None, "outputs": []}
+        )
         item: CourseCheck = self.check_class.from_parent(
             self, name=f"check {exercise_of(cell_id)}", cell_num=number, cell=node, options=defaultdict(bool)
         )

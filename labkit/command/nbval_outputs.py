@@ -1,4 +1,8 @@
-"""Decide which cells' outputs vary by design, so that ``pytest --nbval`` does not compare them."""
+"""Decide which cells' outputs vary by design, so that ``pytest --nbval`` does not compare them.
+
+For example, a cell with ``cluster = start_cluster(...)`` starts real processes, so its output differs from
+run to run. The name ``cluster`` then counts as varying too, and so does each later cell that reads it.
+"""
 
 from __future__ import annotations
 
@@ -9,12 +13,12 @@ from labkit.loading.statements import IMPORTS, parsed
 from labkit.notebook.course.cells import Cell, is_in_program, kind_of
 
 VARYING_KINDS = ("setup", "hint", "predict")
-SAVED_STATE = frozenset(
+STATEFUL_FUNCTIONS = frozenset(
     {"hint", "predict", "reveal", "practice", "progress", "solution", "hand_in", "use_answers", "earlier_lab"}
 )
 """Functions whose output depends on the learner's saved guesses, attempts and answers."""
-INTERACTIVE = frozenset({"check", "check_project", "debug", "replay", "panel"})
-REAL_TIME = frozenset({"start_cluster", "Cluster"})
+INTERACTIVE_FUNCTIONS = frozenset({"check", "check_project", "debug", "replay", "panel"})
+REAL_TIME_FUNCTIONS = frozenset({"start_cluster", "Cluster"})
 IGNORE_OUTPUT = "# NBVAL_IGNORE_OUTPUT"
 """nbval's own marker. A lab puts it in a cell whose results depend on the machine in some other way."""
 
@@ -25,7 +29,7 @@ def varying_cells(cells: Sequence[Cell], *, has_other_answers: bool) -> Iterator
     `has_other_answers` says that reference solutions may replace the learner's answers to earlier notebooks.
     Every simulation may then have another result.
     """
-    varying_names = {*SAVED_STATE, *INTERACTIVE, *REAL_TIME}
+    varying_names = {*STATEFUL_FUNCTIONS, *INTERACTIVE_FUNCTIONS, *REAL_TIME_FUNCTIONS}
     if has_other_answers:
         varying_names.add("simulate")
     prediction_keys = set(_prediction_keys(cells))
@@ -62,7 +66,10 @@ def _mentions(cell: Cell, constants: set[object]) -> bool:
 
 
 def _prediction_keys(cells: Sequence[Cell]) -> Iterator[object]:
-    """Yield the key of each prediction. A lab's own functions take such a key to show the learner's guess."""
+    """Yield the key of each ``predict(..., key=...)``, which asks the learner to guess a result.
+
+    A lab's own functions take such a key to show the guess.
+    """
     for cell in cells:
         if cell.cell_type != "code" or "predict" not in names_read(cell):
             continue

@@ -38,7 +38,7 @@ from labkit.notebook.course.minimum_kit import kit_problem
 
 __all__ = ["ENVIRONMENT", "FIRST_PAGE", "arguments", "main"]
 
-LINES_MAX = 10
+ROUTINE_NOTICES_MAX = 10
 """The maximum number of routine update messages to print. The rest are summarized as a count."""
 
 
@@ -47,7 +47,7 @@ def main(argv: Sequence[str]) -> int:
     options, other_words = _parser().parse_known_args(argv)
     named_folder, jupyter_options = _split_folder_argument(other_words)
     lab = lab_at(Path(named_folder).resolve()) if named_folder else lab_around(Path.cwd())
-    if lab and lab.is_standalone and not options.fresh:
+    if lab and lab.is_standalone and not options.fresh:  # one lab's folder, copied out of the course
         return _open_standalone(lab, jupyter_options)
 
     folder = _choose_folder(named_folder, options.fresh)
@@ -91,7 +91,7 @@ def _prepare_folder(
     if is_clone:  # it is updated with git
         if options.fresh:
             raise CourseError(f"{folder} is a clone. To reset the notebook, run: git restore {options.fresh}")
-    elif _is_our_copy(source, folder):
+    elif _is_copy_of_source(source, folder):
         _update(source, folder, downgrade=options.downgrade)
     elif has_labs_to_open:
         print(f"{folder} has labs from another course, so it is opened without an update.", flush=True)
@@ -125,7 +125,7 @@ def course_source(named: Path | None = None) -> Path:
 def checked_update(source: Path, folder: Path) -> Iterator[Notice]:
     """Copy or update the course in `folder`, unless that would mix it with unrelated files."""
     require_kit_for(source)
-    if not _is_our_copy(source, folder):
+    if not _is_copy_of_source(source, folder):
         _require_no_conflict(source, folder)
     return update(source, folder, installed_version())
 
@@ -163,7 +163,8 @@ def _split_folder_argument(words: Sequence[str]) -> tuple[str, list[str]]:
     for index, word in enumerate(words):
         if word.startswith("-"):
             continue
-        if index == 0 or not (_takes_value(words[index - 1]) or os.path.isfile(word)):
+        is_for_jupyter = index > 0 and (_takes_value(words[index - 1]) or os.path.isfile(word))
+        if not is_for_jupyter:
             return word, [*words[:index], *words[index + 1 :]]
     return "", list(words)
 
@@ -200,7 +201,7 @@ def _choose_folder(named: str, fresh: Path | None) -> Path:
     return (existing or Path.cwd() / COURSE).resolve()
 
 
-def _is_our_copy(source: Path, folder: Path) -> bool:
+def _is_copy_of_source(source: Path, folder: Path) -> bool:
     """Return whether `folder` is a copy of the course in `source`, made by ``labkit lab`` or by hand."""
     labs = lab_folders(folder)
     source_names = {lab.name for lab in lab_folders(source)}
@@ -237,15 +238,15 @@ def _update(source: Path, folder: Path, *, downgrade: bool) -> None:
         for notice in update(source, folder, installed_version(), downgrade=downgrade):
             routine_count += notice.routine
             backed_up |= notice.backed_up
-            if not notice.routine or routine_count <= LINES_MAX:
+            if not notice.routine or routine_count <= ROUTINE_NOTICES_MAX:
                 print(notice.text, flush=True)
     except OSError as error:
         raise CourseError(
             f"The course cannot be written to {folder} ({error.strerror}). Name a folder: labkit lab FOLDER"
         ) from error
 
-    if routine_count > LINES_MAX:
-        print(f"and {routine_count - LINES_MAX} more notebooks added or updated", flush=True)
+    if routine_count > ROUTINE_NOTICES_MAX:
+        print(f"and {routine_count - ROUTINE_NOTICES_MAX} more notebooks added or updated", flush=True)
     if backed_up:
         print(f"The previous versions are in {folder / BACKUPS}")
         print("If an updated notebook is open, choose File > Reload Notebook from Disk.", flush=True)

@@ -45,11 +45,11 @@ def pytest_load_initial_conftests(early_config: pytest.Config, args: list[str]) 
     grader_options = _grader_options_in(args)
     _remove_option_values(options.file_or_dir, args)
     if uses_nbval and "--lab-judge" in grader_options:
-        options.noconftest = True  # a student's conftest.py would run in the judge's process
+        options.noconftest = True  # a student's conftest.py would run in the process that grades them
     else:
         enter_first_project(options.file_or_dir)
 
-    yield
+    yield  # pytest loads the conftest.py files
 
     is_wanted = uses_nbval or grader_options or getattr(options, "help", False)
     if is_wanted and find_spec("nbval") and not early_config.pluginmanager.has_plugin(GRADER_PLUGIN):
@@ -72,7 +72,7 @@ def _remove_option_values(test_paths: list[str], args: list[str]) -> None:
 def pytest_runtest_call() -> Generator[None]:
     """End the session if the user has quit the debugger in a handler. ``--pdb`` would open it again."""
     try:
-        yield
+        yield  # pytest loads the conftest.py files
     except KeyboardInterrupt as stop:
         if isinstance(stop, Interrupt) or isinstance(stop.__context__, Interrupt):
             pytest.exit("Quitting debugger")
@@ -86,9 +86,8 @@ def _load_notebook_plugin(config: pytest.Config, grader_options: list[str], *, u
     `grader_options` are the grader's options on the command line.
     """
     has_grader = (GRADER_FOLDER / "nbval" / "plugin.py").exists()
-    has_option_clash = any(
-        config.getoption(option, NotImplemented) is not NotImplemented for option in GRADER_OPTIONS
-    )
+    undefined = object()
+    has_option_clash = any(config.getoption(option, undefined) is not undefined for option in GRADER_OPTIONS)
     if has_grader and not has_option_clash:
         other_module = _other_grading_module(config)
         if other_module is None:

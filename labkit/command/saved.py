@@ -1,7 +1,11 @@
 """Run the public checks on the answers in a saved notebook, for ``labkit check`` and ``labkit hand-in``.
 
-The checks run on a *bundle*: the student's program as source text, with the *given* code that the lab
-provides, and the *bases*, which are the programs of earlier labs that the given code builds on.
+No kernel is involved. For example, this checks exercise 9.1::
+
+    report = SavedNotebook(lab, read_notebook(path)).report("9.1", budget="public")
+
+The checks run on a ``Bundle``: the source text of the student's program and of the lab's *given* code, which
+the lab provides in ``given.py``.
 """
 
 from __future__ import annotations
@@ -22,23 +26,32 @@ from labkit.notebook.program.portability import portability_warnings
 from labkit.notebook.program.project import Code, project_of
 from labkit.notebook.program.run_order import RunOrder, without_scratch_code
 
-ASKED = re.compile(r"""(?m)^[^#\n]*\b(?:check|exercise)\(["'](\d{1,2}\.\w+)["'](.*should="fail")?""")
+QUESTION_CALL = re.compile(r"""(?m)^[^#\n]*\b(?:check|exercise)\(["'](\d{1,2}\.\w+)["'](.*should="fail")?""")
 """A ``check("9.1")`` or ``exercise("9.1")`` call outside a comment, with its optional ``should="fail"``."""
 
-Completion = Callable[[Sequence[Cell]], Sequence[Cell]]
+AddEarlierAnswers = Callable[[Sequence[Cell]], Sequence[Cell]]
 """A function that adds the answers from earlier notebooks to a notebook's cells."""
 
 
 class SavedNotebook:
-    """Runs checks on a saved notebook or a project's `code`. Cells run in the same order as in the grader."""
+    """Runs checks on a saved notebook's `cells`, in the same order of cells as the grader.
+
+    In a project lab, which asks for one whole program, pass that as `code`; it is used instead of `cells`.
+    By default, the answers from earlier notebooks are those that labkit stored when they passed.
+    """
 
     def __init__(
-        self, lab: Lab, cells: Sequence[Cell], complete: Completion | None = None, code: Code | None = None
+        self,
+        lab: Lab,
+        cells: Sequence[Cell],
+        add_earlier_answers: AddEarlierAnswers | None = None,
+        code: Code | None = None,
     ) -> None:
         self._lab = lab
         self._bases = bases(lab.given_source, lab.root)
-        self._code = code
-        self._complete = complete or (lambda cells: with_earlier(cells, lab.root))
+        """The programs of the earlier labs that the given code builds on."""
+        self._project_code = code
+        self._add_earlier_answers = add_earlier_answers or (lambda cells: with_earlier(cells, lab.root))
         self.given = Bundle(lab.given_source, (), self._bases).load_given().given
         """The module with the lab's given code, if there is any."""
 
@@ -60,13 +73,16 @@ class SavedNotebook:
     ) -> Report:
         """Run the checks of `question`, such as "9.1" or "9.E", and return the report.
 
-        Up to three versions of the program are tried. The first ignores changes made by cells below the check
-        cell, the second includes those changes, and the third omits the student's top-level experiments. A
-        report from the second or third version includes a warning.
+        The student may have run the cells in any order, so up to three versions of the program are tried:
 
-        If `names` is not empty, only the checks with those names run.
+        1. The program without the changes that cells below the question's check cell make.
+        2. The program with those changes. Its report is used, with a warning, if it earns more points.
+        3. The program without top-level experiments. Its report is used, with a warning, if it passes.
+
+        `budget` ("small" or "public") sets how thorough the checks are. If `names` is not empty, only the
+        checks with those names run.
         """
-        if self._code and (report := self._code.report(question)):
+        if self._project_code and (report := self._project_code.report(question)):
             return report  # the project is unwritten or cannot run
 
         def run(bundle: Bundle) -> Report:
@@ -83,7 +99,8 @@ class SavedNotebook:
                 report = with_later_changes
                 warnings = [self._order.relies_on_later_change(question)]
 
-        project_hangs = self._code is not None and report.never_returned  # do not wait for it a second time
+        # Do not wait for a hanging project a second time.
+        project_hangs = self._project_code is not None and report.never_returned
         if report.passed or project_hangs:
             return _with_warnings(report, warnings)
 
@@ -105,31 +122,31 @@ class SavedNotebook:
     def _possible_causes(self, question: str) -> list[str]:
         """Return warnings about replaced, misplaced or omitted code, which may explain a failure."""
         warnings = [*self._order.replaced_helpers(question), *self._order.misplaced()]
-        if self._code:
-            warnings.extend(self._code.omissions)
+        if self._project_code:
+            warnings.extend(self._project_code.omissions)
         return warnings
 
     def _whole_program(self) -> Bundle:
         return self._bundle(self._order.cells)
 
     def _bundle(self, cells: Sequence[Cell]) -> Bundle:
-        sections = program_cells(self._complete(cells))
-        modules = self._code.modules if self._code else ()
+        sections = program_cells(self._add_earlier_answers(cells))
+        modules = self._project_code.modules if self._project_code else ()
         return Bundle(self._lab.given_source, tuple(sections), self._bases, modules)
 
 
-def asked_in(cells: Iterable[Cell]) -> dict[str, bool]:
+def should_fail_by_question(cells: Iterable[Cell]) -> dict[str, bool]:
     """Map each id in a ``check`` or ``@exercise`` call to whether its check has ``should="fail"``.
 
-    >>> asked_in([Cell("", '@exercise("1.3")'), Cell("", 'check("0.C", should="fail")')])
+    >>> should_fail_by_question([Cell("", '@exercise("1.3")'), Cell("", 'check("0.C", should="fail")')])
     {'1.3': False, '0.C': True}
     """
-    asked = {}
+    expectations = {}
     for cell in cells:
         if cell.cell_type == "code":
-            for exercise, should_fail in ASKED.findall(cell.source):
-                asked[exercise] = bool(should_fail)
-    return asked
+            for exercise, should_fail in QUESTION_CALL.findall(cell.source):
+                expectations[exercise] = bool(should_fail)
+    return expectations
 
 
 def _with_warnings(report: Report, warnings: Sequence[str]) -> Report:

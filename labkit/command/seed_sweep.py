@@ -1,6 +1,8 @@
 """``labkit check --seeds``: run checks with many seeds on all cores, to find a rare bug.
 
-An *executor* is called with a *suite*, the checks of one exercise, and returns a report with their verdicts.
+A seed determines a simulation's random choices. With checks A and B and ``--seeds 2``, the order is A and B
+with seed 1, then A and B with seed 2. The first failure ends the sweep, and is the report's only verdict.
+An *inconclusive* verdict, which is neither a pass nor a failure, does not end it.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ BAR_COLUMNS = 30
 
 
 class SeedSweep:
-    """An executor that runs every check with each seed in turn, up to the first failure.
+    """A callable that runs a suite (one exercise's checks) with each seed in turn, and returns a report.
 
     Results are taken in that order, so the failure does not depend on the number of processes.
     """
@@ -36,10 +38,10 @@ class SeedSweep:
         """The failed and inconclusive verdicts of all calls so far, each with its seed."""
 
     def seed_of(self, report: Report) -> str:
-        """Return the seed of a report's first verdict, if that did not pass. Otherwise, return "public".
+        """Return the seed of a report's first verdict if that did not pass, or else the default, "public".
 
-        The latest seed would not do: a saved notebook may be checked in several versions, and any one of
-        them may supply the report.
+        The latest seed would not do: ``SavedNotebook.report`` calls this sweep for up to three versions of
+        the student's program, and may return the report of any of them.
         """
         first = report.verdicts[0]
         for verdict, seed in self._not_passed:
@@ -56,8 +58,9 @@ class SeedSweep:
 
         passes: Counter[str] = Counter()
         inconclusive: dict[str, Verdict] = {}
-        causes: dict[Cause, str] = {}  # the report of a pass shows these as warnings
+        pass_warnings: dict[Cause, str] = {}  # problems that were noticed in runs that passed
         with _ProgressBar(suite.job.exercise, len(tasks)) as bar:
+            # The generator is not stored in a variable, so that it is closed as soon as the loop is left.
             for (verdict, _output), (check, seed) in zip(
                 workers.verdicts(suite, tasks, self._processes), tasks, strict=True
             ):
@@ -69,7 +72,7 @@ class SeedSweep:
                     return Report(suite.job.exercise, (verdict,), (note,))
                 if verdict.passed:
                     passes[check.name] += 1
-                    causes |= verdict.causes
+                    pass_warnings |= verdict.causes
                 elif check.name not in inconclusive:
                     self._not_passed.append((verdict, seed))
                     inconclusive[check.name] = verdict
@@ -77,7 +80,7 @@ class SeedSweep:
         verdicts = list(inconclusive.values())
         for check in checks:
             if check.name not in inconclusive:
-                verdicts.append(_passed(check, passes[check.name], causes))
+                verdicts.append(_passed(check, passes[check.name], pass_warnings))
         warnings = _skipped_warnings(len(suite.checks) - len(checks))
         return Report(suite.job.exercise, tuple(verdicts), warnings)
 
@@ -98,9 +101,11 @@ def _skipped_warnings(skipped: int) -> tuple[str, ...]:
     return (f"--seeds leaves out {counted(skipped, 'check')} on real processes.",)
 
 
-def _passed(check: Check, seeds: int, causes: dict[Cause, str]) -> Verdict:
+def _passed(check: Check, seeds: int, pass_warnings: dict[Cause, str]) -> Verdict:
     """Return one verdict for a check that passed with this many seeds."""
-    return Verdict(replace(check, not_shown=""), "passed", evidence=counted(seeds, "seed"), causes=causes)
+    return Verdict(
+        replace(check, not_shown=""), "passed", evidence=counted(seeds, "seed"), causes=pass_warnings
+    )
 
 
 class _ProgressBar:

@@ -1,4 +1,8 @@
-"""Start JupyterLab in a course folder, and open the course's start page."""
+"""Start JupyterLab in a course folder for ``labkit lab``, and open the start page.
+
+That is the *home page*, a generated Markdown file with the student's progress and a Continue link. If it
+cannot be written, the *course map* (``labs/README.md``) opens instead.
+"""
 
 from __future__ import annotations
 
@@ -87,12 +91,14 @@ def continued_notebook(labs: Path, root: Path) -> str:
 
 
 def add_to_workspace(page: str, without: str = "") -> None:
-    """Add a Markdown page to the tabs that JupyterLab restores, as it would itself on opening the page.
+    """Edit JupyterLab's saved tabs: add the Markdown `page`, and remove the notebook `without`.
 
-    A newly opened file scrolls the file list down to its name, past the first labs. A restored one does not.
+    Both edits work around how JupyterLab scrolls:
 
-    The tab of the notebook `without` is removed. A link to a cell scrolls there only in a newly opened
-    notebook, because a restored tab in the background has no layout yet.
+    - Opening `page` as a new tab would scroll the file list down to its name, past the first labs. Restoring
+      a saved tab does not.
+    - The page links to a cell in `without`. Such a link scrolls to the cell only in a newly opened notebook,
+      because a restored tab in the background has no layout yet.
     """
     from jupyterlab.commands import get_workspaces_dir
 

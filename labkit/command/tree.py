@@ -1,6 +1,7 @@
 """Re-export names from ``labkit.command.update`` for backward compatibility."""
 
-from labkit.command.update.folder import UNWANTED, lay, learners_files, renew
+from labkit.command.update.course_files import UNWANTED, learners_files
+from labkit.command.update.folder import lay, renew
 
 Marks = dict[str, str]
 

@@ -33,9 +33,9 @@ class NoWork(CourseError):
 
 
 class WorkFolder(NamedTuple):
-    """The student's notebooks and program are in `folder`, and `lab` provides the given code and checks.
+    """The student's notebooks and program are in `folder`, and `lab` provides the supporting code and checks.
 
-    These are the same folder, unless the student has only their own files.
+    `folder` is ``lab.folder``, unless the student keeps their own files apart from the lab.
     """
 
     lab: Lab
@@ -52,6 +52,7 @@ class WorkFolder(NamedTuple):
         try:
             cells = read_notebook(notebook)
         except ValueError as error:
+            # A Git conflict makes the notebook unreadable, but shows that someone has edited it.
             return isinstance(error, MergeConflict) and notebook.name.startswith(self.lab.id)
         if lab_in(cells) != self.lab.id:
             return False
@@ -78,14 +79,14 @@ def lab_of_notebook(path: Path) -> str:
         return path.name[:2] if path.name[:2].isdecimal() else ""
 
 
-def work_folder(id: str, named: Sequence[Path] = ()) -> WorkFolder:
-    """Find the student's folder for lab `id`. Raise NoWork if there is none.
+def work_folder(lab_id: str, named: Sequence[Path] = ()) -> WorkFolder:
+    """Find the student's folder for a lab. Raise NoWork if there is none.
 
     The search starts at the files and folders that the student `named`, and then at the working directory.
     The labs in the installed package never count, because they hold nobody's work.
     """
     places = [path if path.is_dir() else path.parent for path in named]
-    default = _search(id, places)
+    default = _search(lab_id, places)
     for path in named:
         if path.is_dir():
             named_folder = WorkFolder(default.lab, path.resolve())

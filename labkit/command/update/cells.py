@@ -11,17 +11,17 @@ from typing import Any, NamedTuple
 from labkit.notebook.course.cells import read_notebook
 
 
-class Known(NamedTuple):
-    """A parsed notebook cell. `mark` is the digest of its text, and `raw` is its JSON object."""
+class DigestedCell(NamedTuple):
+    """A notebook cell with the digest of its text. `raw` is the cell's JSON object."""
 
     id: str
-    mark: str
+    digest: str
     raw: dict[str, Any]
 
     @property
     def source(self) -> str:
         """The cell's text, normalised."""
-        return normalised("".join(self.raw["source"]))
+        return source_of(self.raw)
 
     @property
     def metadata(self) -> dict[str, Any]:
@@ -32,6 +32,11 @@ class Known(NamedTuple):
     def nbgrader(self) -> dict[str, Any]:
         """The nbgrader metadata, which holds a checksum of the cell's text as it was released."""
         return mapping_at(self.metadata, "nbgrader")
+
+
+def source_of(raw: Mapping[str, Any]) -> str:
+    """Return the normalised text in a cell's JSON object."""
+    return normalised("".join(raw["source"]))
 
 
 def mapping_at(parent: Mapping[str, Any], key: str) -> dict[str, Any]:
@@ -56,11 +61,14 @@ def cell_digest(source: str) -> str:
     return mark(normalised(source))
 
 
-def cells_of(path: Path) -> list[Known]:
+def cells_of(path: Path) -> list[DigestedCell]:
     """The cells of a notebook. Raises ValueError if the file is not a notebook."""
     cells = read_notebook(path)
     raw_cells = json.loads(path.read_bytes())["cells"]
-    return [Known(cell.id, cell_digest(cell.source), raw) for cell, raw in zip(cells, raw_cells, strict=True)]
+    return [
+        DigestedCell(cell.id, cell_digest(cell.source), raw)
+        for cell, raw in zip(cells, raw_cells, strict=True)
+    ]
 
 
 def checksum(source: str, cell_type: str, about: Mapping[str, Any]) -> str:
@@ -72,7 +80,7 @@ def checksum(source: str, cell_type: str, about: Mapping[str, Any]) -> str:
     return hashlib.md5("".join(parts).encode(), usedforsecurity=False).hexdigest()
 
 
-def was_released_as(cell: Known, source: str) -> bool:
+def was_released_as(cell: DigestedCell, source: str) -> bool:
     """Whether `source` was the cell's original text, according to the nbgrader checksum in its metadata."""
     try:
         return bool(checksum(source, cell.nbgrader["cell_type"], cell.nbgrader) == cell.nbgrader["checksum"])

@@ -1,4 +1,4 @@
-"""The three-way merge of a learner's notebook with a new release of it.
+"""The three-way merge of a learner's notebook with a new release of it, for ``update_notebook``.
 
 A *released* cell is one that came with the course, as opposed to one that the learner added.
 
@@ -6,8 +6,14 @@ A *released* cell is one that came with the course, as opposed to one that the l
 - Cells that the learner edited or added are always kept.
 - A released cell that the learner deleted is not restored.
 
-An *index* counts cells in the learner's notebook, and a *position* counts cells in the new release. A cell's
-``mark`` is the digest of its text, and its ``Origin`` says which released cell it came from.
+For example::
+
+    the learner received:  intro     exercise     chart
+    the learner has:       intro     ANSWER
+    the new release has:   intro v2  exercise v2  chart  summary
+    the result is:         intro v2  ANSWER              summary
+
+An *index* counts cells in the learner's notebook, and a *position* counts cells in the new release.
 """
 
 from __future__ import annotations
@@ -17,14 +23,16 @@ from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from labkit.command.update.cells import Known, mark
+from labkit.command.update.cells import DigestedCell, mark
 from labkit.command.update.history import Digests
-from labkit.command.update.origins import Origin, answers_in, find_origins, id_in_metadata, match
+from labkit.command.update.matching import match
+from labkit.command.update.origins import Origin, answers_in, find_origins, id_in_metadata
 from labkit.command.update.placement import place
 from labkit.notebook.course.cells import OUTCOME_SUFFIX, exercise_of, kind_of
 
 VALID_ID = re.compile(r"[a-zA-Z0-9_-]{1,64}")
 """The syntax of a cell id in nbformat 4.5."""
+GENERATED_ID_LENGTH = 8
 RELEASE_METADATA = ("nbgrader", "id", "deletable", "editable")
 
 
@@ -33,40 +41,45 @@ class Merged:
     """The cells of the merged notebook, and the ids of those that the merge affected."""
 
     cells: list[dict[str, Any]] = field(default_factory=list)
-    corrected: list[str] = field(default_factory=list)
+    updated: list[str] = field(default_factory=list)
     """Unedited cells whose text the release replaced."""
     added: list[str] = field(default_factory=list)
     """Cells that are new in the release."""
-    left: list[str] = field(default_factory=list)
-    """Conflicts: cells that both the release and the learner changed. The learner's version was kept."""
+    conflicts: list[str] = field(default_factory=list)
+    """Cells that both the release and the learner changed. The learner's version was kept."""
     removed: list[str] = field(default_factory=list)
     """Unedited cells that the release removed."""
     orphaned: list[str] = field(default_factory=list)
     """Cells that the learner edited and the release removed. They are kept as if the learner added them."""
-    own: list[str] = field(default_factory=list)
+    learners_own: list[str] = field(default_factory=list)
     """Cells that the learner added, including the orphaned ones."""
 
 
 def merge(
-    mine: Iterable[Known], new: Sequence[Known], laid: Mapping[str, str], history: Digests | None = None
+    old: Iterable[DigestedCell],
+    new: Sequence[DigestedCell],
+    base: Mapping[str, str],
+    history: Digests | None = None,
 ) -> Merged:
-    """Merge the learner's cells (`mine`) with the new release's cells (`new`), in the order of `new`.
+    """Merge the learner's cells (`old`) with the new release's cells (`new`), in the order of `new`.
 
-    `laid` describes the common ancestor: it holds the digests of the cells that the learner received, by id.
+    `base` describes the common ancestor: it holds the digests of the cells that the learner received, by id.
     `history` contains the digests of other released versions of the cells.
     """
-    cells = list(mine)
-    origins = find_origins(cells, new, laid, history or {})
+    cells = list(old)
+    # An origin says which released cell a cell came from, and whether the learner edited or deleted it.
+    origins = find_origins(cells, new, base, history or {})
     origin_by_position = match(origins, new)
     position_by_index = _new_positions(origin_by_position)
 
     merged = Merged()
-    removed_indexes = _retire_unmatched(origins, position_by_index, laid, merged)
+    removed_indexes = _record_removals(origins, position_by_index, base, merged)
     surviving_indexes = set(range(len(cells))) - removed_indexes
     learners_indexes = surviving_indexes - position_by_index.keys()
-    insertions = place(len(cells), learners_indexes, position_by_index, new)
+    new_positions = position_by_index | dict.fromkeys(removed_indexes, None)
+    insertions = place(learners_indexes, new_positions, new)
 
-    # A stub must not override an answer that the learner wrote in another exercise's cell.
+    # New starter code must not override an answer that the learner wrote in another exercise's cell.
     answered: set[str] = set()
     for index in surviving_indexes:
         answered.update(answers_in(cells[index]))
@@ -75,8 +88,9 @@ def merge(
     def insert_learners_cells(position: int) -> None:
         for index in insertions.get(position, ()):
             raw = _as_learners_cell(cells[index], taken_ids)
+            taken_ids.add(raw["id"])
             merged.cells.append(raw)
-            merged.own.append(raw["id"])
+            merged.learners_own.append(raw["id"])
 
     for position, cell in enumerate(new):
         insert_learners_cells(position)
@@ -86,7 +100,7 @@ def merge(
                 merged.cells.append(cell.raw)
                 merged.added.append(cell.id)
         elif origin.cell_index is not None:  # otherwise the learner has deleted the cell
-            merged.cells.append(_merge_cell(cells[origin.cell_index], origin, cell, merged))
+            _append_common_cell(merged, cells[origin.cell_index], origin, cell)
     insert_learners_cells(len(new))
     return merged
 
@@ -100,7 +114,7 @@ def _new_positions(origin_by_position: Mapping[int, Origin]) -> dict[int, int]:
     }
 
 
-def _retire_unmatched(
+def _record_removals(
     origins: Iterable[Origin], matched_indexes: Container[int], ancestor_ids: Container[str], merged: Merged
 ) -> set[int]:
     """Note in `merged` the released cells that the new release lacks. Return the indexes to remove."""
@@ -119,31 +133,32 @@ def _retire_unmatched(
 def _is_wanted(cell_id: str, answered: Container[str | None], merged: Merged) -> bool:
     """Whether to add a cell that is new in this release.
 
-    Skip the stub of an exercise that is already answered. Also skip an experiment's outcome cell if the
-    learner has deleted the experiment, because the outcome cell would fail.
+    Skip the starter code of an exercise that is already answered. Also skip a cell ``X_outcome``, which shows
+    the result of the experiment in cell ``X``, if the learner has deleted ``X``: it would fail.
     """
     if cell_id.endswith(OUTCOME_SUFFIX):
         return any(cell["id"] + OUTCOME_SUFFIX == cell_id for cell in merged.cells)
     return not (kind_of(cell_id) == "ex" and exercise_of(cell_id) in answered)
 
 
-def _merge_cell(old: Known, origin: Origin, new: Known, merged: Merged) -> dict[str, Any]:
-    """Merge a cell that is in both notebooks. Its outputs are kept unless its text is replaced."""
-    if not origin.edited and old.mark != new.mark:
-        merged.corrected.append(new.id)
-        return new.raw
-    if origin.edited and origin.digest != new.mark:
-        merged.left.append(new.id)
+def _append_common_cell(merged: Merged, old: DigestedCell, origin: Origin, new: DigestedCell) -> None:
+    """Append a cell that is in both notebooks. Its outputs are kept unless its text is replaced."""
+    if not origin.edited and old.digest != new.digest:
+        merged.updated.append(new.id)
+        merged.cells.append(new.raw)
+        return
+    if origin.edited and origin.digest != new.digest:
+        merged.conflicts.append(new.id)
 
     # "jupyter" says whether the cell is collapsed. Never hide a cell that the learner has edited or expanded.
     released = {key: value for key, value in new.metadata.items() if key != "jupyter"}
     metadata = released | old.metadata
     if new.nbgrader:
         metadata["nbgrader"] = new.nbgrader
-    return old.raw | {"id": new.id, "metadata": metadata}
+    merged.cells.append(old.raw | {"id": new.id, "metadata": metadata})
 
 
-def _as_learners_cell(cell: Known, taken: set[str]) -> dict[str, Any]:
+def _as_learners_cell(cell: DigestedCell, taken: Container[str]) -> dict[str, Any]:
     """Return the JSON for a cell that the learner added, with an id that is not yet in `taken`.
 
     A copy of a released cell loses the course's metadata, because that metadata could prevent the learner
@@ -151,8 +166,8 @@ def _as_learners_cell(cell: Known, taken: set[str]) -> dict[str, Any]:
     """
     cell_id = cell.id
     while cell_id in taken or not VALID_ID.fullmatch(cell_id):
-        cell_id = mark(f"{cell_id} {cell.mark}")[:8]
-    taken.add(cell_id)
+        cell_id = mark(f"{cell_id} {cell.digest}")[:GENERATED_ID_LENGTH]
+
     unwanted = RELEASE_METADATA if id_in_metadata(cell) else ()
     metadata = {key: value for key, value in cell.metadata.items() if key not in unwanted}
     return cell.raw | {"id": cell_id, "metadata": metadata}

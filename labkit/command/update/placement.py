@@ -1,83 +1,118 @@
-"""Position the cells that a learner added among the cells of a new release.
+"""Decide where the cells that a learner added go when ``merge`` updates their notebook to a new release.
 
-Setup, exercise, check and hint cells are *anchors*. A cell that the learner added stays between the same two
-anchors and, where possible, next to the same released cell.
+An added cell usually stays below the cell that it followed. Directly above an exercise, it is probably a
+helper for that exercise, and stays with the exercise instead. Here the learner added NOTE and HELPER::
 
-An *index* counts cells in the learner's notebook, and a *position* counts cells in the new release. *Slot* n
-is the gap before position n.
+    learner's notebook:  intro  NOTE  chart  HELPER  exercise
+    new release:         intro  new1  chart  new2  exercise
+    result:              intro  NOTE  new1  chart  new2  HELPER  exercise
+
+An *index* counts cells in the learner's notebook, and a *position* counts cells in the new release. As with
+``list.insert``, a cell that is inserted at a position goes before the cell that is there.
 """
 
 from __future__ import annotations
 
-from collections.abc import Container, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
 
-from labkit.command.update.cells import Known
+from labkit.command.update.cells import DigestedCell
 from labkit.notebook.course.cells import kind_of
 
 ANCHOR_KINDS = ("setup", "ex", "check", "hint")
+"""The kinds of *anchor* cells ("ex" is an exercise). An added cell does not follow other cells past them."""
 TOP_OF_NOTEBOOK = -1
 """The position above the first cell."""
 
+NewPositions = Mapping[int, int | None]
+"""Maps the index of each cell that came with the course to its new position, or None if it was removed."""
+
 
 @dataclass
-class _SlotRange:
-    """The slots in which a learner's cell may be placed, from `first` to `last` inclusive."""
+class _AnchorInterval:
+    """The cells that the learner added between two anchors, and the positions where they may be inserted."""
 
-    first: int
-    last: int
+    first_position: int
+    last_position: int
+    added_indexes: list[int] = field(default_factory=list)
 
-    def nearest_to(self, above: int | None, below: Sequence[int | None]) -> int:
-        """Choose a cell's slot, given the new positions of the released cells above and below it."""
-        if above is not None and above < self.last:
-            return max(self.first, above + 1)
-        # Prefer a later slot: the cell may use variables that the cells above it define.
-        for position in below:
-            if position is not None and self.first <= position <= self.last:
-                return position
-        return self.last
+
+class _Neighbours(NamedTuple):
+    """The new positions of the course's cells around an added cell, with None for a removed cell."""
+
+    directly_above: int | None
+    below: list[int | None]
+    """All cells below, nearest first."""
 
 
 def place(
-    count: int, own: Container[int], positions: Mapping[int, int], new: Sequence[Known]
+    added_indexes: Collection[int], new_positions: NewPositions, release: Sequence[DigestedCell]
 ) -> dict[int, list[int]]:
-    """Map positions in `new` to the indexes of the learner's cells to insert before those positions.
+    """Map positions in `release` to the indexes of the added cells to insert there.
 
-    The learner's notebook has `count` cells. `own` holds the indexes of the cells that the learner added, and
-    `positions` maps the indexes of released cells to positions in `new`. The remaining indexes are
-    cells that the new release has removed.
+    For the example above, the result is ``{1: [1], 4: [3]}``.
     """
-    anchors = sorted(position for position in positions.values() if kind_of(new[position].id) in ANCHOR_KINDS)
-    # The new position of each released cell, in the learner's order. It is None if the cell was removed.
-    released = [positions.get(index) for index in range(count) if index not in own]
-
-    def slots_up_to_anchor(first: int) -> _SlotRange:
-        next_anchor = next((anchor for anchor in anchors if anchor >= first), len(new))
-        return _SlotRange(first, next_anchor)
-
-    slots: dict[int, list[int]] = {}
-    allowed = slots_up_to_anchor(0)
-    released_above = 0
-    for index in range(count):
-        if index not in own:
-            released_above += 1
-            if positions.get(index) in anchors:
-                allowed = slots_up_to_anchor(positions[index] + 1)
-            continue
-
-        above = released[released_above - 1] if released_above else TOP_OF_NOTEBOOK
-        below = released[released_above:]
-        slot = _exercise_directly_below(below, new)  # the cell is probably a helper for that exercise
-        if slot is None:
-            slot = allowed.nearest_to(above, below)
-            allowed.first = slot  # the learner's next cell must not come before this one
-        slots.setdefault(slot, []).append(index)
-    return slots
+    insertions: dict[int, list[int]] = {}
+    for interval in _split_at_anchors(added_indexes, new_positions, release):
+        earliest = interval.first_position
+        for index in interval.added_indexes:
+            neighbours = _neighbours_of(index, new_positions)
+            position = _exercise_directly_below(neighbours, release)
+            if position is None:
+                position = _next_to_neighbour(neighbours, earliest, interval.last_position)
+                earliest = position  # the learner's next cell must not come before this one
+            insertions.setdefault(position, []).append(index)
+    return insertions
 
 
-def _exercise_directly_below(below: Sequence[int | None], new: Sequence[Known]) -> int | None:
-    """Return the first of the positions `below`, if that cell is an exercise."""
-    position = below[0] if below else None
-    if position is not None and kind_of(new[position].id) == "ex":
+def _split_at_anchors(
+    added_indexes: Collection[int], new_positions: NewPositions, release: Sequence[DigestedCell]
+) -> list[_AnchorInterval]:
+    """Group the added cells by the anchor above them. Only anchors that are in both notebooks count."""
+    anchor_positions = {
+        index: position
+        for index, position in new_positions.items()
+        if position is not None and kind_of(release[position].id) in ANCHOR_KINDS
+    }
+
+    def interval_below(position: int) -> _AnchorInterval:
+        later_anchors = [anchor for anchor in anchor_positions.values() if anchor > position]
+        next_anchor = min(later_anchors, default=len(release))
+        return _AnchorInterval(first_position=position + 1, last_position=next_anchor)
+
+    intervals = [interval_below(TOP_OF_NOTEBOOK)]
+    for index in sorted([*anchor_positions, *added_indexes]):
+        if index in anchor_positions:
+            intervals.append(interval_below(anchor_positions[index]))
+        else:
+            intervals[-1].added_indexes.append(index)
+    return intervals
+
+
+def _neighbours_of(added_index: int, new_positions: NewPositions) -> _Neighbours:
+    indexes = sorted(new_positions)
+    above = [new_positions[index] for index in indexes if index < added_index]
+    below = [new_positions[index] for index in indexes if index > added_index]
+    return _Neighbours(directly_above=above[-1] if above else TOP_OF_NOTEBOOK, below=below)
+
+
+def _exercise_directly_below(neighbours: _Neighbours, release: Sequence[DigestedCell]) -> int | None:
+    """Return the position of the nearest neighbour below, if that is an exercise."""
+    position = neighbours.below[0] if neighbours.below else None
+    if position is not None and kind_of(release[position].id) == "ex":
         return position
     return None
+
+
+def _next_to_neighbour(neighbours: _Neighbours, earliest: int, latest: int) -> int:
+    """Choose a position from `earliest` to `latest` inclusive, if possible right after the cell above."""
+    above = neighbours.directly_above
+    if above is not None and above < latest:
+        return max(earliest, above + 1)
+
+    # The cell above was removed, or has moved past the next anchor. Stay in front of a cell below instead.
+    for position in neighbours.below:
+        if position is not None and earliest <= position <= latest:
+            return position
+    return latest  # as late as possible, because the cell may use variables that other cells define

@@ -36,7 +36,10 @@ class Record:
     delivered: dict[str, str] = field(default_factory=dict)
     """The digest of the most recently delivered version of each file."""
     known: dict[str, dict[str, list[str]]] = field(default_factory=dict)
-    """For each file, the digests of all released versions that may have been written."""
+    """For each file, the digests of all released versions that may have been written.
+
+    The keys are the file's name, and then a cell id or ``WHOLE_FILE``.
+    """
 
     def add_known(self, name: str, digests: dict[str, str]) -> None:
         """Remember one released version of a file."""

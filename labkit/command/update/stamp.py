@@ -23,13 +23,13 @@ class Stamp:
     """The digest of each released cell, by id and in order."""
     outdated: Sequence[str] = ()
     """Ids of edited cells whose released text has changed since the learner edited them."""
-    written: Mapping[str, str] = field(default_factory=dict)
-    """For each outdated exercise cell, the digest of the stub that its answer was written for."""
+    answered_stubs: Mapping[str, str] = field(default_factory=dict)
+    """For each outdated exercise cell, the digest of the stub (starter code) that the learner answered."""
 
-    def received(self, id: str) -> str:
-        """Return the digest of the stub that the answer in cell `id` is based on, or "" if it is unknown."""
-        digests = self.written if id in self.outdated else self.cells
-        return digests.get(id, "")
+    def stub_digest(self, cell_id: str) -> str:
+        """Return the digest of the stub that the answer in a cell is based on, or "" if it is unknown."""
+        digests = self.answered_stubs if cell_id in self.outdated else self.cells
+        return digests.get(cell_id, "")
 
 
 def read_stamp(notebook: Mapping[str, Any]) -> Stamp:
@@ -37,8 +37,8 @@ def read_stamp(notebook: Mapping[str, Any]) -> Stamp:
     stored = mapping_at(mapping_at(notebook, "metadata"), "labkit")
     try:
         cells = dict(entry.split(":") for entry in stored["cells"].split())
-        written = dict(entry.split(":") for entry in stored.get("written", "").split())
-        return Stamp(str(stored["version"]), cells, stored["outdated"].split(), written)
+        answered_stubs = dict(entry.split(":") for entry in stored.get("written", "").split())
+        return Stamp(str(stored["version"]), cells, stored["outdated"].split(), answered_stubs)
     except (KeyError, AttributeError, ValueError):
         return Stamp()
 
@@ -47,11 +47,15 @@ def stamped(notebook: Mapping[str, Any], stamp: Stamp) -> bytes:
     """Serialize the notebook in Jupyter's JSON layout, with `stamp` in its metadata."""
     stored = {
         "version": stamp.version,
-        "cells": " ".join(f"{cell_id}:{digest}" for cell_id, digest in stamp.cells.items()),
+        "cells": _format_digests(stamp.cells),
         "outdated": " ".join(stamp.outdated),
     }
-    if stamp.written:
-        stored["written"] = " ".join(f"{cell_id}:{digest}" for cell_id, digest in stamp.written.items())
+    if stamp.answered_stubs:
+        stored["written"] = _format_digests(stamp.answered_stubs)
     content = {**notebook, "metadata": mapping_at(notebook, "metadata") | {"labkit": stored}}
     text = json.dumps(content, ensure_ascii=False, indent=1, sort_keys=True) + "\n"
     return text.encode(errors="backslashreplace")  # a lone surrogate becomes a JSON escape again
+
+
+def _format_digests(digests: Mapping[str, str]) -> str:
+    return " ".join(f"{cell_id}:{digest}" for cell_id, digest in digests.items())

@@ -1,7 +1,8 @@
 """Restore missing files of labs that are in a student's folder but not in the instructor's handout.
 
-A student who ran ``labkit lab`` before switching to a handout has such labs. Earlier versions of the updater
-deleted the code of those labs and kept only the notebooks.
+A *handout* is a version of the course for one class, and may omit labs. A student who ran ``labkit lab``
+before switching to a handout still has those labs. Earlier versions of the updater deleted their code and
+kept only the notebooks, so an update copies the code from the installed course again.
 """
 
 from __future__ import annotations
@@ -65,7 +66,7 @@ def _is_incomplete(folder: Path, names: Iterable[str]) -> bool:
 
 
 def _prerequisite_labs(lab_files: Iterable[Path]) -> Iterator[str]:
-    """Yield the ids of the earlier labs that a lab's given code builds on."""
+    """Yield the ids of the earlier labs that a lab's provided code, in ``given*.py``, builds on."""
     for path in lab_files:
         if path.match("given*.py"):
             yield from earlier_labs(path.read_text(encoding="utf-8"))

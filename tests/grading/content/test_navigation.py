@@ -7,7 +7,7 @@ import pytest
 
 from grading.classroom.notebooks import own_documents, read
 from grading.content.course import ROOT, all_labs, open_lab
-from labkit.command.update.cells import Known, cell_digest, cells_of
+from labkit.command.update.cells import DigestedCell, cell_digest, cells_of
 from labkit.command.update.merge import merge
 from labkit.notebook.course.cells import Cell, read_notebook
 from labkit.notebook.course.document import Document
@@ -54,8 +54,10 @@ def test_only_the_students_text_in_the_last_cell_is_a_document(tmp_path, project
 def test_an_update_adds_the_links_below_a_document_at_the_end():
     new = cells_of(PROJECT)
     old = [cell for cell in new if not LINKS_ID.fullmatch(cell.id)]
-    document = Known("mine", cell_digest("My design"), {"cell_type": "markdown", "source": "My design"})
-    merged = merge([*old, document], new, {cell.id: cell.mark for cell in old})
+    document = DigestedCell(
+        "mine", cell_digest("My design"), {"cell_type": "markdown", "source": "My design"}
+    )
+    merged = merge([*old, document], new, {cell.id: cell.digest for cell in old})
     assert merged.added == [new[1].id, new[-1].id]
-    assert merged.left == []
+    assert merged.conflicts == []
     assert merged.cells[-2]["source"] == "My design"

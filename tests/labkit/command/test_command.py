@@ -159,12 +159,12 @@ def test_the_doctor_lists_the_tools_of_the_grader_and_the_tests_as_optional(
     assert [line.split()[:2] for line in optional] == [["optional:", tool] for tool in tools]
 
 
-@pytest.mark.skipif(not doctor.SHARED.exists(), reason="needs /dev/shm")
+@pytest.mark.skipif(not doctor.SHARED_MEMORY.exists(), reason="needs /dev/shm")
 def test_the_doctor_reports_full_shared_memory(
     healthy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     healthy.setattr(doctor, "this_machine", lambda: machines.MACHINES["linux"])  # one that has Ray
-    healthy.setattr(shutil, "disk_usage", lambda path: Usage(0 if path == doctor.SHARED else 1 << 40))
+    healthy.setattr(shutil, "disk_usage", lambda path: Usage(0 if path == doctor.SHARED_MEMORY else 1 << 40))
     status, (_, found) = run_doctor(capsys)
     assert status == 1
     assert found.startswith("- /dev/shm is nearly full")

@@ -172,7 +172,7 @@ def test_every_released_stub_is_a_recorded_revision(commit, tmp_path):
     assert len(stubs) > 100
     for lab, cell in stubs:
         revisions = read_revisions(ROOT / "labs" / lab)[exercise_of(cell.id)]
-        assert cell.mark in [one.cell for one in revisions], f"restore labs/{lab}/{REVISIONS_FILE}"
+        assert cell.digest in [one.cell for one in revisions], f"restore labs/{lab}/{REVISIONS_FILE}"
 
 
 @pytest.mark.slow
@@ -190,7 +190,7 @@ def test_a_solved_released_folder_is_notified_of_exactly_the_real_changes(commit
                 answer = f"{stub.source}\n# solved" if keep_docstrings else "answer = 1"
                 notebook["cells"][index_of(notebook, id)]["source"] = answer
                 revisions = read_revisions(ROOT / "labs" / path.parent.name)[exercise_of(id)]
-                at = [one.cell for one in revisions].index(stub.mark) if keep_docstrings or has_stamp else 0
+                at = [one.cell for one in revisions].index(stub.digest) if keep_docstrings or has_stamp else 0
                 if any(one.kind == "changed" for one in revisions[at + 1 :]):
                     expected.add(exercise_of(id))
     said = "\n".join(run_update(ROOT, labs.parent, "9999"))

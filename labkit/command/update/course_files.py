@@ -1,0 +1,63 @@
+"""List the files of a course that learners receive, such as ``labs/09_raft/given.py``.
+
+A course is a folder with ``labs/`` and ``datasets/``. It may be a *handout*, a version that an instructor has
+prepared for a class. Caches, and the personal files of anyone who has worked in the folder, are left out.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from labkit.command.update.record import TREES
+from labkit.notebook.course.folder import HANDOUT, HOME_IGNORE, HOME_PAGE, lab_folders
+from labkit.notebook.course.lab import Lab
+from labkit.notebook.program.project import project_of
+from labkit.notebook.program.project_file import saved_files
+
+UNWANTED = {"__pycache__", ".ipynb_checkpoints", "answers.json"}
+SYSTEM_FILES = re.compile(r"(?i)(^|/)(\._[^/]*|\.DS_Store|__MACOSX|Thumbs\.db|desktop\.ini)(/|$)")
+"""Files that macOS and Windows create automatically."""
+
+
+def learners_files(course: Path) -> dict[str, Path]:
+    """Return the files to distribute to learners, keyed by their path relative to `course`.
+
+    Released solutions (``answers.json``) are included only if the course is an instructor's handout.
+    """
+    unwanted = UNWANTED - {"answers.json"} if is_handout(course) else UNWANTED
+    paths = []
+    for tree in TREES:
+        paths += sorted((course / tree).rglob("*"))
+    personal = _personal_files(course)
+
+    distributed = {}
+    for path in paths:
+        is_someones_work = path.match("lab??-hand-in.zip") or path in personal
+        if is_someones_work or not path.is_file():
+            continue
+        relative = path.relative_to(course)
+        name = relative.as_posix()
+        if unwanted.isdisjoint(relative.parts) and not SYSTEM_FILES.search(name):
+            distributed[name] = path
+    return distributed
+
+
+def _personal_files(course: Path) -> set[Path]:
+    """Return the home page and the project solutions of anyone who has worked in `course`."""
+    personal = {course / HOME_PAGE, course / HOME_IGNORE}
+    for lab_folder in lab_folders(course):
+        lab = Lab(lab_folder.name[:2], lab_folder)
+        if project := project_of(lab):
+            personal.update(saved_files(project, lab.folder))
+    return personal
+
+
+def is_handout(course: Path) -> bool:
+    """Whether `course` is an instructor's handout, or a copy of one."""
+    return (course / HANDOUT).exists()
+
+
+def must_keep_handout(course: Path, folder: Path) -> bool:
+    """Whether `folder` comes from a handout and `course` is not one, so that it must not replace the labs."""
+    return is_handout(folder) and not is_handout(course)
