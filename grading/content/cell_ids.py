@@ -1,11 +1,20 @@
 """Give each cell of a lab an id that survives insertions, removals, moves and edits.
 
-Exercises, checks and hints get ids from their numbers: ``ex-01-3``. Every other cell inherits its id
-from the previous build, so authors never write ids. The cell history (``.cell_history.json``) records
-each id with the hashes of its texts, so rebuilding unchanged sources reproduces the same ids.
+Course updates and the grader recognize the cells of a student's notebook by their ids, but authors never
+write ids. ``assign_ids`` gives each cell the id from the first of these rules that applies:
 
-The build also adds *derived* cells, whose ids are computed: navigation links, and the outcome cells that
-``collapsing`` splits from experiments. A cell's *released* text is the version that students get.
+1. An exercise, check or hint is named after its number: ``ex-01-3`` for exercise 1.3.
+2. An *unchanged* cell keeps its id, as found by a diff with the previous build.
+3. A *moved* cell gets the id under which its text appeared in any earlier build.
+4. An edited cell gets the id of the most *similar* cell of the previous build.
+5. A completely *rewritten* cell gets the id of the cell that was in its position.
+6. A new cell gets an id that was never used, such as ``text-01-5f0c2a91``.
+
+Earlier builds are known from the *cell history* (``.cell_history.json``), which lists for each id the digests
+of all texts that it has had. Texts are compared as students get them (``cell.released``).
+
+The rules do not apply to the *derived* cells that the build adds, whose ids are computed. Those are the
+navigation links, and the "outcome" cells, each of which is split from the end of the cell above it.
 """
 
 from __future__ import annotations
@@ -32,7 +41,7 @@ SIMILARITY_MIN = 0.5
 Notebooks = Mapping[str, Sequence[SourceCell]]
 """The cells of each notebook of a lab, by file name."""
 Ids = dict[SourceCell, str]
-"""The id of each cell. Each ``_match_*`` function adds the cells that it matches to this dict."""
+"""The id of each cell. Each ``_assign_*`` function applies a rule, and adds its results to this dict."""
 
 
 class _CandidateMatch(NamedTuple):
@@ -41,6 +50,13 @@ class _CandidateMatch(NamedTuple):
     similarity: float
     cell: SourceCell
     old_id: str
+
+
+class _CellGap(NamedTuple):
+    """Identifies the unmatched cells of one kind that lie between a matched cell and the next one."""
+
+    id_above: str
+    kind: str
 
 
 def assign_ids(lab: str, notebooks: Notebooks, folder: Path | None = None) -> Ids:
@@ -66,16 +82,16 @@ def _authored_ids(lab: str, notebooks: Notebooks, folder: Path | None) -> Ids:
     recorded = previous_history(folder) if folder else {}
     histories = {name: _without_derived(history) for name, history in recorded.items()}
     for name, notebook in notebooks.items():
-        _match_unchanged(notebook, histories.get(name, CellHistory()), ids)
+        _assign_unchanged(notebook, histories.get(name, CellHistory()), ids)
 
     digests_by_id = combined(*(history.digests for history in histories.values()))
-    _match_moved(cells, digests_by_id, ids)
+    _assign_moved(cells, digests_by_id, ids)
     if folder:
-        _match_edited(notebooks, folder, ids)
+        _assign_edited(notebooks, folder, ids)
 
     for cell in cells:
         if cell not in ids:
-            ids[cell] = _unused_id(lab, _kind(cell), used={*digests_by_id, *ids.values()})
+            ids[cell] = _unused_id(lab, _id_prefix(cell), used={*digests_by_id, *ids.values()})
     return ids
 
 
@@ -114,24 +130,24 @@ def extended_history(notebooks: Notebooks, ids: Ids, folder: Path) -> dict[str, 
     """Return the lab's cell history, extended with the cells of the current build."""
     history = previous_history(folder)
     for name, cells in notebooks.items():
-        old = history.get(name, CellHistory([ids[cell] for cell in cells]))
+        old = history.get(name, CellHistory(first_ids=[ids[cell] for cell in cells]))
         digests = {}
         for cell in cells:
             current = cell_digest(cell.released)
             earlier = [digest for digest in old.digests.get(ids[cell], ()) if digest != current]
-            digests[ids[cell]] = [*earlier, current]
+            digests[ids[cell]] = [*earlier, current]  # the current text is always last, even after a revert
         history[name] = CellHistory(old.first_ids, combined(digests, old.digests))
     return history
 
 
-def _match_unchanged(cells: Sequence[SourceCell], history: CellHistory, ids: Ids) -> None:
+def _assign_unchanged(cells: Sequence[SourceCell], history: CellHistory, ids: Ids) -> None:
     """Match runs of unchanged cells by diffing. Context distinguishes cells with identical text."""
     # The diff compares numbered cells by id, and all others by kind and latest text.
     old_keys = [
         old_id if exercise_of(old_id) else (kind_of(old_id), digests[-1])
         for old_id, digests in history.digests.items()
     ]
-    new_keys = [ids.get(cell) or (_kind(cell), cell_digest(cell.released)) for cell in cells]
+    new_keys = [ids.get(cell) or (_id_prefix(cell), cell_digest(cell.released)) for cell in cells]
     diff = SequenceMatcher(None, old_keys, new_keys, autojunk=False)
 
     old_ids = list(history.digests)
@@ -143,29 +159,29 @@ def _match_unchanged(cells: Sequence[SourceCell], history: CellHistory, ids: Ids
                 ids[cells[new_start + offset]] = old_id
 
 
-def _match_moved(cells: Sequence[SourceCell], digests_by_id: Mapping[str, Sequence[str]], ids: Ids) -> None:
+def _assign_moved(cells: Sequence[SourceCell], digests_by_id: Mapping[str, Sequence[str]], ids: Ids) -> None:
     """Match cells whose text has occurred anywhere in an earlier build of the lab."""
     for cell in cells:
         if cell in ids:
             continue
         digest = cell_digest(cell.released)
         for old_id, old_digests in digests_by_id.items():
-            is_same_cell = digest in old_digests and kind_of(old_id) == _kind(cell)
+            is_same_cell = digest in old_digests and kind_of(old_id) == _id_prefix(cell)
             if is_same_cell and old_id not in ids.values():
                 ids[cell] = old_id
                 break
 
 
-def _match_edited(notebooks: Notebooks, folder: Path, ids: Ids) -> None:
+def _assign_edited(notebooks: Notebooks, folder: Path, ids: Ids) -> None:
     """Match cells with a new text to the cells of the previous build's notebooks, which are in `folder`."""
     for name, cells in notebooks.items():
         if any(cell not in ids for cell in cells):
             previous = [old for old in _built_cells(folder / name) if not _is_derived(old.id)]
-            _match_similar(cells, previous, ids)
-            _match_rewritten(cells, previous, ids)
+            _assign_similar(cells, previous, ids)
+            _assign_rewritten(cells, previous, ids)
 
 
-def _match_similar(cells: Sequence[SourceCell], previous: Sequence[Cell], ids: Ids) -> None:
+def _assign_similar(cells: Sequence[SourceCell], previous: Sequence[Cell], ids: Ids) -> None:
     """Match edited cells to their previous versions, starting with the most similar pair.
 
     A notebook's setup cell always keeps its id.
@@ -185,21 +201,21 @@ def _ranked_matches(cells: Sequence[SourceCell], previous: Sequence[Cell]) -> li
     candidates = []
     for cell in cells:
         for old in previous:
-            if kind_of(old.id) == _kind(cell):
+            if kind_of(old.id) == _id_prefix(cell):
                 diff = SequenceMatcher(None, old.source.split(), cell.released.split(), autojunk=False)
                 candidates.append(_CandidateMatch(diff.ratio(), cell, old.id))
     return sorted(candidates, key=lambda candidate: -candidate.similarity)
 
 
-def _match_rewritten(cells: Sequence[SourceCell], previous: Sequence[Cell], ids: Ids) -> None:
+def _assign_rewritten(cells: Sequence[SourceCell], previous: Sequence[Cell], ids: Ids) -> None:
     """Match completely rewritten cells by their position.
 
-    A gap is a run of unmatched cells below a matched one. Within a gap, each kind of cell is counted
-    separately. If the count is the same as in the previous build, those cells inherit the old ids in order.
+    Suppose that two text cells below exercise 1.3 are still unmatched. If the previous build also has exactly
+    two unmatched text cells there, they pass on their ids in order. If the counts differ, nothing is matched.
     """
     taken = set(ids.values())
     old_gaps = _gaps([(old.id, kind_of(old.id)) for old in previous], taken)
-    new_gaps = _gaps([(ids.get(cell, ""), _kind(cell)) for cell in cells], taken)
+    new_gaps = _gaps([(ids.get(cell, ""), _id_prefix(cell)) for cell in cells], taken)
     for gap, new_indexes in new_gaps.items():
         old_indexes = old_gaps.get(gap, [])
         if len(old_indexes) == len(new_indexes):
@@ -207,23 +223,23 @@ def _match_rewritten(cells: Sequence[SourceCell], previous: Sequence[Cell], ids:
                 ids[cells[new_index]] = previous[old_index].id
 
 
-def _gaps(cells: Sequence[tuple[str, str]], matched_ids: Container[str]) -> dict[str, list[int]]:
+def _gaps(cells: Sequence[tuple[str, str]], matched_ids: Container[str]) -> dict[_CellGap, list[int]]:
     """Return the indexes of the unmatched cells, grouped by the preceding matched cell and by kind.
 
     `cells` contains (id, kind) pairs.
     """
-    gaps: dict[str, list[int]] = {}
-    above = ""
+    gaps: dict[_CellGap, list[int]] = {}
+    id_above = ""
     for index, (cell_id, kind) in enumerate(cells):
         if cell_id in matched_ids:
-            above = cell_id
+            id_above = cell_id
         else:
-            gaps.setdefault(f"{above} {kind}", []).append(index)
+            gaps.setdefault(_CellGap(id_above, kind), []).append(index)
     return gaps
 
 
 def _built_cells(path: Path) -> list[Cell]:
-    """Read a generated notebook's cells, omitting any that were added manually.
+    """Read a generated notebook's cells, omitting any that were added manually (of the kind "own").
 
     Return [] if the notebook is missing or damaged.
     """
@@ -232,18 +248,18 @@ def _built_cells(path: Path) -> list[Cell]:
     return []
 
 
-def _kind(cell: SourceCell) -> str:
+def _id_prefix(cell: SourceCell) -> str:
     return KINDS.get(cell.kind, cell.kind)
 
 
 def _is_numbered(cell: SourceCell) -> bool:
-    return bool(cell.name) and _kind(cell) in ("ex", "check", "hint")
+    return bool(cell.name) and _id_prefix(cell) in ("ex", "check", "hint")
 
 
 def _numbered_id(lab: str, cell: SourceCell) -> str:
     """Return the id of an exercise, check or hint: ``ex-01-3`` for exercise 1.3."""
     _, _, number = cell.name.partition(".")
-    return f"{_kind(cell)}-{lab}-{number}"
+    return f"{_id_prefix(cell)}-{lab}-{number}"
 
 
 def _unused_id(lab: str, kind: str, used: Container[str]) -> str:

@@ -4,7 +4,10 @@ JupyterLab shows only the first line of a collapsed cell, so each collapsed cell
 tells the student to run it.
 
 An experiment often ends with a call to ``reveal``, which compares the student's prediction with the outcome.
-Only whole cells can collapse, so that call moves to a separate cell and the experiment stays visible.
+Only whole cells can collapse, so that call moves to a separate cell and the experiment stays visible:
+
+    run = simulate(...)              stays in the visible cell
+    reveal("winner", run.history)    moves to a collapsed cell, with the caption OUTCOME
 """
 
 from __future__ import annotations
@@ -44,7 +47,10 @@ def collapsed(part: Part) -> Part:
 
 
 def _pieces(cell: SourceCell) -> list[SourceCell]:
-    """Return the cell as it is, the cell with a caption, or its two halves."""
+    """Return the cell as it is, the cell with a caption, or its two halves.
+
+    A "predict" cell asks for a prediction, a "run" cell runs an experiment, and a "chart" cell draws results.
+    """
     if cell.kind == "predict":
         return [replace(cell, caption=QUESTION)]
     if cell.kind not in ("run", "chart"):
@@ -53,12 +59,13 @@ def _pieces(cell: SourceCell) -> list[SourceCell]:
     if not statements:
         return [cell]
 
+    # A definition or a comment shows that the author wants this code to be read, so it must stay visible.
     is_for_reading = _has_definition_to_read(statements) or _has_comment(cell.text)
     if (cell.kind == "run" or is_for_reading) and _can_split(statements):
         return _split(cell, statements)
     if is_for_reading:
         return [cell]
-    if any(map(_reveals, statements)):
+    if any(map(_calls_reveal, statements)):
         return [replace(cell, caption=OUTCOME)]
     if _is_long_chart(cell):
         return [replace(cell, caption=CHART)]
@@ -72,7 +79,7 @@ def _is_long_chart(cell: SourceCell) -> bool:
 def _has_definition_to_read(statements: list[ast.stmt]) -> bool:
     """Whether the code defines a function or class that does not reveal a prediction's outcome."""
     nodes = (node for statement in statements for node in ast.walk(statement))
-    return any(isinstance(node, Definition) and not _reveals(node) for node in nodes)
+    return any(isinstance(node, Definition) and not _calls_reveal(node) for node in nodes)
 
 
 def _statements(text: str) -> list[ast.stmt]:
@@ -95,7 +102,7 @@ def _called_name(node: ast.AST) -> str:
     return ast.unparse(call.func).split(".")[-1]
 
 
-def _reveals(statement: ast.stmt) -> bool:
+def _calls_reveal(statement: ast.stmt) -> bool:
     return any(_called_name(node) in REVEALS for node in ast.walk(statement))
 
 

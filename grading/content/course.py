@@ -1,12 +1,13 @@
-"""``CourseLab``: the instructor's view of one lab, with its source, notebooks, checks and solutions.
+"""``CourseLab``: the instructor's view of one lab, which the build and the grader both start from.
 
-A lab consists of two folders with the same name: one in ``labs/`` (the student handout) and one in
-``grading/`` (source, hidden checks, test answers). The *given code* is the code that the lab provides in
-``given.py``. A *part* is one notebook; the checks with a part id, such as 9.E, test its exercises together. A
-*project* is a lab whose answer is one whole program, graded in milestones.
+    lab = open_lab("09")
+    lab.lab.folder          # labs/09_raft, which students get
+    lab.own                 # grading/09_raft: the source, hidden checks and sample answers
+    lab.exercises["9.1"]    # the source cell of exercise 9.1, with its solution
+    lab.checks              # the tests that award points
+    lab.notebooks()         # the generated notebooks, by file name
 
-A *check* is a test that awards points. A ``Bundle`` is a program's source: the given code, followed by
-``Section`` objects, such as a student's cells.
+A *part* is one notebook of a lab. The checks with a part id, such as 9.E, test its exercises together.
 """
 
 from __future__ import annotations
@@ -67,15 +68,52 @@ class CourseLab:
         """The folder's name, which is also the nbgrader assignment name."""
         return self.lab.folder.name
 
+    def files(self, name: str) -> list[Path]:
+        """Return the lab's grading files called `name`, such as ``wrong.py`` or ``a_election/wrong.py``."""
+        return files_of(self.own, name)
+
+    # -- notebooks ----------------------------------------------------------------------------
+
     @cached_property
     def parts(self) -> list[Part]:
         """The lab's notebooks, parsed from its source. Raises SourceError if the source fails linting."""
         written = [collapsed(with_estimate(part)) for part in read_checked(self.files("source"))]
         return list(with_links(self.name, written))
 
-    def files(self, name: str) -> list[Path]:
-        """Return the lab's grading files called `name`, such as ``wrong.py`` or ``a_election/wrong.py``."""
-        return files_of(self.own, name)
+    @cached_property
+    def cells_by_notebook(self) -> dict[str, tuple[SourceCell, ...]]:
+        """The cells of each notebook, by file name."""
+        return {notebook_name(self.name, part, number): part.cells for number, part in enumerate(self.parts)}
+
+    def notebooks(self, *, solved: bool = False) -> dict[str, str]:
+        """Return {file name: notebook JSON}. If `solved` is true, include the reference solutions."""
+        return {
+            notebook_name(self.name, part, number): notebook_text(part, self.ids, self.points, solved=solved)
+            for number, part in enumerate(self.parts)
+        }
+
+    def number_of(self, notebook: str) -> int:
+        """Return the zero-based index of the notebook with this file name, or 0 if there is none."""
+        names = [notebook_name(self.name, part, number) for number, part in enumerate(self.parts)]
+        return names.index(notebook) if notebook in names else 0
+
+    @cached_property
+    def optional(self) -> frozenset[int]:
+        """The zero-based indices of the optional notebooks.
+
+        There are none by default. A subclass in ``classroom/weights.py`` applies the instructor's settings.
+        """
+        return frozenset()
+
+    def claims(self, notebook: str, *, solved: bool) -> dict[str, list[Claim]]:
+        """Return the author's assertions about a notebook's outputs, by the id of the cell that they test."""
+        by_cell: dict[str, list[Claim]] = {}
+        for claim in self.parts[self.number_of(notebook)].claims:
+            if claim.about and (solved or not claim.needs_solutions):
+                by_cell.setdefault(self.ids[claim.about], []).append(claim)
+        return by_cell
+
+    # -- cells and their ids ------------------------------------------------------------------
 
     @cached_property
     def ids(self) -> dict[SourceCell, str]:
@@ -83,114 +121,9 @@ class CourseLab:
         return assign_ids(self.id, self.cells_by_notebook, self.lab.folder)
 
     @cached_property
-    def cells_by_notebook(self) -> dict[str, tuple[SourceCell, ...]]:
-        """The cells of each notebook, by file name."""
-        return {notebook_name(self.name, part, number): part.cells for number, part in enumerate(self.parts)}
-
-    @cached_property
-    def given(self) -> types.ModuleType | None:
-        """The grader's own copy of ``given.py``, whose classes the checks refer to."""
-        return Bundle(self.lab.given_source, (), self.bases).load().given
-
-    @cached_property
-    def bases(self) -> tuple[tuple[str, Bundle], ...]:
-        """The reference programs of the earlier labs that this one builds on."""
-        earlier = (open_lab(lab_id, self.lab.root) for lab_id in earlier_labs(self.lab.given_source))
-        return tuple((lab.id, lab.program(lab.submitted(), exercises=[])) for lab in earlier)
-
-    @cached_property
-    def checks(self) -> list[Check]:
-        """The public checks followed by the hidden ones, bound to the grader's copy of the given code."""
-        return self.checks_over(self.given)
-
-    def checks_over(self, given: types.ModuleType | None) -> list[Check]:
-        """Load the public and hidden checks, bound to the classes in the module `given`.
-
-        Only checks that run in the simulator are returned. Raises CourseError if the lab has checks in both
-        layouts, because grading would leave some of them out.
-        """
-        if ignored := ignored_checks(self.lab.folder):
-            raise CourseError(
-                f"lab {self.id} has its checks in {self.lab.folder / 'checks'}, so {ignored[0].name} would "
-                "not be used. Move each checks*.py that you still need into that folder, and delete the rest."
-            )
-        public = self.lab.load_checks_modules(given)
-        hidden = load_modules(self.files("hidden"), given, public, moved_modules(self.lab.folder))
-        checks = checks_in([*public.values(), *hidden.values()])
-        return [check for check in checks if check.runtime == "simulation"]
-
-    @cached_property
-    def first_titles(self) -> dict[str, str]:
-        """The title that each check had when it was first built, by function name."""
-        return first_titles(self.own, self.checks)
-
-    @cached_property
-    def column_order(self) -> list[str]:
-        """The names of the checks, in the order of their columns in ``grades.csv``."""
-        return column_order(self.own, self.checks)
-
-    def column(self, check: Check) -> str:
-        """Return the name of a check's column in ``grades.csv``."""
-        return f"{check.exercise} {self.first_titles[check.name]}"
-
-    def checks_called(self, key: str) -> frozenset[str]:
-        """Return the function names of the checks that `key` refers to.
-
-        `key` is tried as a function name, as an original title (``first_titles``), then as a current title.
-        """
-        by_name = [check.name for check in self.checks if check.name == key]
-        by_first_title = [check.name for check in self.checks if self.first_titles[check.name] == key]
-        by_title = [check.name for check in self.checks if check.title == key]
-        return frozenset(by_name or by_first_title or by_title)
-
-    @cached_property
-    def public(self) -> frozenset[str]:
-        """The names of the public checks."""
-        return frozenset(check.name for check in self.lab.load_checks(self.given))
-
-    @cached_property
-    def points(self) -> dict[str, float]:
-        """The points of each exercise and part: the sum of its checks' points."""
-        return _points_by_exercise(self.checks)
-
-    @cached_property
-    def optional(self) -> frozenset[int]:
-        """The zero-based indices of the notebooks that the instructor has made optional."""
-        return frozenset()
-
-    @cached_property
-    def public_points(self) -> dict[str, float]:
-        """The points of each exercise and part, counting only the public checks."""
-        return _points_by_exercise(check for check in self.checks if check.name in self.public)
-
-    @cached_property
     def released(self) -> dict[str, str]:
         """The text of each cell as it is handed out, by id."""
         return {self.ids[cell]: cell.released for cell in self._cells()}
-
-    @cached_property
-    def exercises(self) -> dict[str, SourceCell]:
-        """A map from each exercise id to its cell, in order. A project's milestones all share one cell."""
-        return {name: cell for part in self.parts for name, cell in part.exercises.items()}
-
-    @cached_property
-    def project(self) -> Project | None:
-        """The lab's project definition, or None if the lab consists of separate exercises."""
-        for cell in self.exercises.values():
-            if cell.project:
-                classes = list(exercise_functions(cell))
-                milestones = list(self.exercises)
-                return Project(cell.project, classes, milestones, cell.released)
-        return None
-
-    @cached_property
-    def exercises_by_function(self) -> dict[str, list[str]]:
-        """A map from each function name to the exercises that ask for a function with that name."""
-        by_function: dict[str, list[str]] = {}
-        for exercise, cell in self.exercises.items():
-            for name in exercise_functions(cell):
-                by_function.setdefault(name, []).append(exercise)
-        return by_function
 
     @cached_property
     def history(self) -> dict[str, CellHistory]:
@@ -216,20 +149,37 @@ class CourseLab:
                 numbers[cell_id] = number
         return numbers
 
-    def notebooks(self, *, solved: bool = False) -> dict[str, str]:
-        """Return {file name: notebook JSON}. If `solved` is true, include the reference solutions."""
-        return {
-            notebook_name(self.name, part, number): notebook_text(part, self.ids, self.points, solved=solved)
-            for number, part in enumerate(self.parts)
-        }
+    def _cells(self) -> Iterable[SourceCell]:
+        return (cell for part in self.parts for cell in part.cells)
 
-    def claims(self, notebook: str, *, solved: bool) -> dict[str, list[Claim]]:
-        """Return the author's assertions about a notebook's outputs, by the id of the cell that they test."""
-        by_cell: dict[str, list[Claim]] = {}
-        for claim in self.parts[self.number_of(notebook)].claims:
-            if claim.about and (solved or not claim.needs_solutions):
-                by_cell.setdefault(self.ids[claim.about], []).append(claim)
-        return by_cell
+    # -- exercises ----------------------------------------------------------------------------
+
+    @cached_property
+    def project(self) -> Project | None:
+        """The definition of the lab's project, or None if the lab consists of separate exercises.
+
+        In a *project*, the student writes one whole program, which is graded in stages called *milestones*.
+        """
+        for cell in self.exercises.values():
+            if cell.project:
+                classes = list(exercise_functions(cell))
+                milestones = list(self.exercises)
+                return Project(cell.project, classes, milestones, cell.released)
+        return None
+
+    @cached_property
+    def exercises(self) -> dict[str, SourceCell]:
+        """A map from each exercise id to its cell, in order. A project's milestones all share one cell."""
+        return {name: cell for part in self.parts for name, cell in part.exercises.items()}
+
+    @cached_property
+    def exercises_by_function(self) -> dict[str, list[str]]:
+        """A map from each function name to the exercises that ask for a function with that name."""
+        by_function: dict[str, list[str]] = {}
+        for exercise, cell in self.exercises.items():
+            for name in exercise_functions(cell):
+                by_function.setdefault(name, []).append(exercise)
+        return by_function
 
     def part_of(self, exercise: str) -> Part:
         """Return the notebook that contains the check cell for an exercise or part."""
@@ -248,10 +198,23 @@ class CourseLab:
             return {question}
         return set(self.part_of(question).exercises)
 
+    def are_classes(self, exercises: Collection[str]) -> bool:
+        """Whether `exercises` is not empty and each of them asks for a whole node class."""
+        return bool(exercises) and all(self.exercises[exercise].is_class for exercise in exercises)
+
     # -- programs -----------------------------------------------------------------------------
 
+    @cached_property
+    def given(self) -> types.ModuleType | None:
+        """The *given code*, loaded as a module: the classes and helpers that the lab provides to students."""
+        return Bundle(self.lab.given_source, (), self.bases).load().given
+
     def program(self, own: Iterable[Section], exercises: Iterable[str]) -> Bundle:
-        """Build a program. Take the answers to `exercises` from `own`; use reference solutions for the rest.
+        """Combine a student's answers to `exercises` with the reference solutions of all other exercises.
+
+        `own` is the student's code, with a ``Section`` (a name and source text) for each cell. The result is
+        a ``Bundle``: the source of a whole program, including the given code. With ``exercises=["9.1"]``, the
+        student's cell for 9.2 is replaced, so that a mistake there costs no points in 9.1.
 
         The reference solutions come last, so that the student's cells cannot override them. The solutions are
         left out if the answers are whole node classes. Such answers are self-contained, and the solutions'
@@ -260,21 +223,13 @@ class CourseLab:
         answered = set(exercises)
         sections = []
         for section in own:
-            exercise = _exercise(section)
+            exercise = _exercise_id(section)
             if exercise is None or exercise in answered:
                 sections.append(section)
 
         if not self.are_classes(answered):
             sections += [self.solution(name) for name in self.exercises if name not in answered]
         return Bundle(self.lab.given_source, tuple(sections), self.bases)
-
-    def are_classes(self, exercises: Collection[str]) -> bool:
-        """Whether `exercises` is not empty and each of them asks for a whole node class."""
-        return bool(exercises) and all(self.exercises[exercise].is_class for exercise in exercises)
-
-    def solution(self, exercise: str) -> Section:
-        """Return the reference solution of one exercise."""
-        return Section(f"{REFERENCE} {exercise}", self.exercises[exercise].solved)
 
     def submitted(self, cells: Iterable[Cell] = ()) -> list[Section]:
         """Extract the code to grade from `cells`: the original setup cells, answers, and added cells.
@@ -290,10 +245,15 @@ class CourseLab:
         ]
         return program_cells([*missing, *cells], self.released)
 
-    def number_of(self, notebook: str) -> int:
-        """Return the zero-based index of the notebook with this file name, or 0 if there is none."""
-        names = [notebook_name(self.name, part, number) for number, part in enumerate(self.parts)]
-        return names.index(notebook) if notebook in names else 0
+    def solution(self, exercise: str) -> Section:
+        """Return the reference solution of one exercise."""
+        return Section(f"{REFERENCE} {exercise}", self.exercises[exercise].solved)
+
+    @cached_property
+    def bases(self) -> tuple[tuple[str, Bundle], ...]:
+        """(lab number, reference program) for each earlier lab that the given code builds on."""
+        earlier = (open_lab(lab_id, self.lab.root) for lab_id in earlier_labs(self.lab.given_source))
+        return tuple((lab.id, lab.program(lab.submitted(), exercises=[])) for lab in earlier)
 
     def release_answers(self, course: Path, *, before: str = "") -> Path:
         """Write the reference solutions to the lab's ``answers.json`` in `course`. Later notebooks read it.
@@ -306,8 +266,70 @@ class CourseLab:
         path.write_text(json.dumps(texts, ensure_ascii=False, indent=1) + "\n", encoding="utf-8")
         return path
 
-    def _cells(self) -> Iterable[SourceCell]:
-        return (cell for part in self.parts for cell in part.cells)
+    # -- checks and points --------------------------------------------------------------------
+
+    @cached_property
+    def checks(self) -> list[Check]:
+        """The public checks followed by the hidden ones, loaded against ``self.given``."""
+        return self.checks_over(self.given)
+
+    def checks_over(self, given: types.ModuleType | None) -> list[Check]:
+        """Load the public and hidden checks so that they import the given code from the module `given`.
+
+        Each loaded program has its own copy of that module, and checks must use the same classes as the
+        program that they test. Only checks that run in the simulator are returned.
+
+        Raises CourseError if the lab has both a ``checks/`` folder and ``checks*.py`` files, because grading
+        would leave out the latter.
+        """
+        if ignored := ignored_checks(self.lab.folder):
+            raise CourseError(
+                f"lab {self.id} has its checks in {self.lab.folder / 'checks'}, so {ignored[0].name} would "
+                "not be used. Move each checks*.py that you still need into that folder, and delete the rest."
+            )
+        public = self.lab.load_checks_modules(given)
+        hidden = load_modules(self.files("hidden"), given, public, moved_modules(self.lab.folder))
+        checks = checks_in([*public.values(), *hidden.values()])
+        return [check for check in checks if check.runtime == "simulation"]
+
+    @cached_property
+    def public(self) -> frozenset[str]:
+        """The names of the public checks."""
+        return frozenset(check.name for check in self.lab.load_checks(self.given))
+
+    @cached_property
+    def points(self) -> dict[str, float]:
+        """The points of each exercise and part: the sum of its checks' points."""
+        return _points_by_exercise(self.checks)
+
+    @cached_property
+    def public_points(self) -> dict[str, float]:
+        """The points of each exercise and part, counting only the public checks."""
+        return _points_by_exercise(check for check in self.checks if check.name in self.public)
+
+    @cached_property
+    def first_titles(self) -> dict[str, str]:
+        """Each check's title at its first build, by function name. The gradebook keeps using that title."""
+        return first_titles(self.own, self.checks)
+
+    def checks_called(self, key: str) -> frozenset[str]:
+        """Return the function names of the checks that `key` refers to.
+
+        `key` is tried as a function name, as an original title (``first_titles``), then as a current title.
+        """
+        by_name = [check.name for check in self.checks if check.name == key]
+        by_first_title = [check.name for check in self.checks if self.first_titles[check.name] == key]
+        by_title = [check.name for check in self.checks if check.title == key]
+        return frozenset(by_name or by_first_title or by_title)
+
+    @cached_property
+    def column_order(self) -> list[str]:
+        """The names of the checks, in the order of their columns in ``grades.csv``."""
+        return column_order(self.own, self.checks)
+
+    def column(self, check: Check) -> str:
+        """Return the name of a check's column in ``grades.csv``."""
+        return f"{check.exercise} {self.first_titles[check.name]}"
 
 
 def open_lab(id: str, root: Path = ROOT) -> CourseLab:
@@ -336,7 +358,7 @@ def _points_by_exercise(checks: Iterable[Check]) -> dict[str, float]:
     return points
 
 
-def _exercise(section: Section) -> str | None:
-    """Return the exercise id in a section's name (see ``program_cells``), or None if there is none."""
+def _exercise_id(section: Section) -> str | None:
+    """Return "9.1" for a section named "exercise 9.1" or "exercise 9.1, cell 7", and None for other code."""
     kind, _, rest = section.name.partition(" ")
     return rest.partition(",")[0] if kind == "exercise" else None

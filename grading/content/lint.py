@@ -1,8 +1,12 @@
-"""The linter for lab sources. Each finding has a file, a line and a one-sentence message.
+"""The linter for lab sources. ``read_checked`` parses a source, and reports every mistake in this form:
 
-A ``Part`` is one notebook. A *claim* is an author's assertion about a cell's output. A *project* is a lab
-whose answer is one whole program, graded in *milestones*. A cell's *released* text is the version that
-students get, with stubs in place of solutions.
+    source.py:42: exercise 1.3 has no hints; add a cell # %% hints=1.3
+
+A source is a Python file that markers such as ``# %% exercise=1.3`` divide into cells. That cell has the
+`kind` "exercise" and the `name` "1.3". The cells of one notebook form a ``Part``.
+
+Each ``_lint_*`` function yields messages about one cell. Each ``_*_findings`` function looks at many cells,
+and yields messages together with their locations.
 """
 
 from __future__ import annotations
@@ -20,12 +24,17 @@ from labkit.notebook.program.answers import REFERENCE_PROGRAM
 from labkit.notebook.program.project import Project
 
 MARKERS = re.compile(r"(BEGIN|END) (SOLUTION|HIDDEN TESTS|MARK SCHEME)|AUTOTEST")
+"""Phrases that have a special meaning to nbgrader."""
 EXERCISE_ID = re.compile(r"\d{1,2}\.\d{1,2}")
 PART_ID = re.compile(r"\d{1,2}\.[A-Z]\w*")
+"""The id of a check that tests a notebook's exercises together, such as 9.E."""
 ON_START_STUB = re.compile(r"def on_start.*?NotImplementedError\(.Exercise (?P<milestone>[\d.]+):", re.DOTALL)
 LINES_MAX = 25
+"""The maximum length of a code cell, without docstrings."""
 CODE_CELLS_IN_A_ROW = 3
+"""The most code cells that may follow each other without prose between them."""
 HINTS = 3
+"""The number of hints that every exercise must have."""
 
 Finding = tuple[tuple[str, int], str]
 """A lint error, as ((file, line number of the cell's ``# %%`` marker), message)."""
@@ -80,6 +89,7 @@ def _located(cell: SourceCell, messages: Iterable[str]) -> Iterator[Finding]:
 
 
 def _id_findings(parts: list[Part], lab: str) -> Iterator[Finding]:
+    """Require the ids of exercises, checks and hints to be unique, and to begin with the lab's number."""
     seen: set[tuple[str, str]] = set()
     for cell in _cells_of_kind(parts, "exercise", "check", "hints"):
         marker = f"{cell.kind}={cell.name}"
@@ -94,6 +104,7 @@ def _id_findings(parts: list[Part], lab: str) -> Iterator[Finding]:
 
 
 def _prediction_key_findings(parts: list[Part]) -> Iterator[Finding]:
+    """Require a unique ``key=`` in each question that asks the student to predict an outcome."""
     seen: set[str] = set()
     for cell in _cells_of_kind(parts, "predict"):
         for key in re.findall(r"""\bkey=["'](\w+)["']""", cell.text):
@@ -103,6 +114,7 @@ def _prediction_key_findings(parts: list[Part]) -> Iterator[Finding]:
 
 
 def _project_findings(parts: list[Part]) -> Iterator[Finding]:
+    """Lint a *project*: a lab whose answer is one whole program, graded in stages called *milestones*."""
     exercises = list(_cells_of_kind(parts, "exercise"))
     for cell in exercises:
         if not cell.project:
@@ -113,6 +125,7 @@ def _project_findings(parts: list[Part]) -> Iterator[Finding]:
 
 
 def _lint_project(cell: SourceCell, milestones: list[str]) -> Iterator[str]:
+    """Lint the cell with a project's starter code."""
     try:
         classes = [node for node in ast.parse(cell.text).body if isinstance(node, ast.ClassDef)]
     except SyntaxError as error:
@@ -144,6 +157,7 @@ def _is_starter_class(node_class: ast.ClassDef, milestones: list[str]) -> bool:
 def _lint_reference_program(
     cell: SourceCell, classes: list[ast.ClassDef], milestones: list[str]
 ) -> Iterator[str]:
+    """Require the reference solution to be acceptable as a student's program."""
     project = Project("reference.py", [node_class.name for node_class in classes], milestones, cell.text)
     code = project.code([], cell.reference)
     if code.problem or code.unwritten:
@@ -158,12 +172,12 @@ def _notebook_findings(parts: list[Part]) -> Iterator[Finding]:
             yield from _located(cell, _lint_related_cells(cell, part))
         for claim in part.claims:
             yield from _located(claim.cell, _lint_claim(claim))
-        yield from _lint_title(part)
-        yield from _lint_consecutive_code(part)
+        yield from _title_findings(part)
+        yield from _consecutive_code_findings(part)
 
 
 def _lint_cell(cell: SourceCell) -> Iterator[str]:
-    if cell.kind.startswith("?"):
+    if cell.kind.startswith("?"):  # the parser turns an unknown marker into the kind "?MARKER"
         yield f"unknown cell marker {cell.kind[1:]!r}; use one of: {', '.join(HEADS)}"
     elif cell.kind == "markdown":
         yield from _lint_prose(cell)
@@ -182,7 +196,8 @@ def _lint_prose(cell: SourceCell) -> Iterator[str]:
 
 
 def _lint_code(cell: SourceCell) -> Iterator[str]:
-    text = cell.released if cell.is_class else cell.text  # a class's solution has no line limit
+    # If the answer is a whole class, only the stub that students get (`released`) has a line limit.
+    text = cell.released if cell.is_class else cell.text
     lines = text.splitlines()
     solution_blocks = sum(line.strip() == BEGIN for line in lines)
     limit = LINES_MAX * max(1, solution_blocks)  # the limit is per function
@@ -203,9 +218,9 @@ def _docstring_lines(source: str) -> int:
 
     total = 0
     for node in ast.walk(tree):
-        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef) and ast.get_docstring(
-            node
-        ):
+        if not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+            continue
+        if ast.get_docstring(node):
             docstring = node.body[0]
             last_line = docstring.end_lineno or docstring.lineno
             total += last_line - docstring.lineno + 1
@@ -213,6 +228,7 @@ def _docstring_lines(source: str) -> int:
 
 
 def _lint_claim(claim: Claim) -> Iterator[str]:
+    """Lint a *claim*: a cell with the author's assertions about the output of the code cell above it."""
     if claim.about is None:
         yield "a claim has no code cell above it; move it below the cell whose output it tests"
     if answered_in(claim.cell.text):
@@ -295,14 +311,14 @@ def _has_title(cell: SourceCell) -> bool:
     return cell.kind == "markdown" and any(line.startswith("# # ") for line in cell.text.split("\n"))
 
 
-def _lint_title(part: Part) -> Iterator[Finding]:
+def _title_findings(part: Part) -> Iterator[Finding]:
     titles = [cell.place for cell in part.cells if _has_title(cell)]
     first = part.cells[0].place if part.cells else ("source.py", 1)
     if titles != [first]:
         yield first, f"a notebook needs exactly one title (# # ...), in its first cell; found {len(titles)}"
 
 
-def _lint_consecutive_code(part: Part) -> Iterator[Finding]:
+def _consecutive_code_findings(part: Part) -> Iterator[Finding]:
     streak = 0
     for cell in part.cells:
         streak = streak + 1 if cell.is_code else 0

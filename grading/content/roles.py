@@ -1,6 +1,7 @@
 """Find the node classes ("roles") that a lab's checks can start, without running the checks.
 
 The search begins at each check's function, and follows the constants and globals that its code refers to.
+For example, if a check calls a helper that mentions ``Server`` or the string "Server", that class is a role.
 """
 
 from __future__ import annotations
@@ -21,9 +22,9 @@ def roles_in(checks: Iterable[Check], given: ModuleType | None) -> set[type]:
     """
     roles: set[type] = set()
     seen: dict[int, Any] = {}  # holds the values too, so that Python cannot reuse their ids
-    waiting: list[Any] = [check.function for check in checks]
-    while waiting:
-        value = waiting.pop()
+    to_visit: list[Any] = [check.function for check in checks]
+    while to_visit:
+        value = to_visit.pop()
         may_be_class_name = isinstance(value, str) and value[:1].isupper()
         if may_be_class_name:
             value = getattr(given, value, None)
@@ -31,7 +32,7 @@ def roles_in(checks: Iterable[Check], given: ModuleType | None) -> set[type]:
             roles.add(value)
         elif id(value) not in seen:
             seen[id(value)] = value
-            waiting += _mentioned_by(value)
+            to_visit += _mentioned_by(value)
     return roles
 
 

@@ -1,12 +1,22 @@
-"""The parser for a lab's source: Python files in jupytext's percent format, with custom cell markers.
+"""The parser for a lab's source: the Python files from which the build generates the lab's notebooks.
 
-A marker ("head") such as ``# %% exercise=1.3`` tells the builder what to generate, so the source remains a
-Python file that can be linted and reviewed. We do not parse it with jupytext, which would read ``1.10`` as
-the number 1.1. Solutions are between ``# BEGIN SOLUTION`` and ``# END SOLUTION``, and ``SourceCell.released``
-is the text that a learner gets instead.
+Each line that starts with ``# %%`` is a *cell marker*. The rest of that line, its *head*, describes the cell:
 
-In a project, the student writes one whole program, graded in milestones. The cell with its starter code is
-handed out unchanged, and its solution is a separate file.
+    # %% exercise=1.3
+    @exercise("1.3")
+    def majority(n):
+        # BEGIN SOLUTION
+        return n // 2 + 1
+        # END SOLUTION
+
+``read_source`` turns this into a ``SourceCell`` of the kind "exercise" with the name "1.3". Its ``solved``
+text has the solution. Its ``released`` text, which students get, raises NotImplementedError instead.
+
+This is jupytext's percent format with custom heads, so the source can be linted and reviewed as Python. We do
+not parse it with jupytext, which would read ``1.10`` as the number 1.1.
+
+In a *project*, the student writes one whole program, graded in stages called *milestones*. The cell with its
+starter code is handed out unchanged, and its solution is a separate file.
 """
 
 from __future__ import annotations
@@ -28,9 +38,12 @@ STUB = "# STUB:"
 """Starts a line with the message for the NotImplementedError that replaces the next solution."""
 DEFAULT_STUB_MESSAGE = "write it here"
 PLAIN_KINDS = ("setup", "given", "predict", "run", "chart")
+"""The kinds of cell without a name: imports, provided code, a prediction question, an experiment, a chart."""
 NAMED_KINDS = ("exercise", "check", "hints", "part")
+"""The kinds whose head is ``kind=NAME``. A "part" marker starts a new notebook."""
 CLASS_EXERCISE = re.compile(r"^@exercise\(.*\nclass ", re.MULTILINE)
 CLAIM_HEADS = ("claim", "claim solved")
+"""The heads of a ``Claim``. The second is for assertions that need the reference solutions."""
 HEADS = (
     "[markdown]",
     *PLAIN_KINDS,
@@ -155,12 +168,12 @@ class Part:
 
 def read_source(paths: Iterable[Path]) -> list[Part]:
     """Parse source files into notebooks, without validation (see ``lint``)."""
-    return [part for path in paths for part in _parts(_cells_in(path))]
+    return [part for path in paths for part in _split_into_parts(_read_cells(path))]
 
 
-def _cells_in(path: Path) -> list[SourceCell]:
+def _read_cells(path: Path) -> list[SourceCell]:
     """Parse one file. A project's cell gets the id of the first milestone, and the reference solution."""
-    cells = [replace(cell, file=_label(path)) for cell in _cells(path.read_text(encoding="utf-8"))]
+    cells = [replace(cell, file=_label(path)) for cell in _split_into_cells(path.read_text(encoding="utf-8"))]
 
     milestones = _milestones(cells)
     first_milestone = milestones[0] if milestones else ""
@@ -173,6 +186,7 @@ def _cells_in(path: Path) -> list[SourceCell]:
 
 
 def _milestones(cells: Iterable[SourceCell]) -> list[str]:
+    """Return the ids of the numbered check cells: "25.3" is a milestone, but "25.E" is not."""
     return [cell.name for cell in cells if cell.kind == "check" and cell.name[-1].isdigit()]
 
 
@@ -200,7 +214,7 @@ def _has_exercise_decorator(definition: Definition) -> bool:
 # -- reading ----------------------------------------------------------------------------------
 
 
-def _cells(text: str) -> Iterator[SourceCell]:
+def _split_into_cells(text: str) -> Iterator[SourceCell]:
     """Split a file's text at its cell markers."""
     head = ""
     head_line = 1
@@ -213,30 +227,34 @@ def _cells(text: str) -> Iterator[SourceCell]:
 
         cell_text = "\n".join(body)
         if head or cell_text.strip():
-            yield _cell(head, cell_text, head_line)
+            yield _parse_cell(head, cell_text, head_line)
         head = line.removeprefix(CELL_MARKER).strip() or "(none)"
         head_line = number
         body = []
 
 
-def _cell(head: str, text: str, line: int) -> SourceCell:
+def _parse_cell(head: str, text: str, line: int) -> SourceCell:
     """Return the cell with this marker. An unknown marker gives the kind "?MARKER", for the linter."""
-    if head in CLAIM_HEADS:  # keep leading blank lines, so that failures have the right line number
-        return SourceCell("claim", head.removeprefix("claim").strip(), text.rstrip("\n"), line)
+    if head in CLAIM_HEADS:
+        name = head.removeprefix("claim").strip()
+        # Keep leading blank lines, so that failures have the right line number.
+        return SourceCell(kind="claim", name=name, text=text.rstrip("\n"), line=line)
+
     text = text.strip("\n")
     if head in ("[markdown]", "[markdown] editable"):
-        return SourceCell("markdown", "", text, line, editable=head != "[markdown]")
+        return SourceCell(kind="markdown", name="", text=text, line=line, editable=head != "[markdown]")
+
     kind, _, name = head.partition("=")
     if kind == "project" and re.fullmatch(r"[a-z]\w*\.py", name):
-        return SourceCell("exercise", "", text, line, project=name)
+        return SourceCell(kind="exercise", name="", text=text, line=line, project=name)
     if head in PLAIN_KINDS or (kind in NAMED_KINDS and re.fullmatch(r"[\w.]+", name)):
-        return SourceCell(kind, name, text, line)
+        return SourceCell(kind=kind, name=name, text=text, line=line)
     if cluster := re.fullmatch(r"cluster recorded=(?P<name>\w+)", head):
-        return SourceCell("cluster", cluster["name"], text, line)
-    return SourceCell(f"?{head}", "", text, line)
+        return SourceCell(kind="cluster", name=cluster["name"], text=text, line=line)
+    return SourceCell(kind=f"?{head}", name="", text=text, line=line)
 
 
-def _parts(cells: list[SourceCell]) -> list[Part]:
+def _split_into_parts(cells: list[SourceCell]) -> list[Part]:
     """Split a file's cells into notebooks at the ``part=NAME`` markers."""
     starts = [index for index, cell in enumerate(cells) if cell.kind == "part"]
     if not starts:
@@ -252,6 +270,7 @@ def _parts(cells: list[SourceCell]) -> list[Part]:
 
 
 def _part(name: str, cells_and_claims: list[SourceCell]) -> Part:
+    """Build one notebook. Take the claims out of its cells, and attach each to the code cell above it."""
     cells = []
     claims = []
     last_code_cell = None
@@ -275,7 +294,10 @@ def is_mark(line: str) -> bool:
 
 
 def _without_solution(text: str, exercise: str, is_class: bool) -> str:
-    """Replace each solution block of an exercise with a stub."""
+    """Replace each solution block of an exercise with a stub, which raises NotImplementedError.
+
+    If the answer is a whole class, a block outside that class holds its helpers, and becomes a comment.
+    """
     lines: list[str] = []
     message = DEFAULT_STUB_MESSAGE
     in_solution = False
