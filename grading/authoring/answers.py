@@ -4,9 +4,12 @@
     def grants_vote(self, request):
         return self.up_to_date(request)
 
-An answers file is parsed, never imported. The parser turns each answer into an exercise cell by adding the
-lab's ``@exercise`` line. The rest of the file (imports, functions without ``@answer``) runs before the
-answer, like a cell that the learner added. Answers with the same ``variant`` form one program.
+``read_answers`` turns this into an ``Answer``: the notebook cell that a student would have written for
+exercise 9.1, with the lab's ``@exercise`` line in place of ``@answer``. The rest of the file (imports,
+functions without ``@answer``) is *shared code*, which runs before each answer.
+
+An answers file is parsed, never imported. The functions ``answer``, ``edit`` and ``bug`` below therefore do
+nothing. They only define the arguments that an author may write.
 
 A long wrong answer is an ``edit(...)`` call, which lists its differences from the reference solution.
 
@@ -32,10 +35,14 @@ from labkit.notebook.course.cells import Definition, parameters
 
 F = TypeVar("F", bound=Callable[..., object])
 Names = str | tuple[str, ...]
+"""The name of one check, or of several."""
 
 MARK = "answer"
+"""The name of the decorator that marks an answer."""
 MARK_MODULES = ("grading.answers", "grading.authoring.answers")
+"""The old and the current import path of this module."""
 KEYWORDS = {"misconception", "rejected_by", "variant"}
+"""The decorator's keyword arguments."""
 
 
 def answer(
@@ -43,7 +50,8 @@ def answer(
 ) -> Callable[[F], F]:
     """Mark a function or class as an answer to `exercise`.
 
-    The grader reads this decorator from the source text. It has no effect at run time.
+    `misconception` describes a wrong answer's mistake. Definitions with the same `variant` name are combined
+    into one answer.
 
     `rejected_by` names the check that a wrong answer must fail, by its function name or its title. If it is
     a public check of the exercise, it must be the first failure shown. For an answer that breaks several
@@ -87,21 +95,21 @@ class AnswersError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """One sample answer: its code, its exercises and, if it is wrong, the check that must reject it.
-
-    `rejected_by` is the check name or title that the author wrote (the first, if there are several), or ""
-    for a right answer. `rejecting` holds the function names of all matching checks.
-    """
+    """One sample answer: its code, its exercises and, if it is wrong, the checks that must reject it."""
 
     name: str
     exercises: tuple[str, ...]
     rejected_by: str
+    """The first check name or title in the author's ``rejected_by``, or "" for a right answer."""
     sections: tuple[Section, ...]
+    """The source code in named pieces: any shared code, and then one cell for each exercise."""
     rejecting: frozenset[str] = frozenset()
+    """The function names of all checks that must reject the answer."""
 
     def bundle(self, lab: CourseLab) -> Bundle:
         """Return the program: this answer, plus reference solutions for all other exercises."""
-        return lab.program([*lab.submitted(), *self.sections], self.exercises)
+        setup_cells = lab.submitted()
+        return lab.program([*setup_cells, *self.sections], self.exercises)
 
 
 def read_answers(lab: CourseLab, path: Path) -> list[Answer]:
@@ -134,7 +142,7 @@ def _parsed(text: str) -> ast.Module:
 
 
 @dataclass(frozen=True, slots=True)
-class _Marked:
+class _AnswerDefinition:
     """One function or class that is decorated with ``@answer``.
 
     `keywords` holds the decorator's keyword arguments. `text` is the source, with ``@answer`` replaced by the
@@ -176,7 +184,7 @@ class _Reader:
             raise AnswersError(f"{self._file} has no function decorated with @{MARK}(...)")
 
         shared_code = "\n\n".join(shared_statements)
-        answers = [self._combined_answer(group, shared_code) for group in _grouped(definitions)]
+        answers = [self._combined_answer(group, shared_code) for group in _grouped_by_variant(definitions)]
         answers += [self._edited_answer(call, shared_code) for call in edit_calls]
         return answers
 
@@ -210,7 +218,8 @@ class _Reader:
         first_line = min(node.lineno for node in (statement, *decorators))
         return "\n".join(self._lines[first_line - 1 : statement.end_lineno])
 
-    def _read_definition(self, function: Definition) -> _Marked:
+    def _read_definition(self, function: Definition) -> _AnswerDefinition:
+        """Validate a definition's ``@answer(...)`` decorator, and read its arguments."""
         call = _answer_decorator(function)
         assert call is not None
         try:
@@ -227,7 +236,9 @@ class _Reader:
             )
         self._require_exercise(call, exercise)
         self._require_checks(call, keywords.get("rejected_by", ""))
-        return _Marked(exercise, keywords, function.name, self._with_exercise_decorator(exercise, function))
+        return _AnswerDefinition(
+            exercise, keywords, function.name, self._with_exercise_decorator(exercise, function)
+        )
 
     def _with_exercise_decorator(self, exercise: str, function: Definition) -> str:
         """Return the function's text, decorated with the ``@exercise`` line from the lab's source."""
@@ -249,7 +260,7 @@ class _Reader:
         lines = self._lines[function.lineno - 1 : function.end_lineno]
         return "\n".join([f"@{decorator}", *lines])
 
-    def _cell(self, exercise: str, group: list[_Marked]) -> str:
+    def _cell(self, exercise: str, group: list[_AnswerDefinition]) -> str:
         """Return an exercise cell's text, with reference solutions for functions that the answer omits."""
         answered = {
             definition.name: definition.text for definition in group if definition.exercise == exercise
@@ -263,13 +274,14 @@ class _Reader:
             available = ", ".join(self._lab.exercises)
             raise self._error(call, f"lab {self._lab.id} has no exercise {exercise!r}; it has {available}")
 
-    def _require_checks(self, call: ast.Call, keys: Names) -> None:
-        for key in _as_tuple(keys):
-            if not self._lab.checks_called(key):
-                message = f"no check of lab {self._lab.id} is called {key!r}; use the name of its function"
+    def _require_checks(self, call: ast.Call, rejected_by: Names) -> None:
+        for name in _names_as_tuple(rejected_by):
+            if not self._lab.checks_called(name):
+                message = f"no check of lab {self._lab.id} is called {name!r}; use the name of its function"
                 raise self._error(call, message)
 
-    def _combined_answer(self, group: list[_Marked], shared_code: str) -> Answer:
+    def _combined_answer(self, group: list[_AnswerDefinition], shared_code: str) -> Answer:
+        """Build one answer from the definitions of a variant. The first one supplies the keywords."""
         first = group[0]
         name = first.variant or first.keywords.get("misconception") or "an answer"
         exercises = dict.fromkeys(definition.exercise for definition in group)
@@ -282,16 +294,24 @@ class _Reader:
         if shared_code:
             sections.insert(0, Section(self._file, shared_code))
 
-        keys = _as_tuple(rejected_by)
-        first_key = keys[0] if keys else ""
-        rejecting = frozenset(check for key in keys for check in self._lab.checks_called(key))
-        return Answer(name, tuple(texts), first_key, tuple(sections), rejecting)
+        check_names = _names_as_tuple(rejected_by)
+        first_check_name = check_names[0] if check_names else ""
+        rejecting = frozenset(
+            check for check_name in check_names for check in self._lab.checks_called(check_name)
+        )
+        return Answer(
+            name,
+            exercises=tuple(texts),
+            rejected_by=first_check_name,
+            sections=tuple(sections),
+            rejecting=rejecting,
+        )
 
     def _error(self, node: ast.AST, message: str) -> AnswersError:
         return AnswersError(f"{self._file}:{getattr(node, 'lineno', 0)}: {message}")
 
 
-def _as_tuple(names: Names) -> tuple[str, ...]:
+def _names_as_tuple(names: Names) -> tuple[str, ...]:
     if isinstance(names, tuple | list):
         return tuple(names)
     return (names,) if names else ()
@@ -315,9 +335,9 @@ def _imports_this_module(statement: ast.stmt) -> bool:
     return isinstance(statement, ast.ImportFrom) and statement.module in MARK_MODULES
 
 
-def _grouped(definitions: list[_Marked]) -> list[list[_Marked]]:
+def _grouped_by_variant(definitions: list[_AnswerDefinition]) -> list[list[_AnswerDefinition]]:
     """Group the answers by variant, in file order. An answer without a variant forms its own group."""
-    groups: dict[object, list[_Marked]] = {}
+    groups: dict[object, list[_AnswerDefinition]] = {}
     for number, definition in enumerate(definitions):
         groups.setdefault(definition.variant or number, []).append(definition)
     return list(groups.values())

@@ -47,6 +47,7 @@ def try_answers(
 ) -> Iterator[Tried]:
     """Run the checks on each answer in the file. Raises AnswersError if the file is invalid.
 
+    `host` says where the answers' code runs, and `budget` scales the number of runs per check.
     With `only_named`, a wrong answer is run only against the check that must reject it.
     """
     answers = answers_in(lab, path)
@@ -94,12 +95,12 @@ def _tried(answer: Answer, verdict: Verdict) -> Tried:
     else:
         ok = verdict.passed
     return Tried(
-        answer.name,
-        check.exercise,
-        check.name,
-        check.title,
-        verdict.status,
-        verdict.what,
-        check.title if must_reject else answer.rejected_by,
-        ok,
+        answer=answer.name,
+        exercise=check.exercise,
+        check=check.name,
+        title=check.title,
+        status=verdict.status,
+        what=verdict.what,
+        expected=check.title if must_reject else answer.rejected_by,
+        ok=ok,
     )

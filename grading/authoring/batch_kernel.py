@@ -1,7 +1,10 @@
-"""Start an ipykernel that is tuned for one unattended run. This file is also the kernel's launch script.
+"""Execute a notebook in an ipykernel that is tuned for one unattended run.
 
-vl-convert needs about two seconds to start its JavaScript engine. Kernels therefore send their charts to
-the process that executes the notebooks. That process starts the engine only once.
+This file runs in two processes. The parent, which executes many notebooks, calls ``run_notebook``. That
+starts this same file as a script, which becomes the kernel (``_launch``).
+
+Charts are rendered by vl-convert, which needs about two seconds to start its JavaScript engine. Kernels
+therefore send their charts over a pipe to the parent, which starts the engine only once.
 """
 
 from __future__ import annotations
@@ -47,6 +50,7 @@ def _interruptible(client: Any) -> Iterator[None]:
         if client.km and client.km.has_kernel:
             client.km.provisioner.process.kill()
 
+    # nbclient installs its handler during execute(), so replace it afterwards, when a cell starts.
     client.on_cell_start = lambda **_: asyncio.get_running_loop().add_signal_handler(signal.SIGINT, stop)
     try:
         yield
@@ -95,6 +99,7 @@ def remote_renderer(connection: Connection) -> Callable[[Any], str]:
 
 
 def _launch(descriptor: int) -> None:
+    """Become the kernel. `descriptor` is this process's end of the pipe to the chart server."""
     gc.set_threshold(GC_ALLOCATIONS)
     atexit.register(gc.freeze)  # exit faster by skipping garbage collection at shutdown
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # idle BLAS threads would busy-wait and waste CPU
@@ -105,6 +110,7 @@ def _launch(descriptor: int) -> None:
     import vl_convert
     from ipykernel.kernelapp import launch_new_instance
 
+    # Patch the library, so that the notebook's charts reach the chart server without any change to its code.
     vars(vl_convert)["vegalite_to_svg"] = remote_renderer(Connection(descriptor))
     launch_new_instance()
 

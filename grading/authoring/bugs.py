@@ -146,7 +146,15 @@ def _bugs_of(call: ast.Call, file: str) -> Iterator[Bug]:
         raise AnswersError(f"{place}: edits must be a dict with at least one design")
 
     for entry in _design_edits(edits, file):
-        yield Bug(entry.place, design=entry.design, edits=entry.replacements, known_from=known_from, **texts)
+        yield Bug(
+            place=entry.place,
+            milestone=texts["milestone"],
+            misconception=texts["misconception"],
+            rejected_by=texts["rejected_by"],
+            design=entry.design,
+            edits=entry.replacements,
+            known_from=known_from,
+        )
 
 
 def _arguments_by_name(call: ast.Call, place: str) -> dict[str, ast.expr]:
@@ -224,11 +232,13 @@ def outcome(one: Bug, last: Result) -> str:
 def raised(result: Result) -> str:
     """Return the name of the exception that made the check fail, or "" if the program raised none.
 
-    A verdict stores the exception only as text, in Python's "TypeError: ..." format. The first line of that
-    text is searched for the name. ``origin`` is only a fallback, because it needs a traceback and some
-    verdicts have none.
+    A verdict stores the exception only as text. For "... KeyError: 'n2'", the result is "KeyError".
     """
     if match := re.search(r"\b[A-Z]\w*(Error|Exception)(?=: )", result.summary):
         return match.group()
-    exception, _, _ = origin(result.verdict.what).partition(" ")
+
+    # An exception with an unusual name can be recognized only by its traceback, which some verdicts lack.
+    # `origin` returns "Timeout in FILE, line 7", or "" without a traceback.
+    failure_message = result.verdict.what
+    exception, _, _ = origin(failure_message).partition(" ")
     return exception

@@ -1,10 +1,16 @@
 """``python -m grading build``: generate a lab's notebooks and hints from its source, and verify them.
 
-The build is reproducible: the same source and saved cell ids give the same bytes everywhere. ``--check``
-compares the files on disk with a fresh build, and executes each notebook twice. With the reference solutions,
-every check must pass. Without any answers, every exercise must report that it is not written yet, and no cell
-may crash or show misleading output. Both runs evaluate the claims, which are the author's assertions about
-cell outputs.
+For example, ``build`` turns the source in ``grading/09_raft/`` (``lab.own``) into the notebooks in
+``labs/09_raft/`` (``lab.lab.folder``). The same source and saved cell ids give the same bytes everywhere.
+
+With ``--check``, ``stale`` compares the files on disk with a fresh build, and ``both_ways`` executes each
+notebook twice:
+
+- With the reference solutions, every check must pass.
+- Without any answers, every exercise must report that it is not written yet, and no cell may crash or show
+  misleading output.
+
+Both runs evaluate the *claims*, which are the author's assertions about cell outputs.
 """
 
 from __future__ import annotations
@@ -39,8 +45,8 @@ SILENT = (NOT_WRITTEN, WAITS_FOR)
 def build(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> list[Path]:
     """Write a lab's generated files, and return all their paths, whether they changed or not.
 
-    Notebooks that are no longer in the source are deleted. `declared` says whether each edited exercise was
-    reworded, relaxed or changed.
+    Notebooks that are no longer in the source are deleted. `declared` has the author's classification of each
+    exercise whose text was edited since the last build: reworded, relaxed or changed.
     """
     generated = outputs(lab, declared)
     for path in lab.lab.folder.glob("*.ipynb"):
@@ -70,9 +76,12 @@ def outputs(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> dic
     folder = lab.lab.folder
     hints = {name: cell.hints for part in lab.parts for name, cell in part.of_kind("hints").items()}
     texts = {folder / name: text for name, text in lab.notebooks().items()}
+
+    # These files keep cell ids and gradebook columns the same from one build to the next.
     texts[folder / HISTORY_FILE] = history_text(extended_history(lab.cells_by_notebook, lab.ids, folder))
     texts[lab.own / TITLES_FILE] = titles_text(lab.first_titles)
     texts[lab.own / ORDER_FILE] = json.dumps(lab.column_order, indent=1) + "\n"
+
     if lab.exercises:
         texts[folder / REVISIONS_FILE] = revisions_text(lab, declared or {})
     if lab.project:
@@ -111,7 +120,7 @@ def record(lab: CourseLab) -> Iterator[str]:
     With LABKIT_RECORD=1, a cluster writes its run to ``recorded/`` next to the notebook.
     """
     for name, text in lab.notebooks(solved=True).items():
-        run = execute(lab, name, text, "recorded", strict=False, cluster="ray", bring_back="recorded")
+        run = execute(lab, name, text, keep="recorded", strict=False, cluster="ray", bring_back="recorded")
         yield from _failures(f"{name}, recorded", run)
     for path in recordings(lab):
         if not path.exists():
@@ -140,7 +149,7 @@ def both_ways(lab: CourseLab, only: str = "") -> Iterator[str]:
         if only not in ("", name):
             continue
         claims = lab.claims(name, solved=True)
-        solved_run = execute(lab, name, text, "solved", strict=True, cluster="subprocess", claims=claims)
+        solved_run = execute(lab, name, text, keep="solved", strict=True, cluster="subprocess", claims=claims)
         yield from _failures(f"{name}, solved", solved_run)
 
         unsolved_run = as_handed_out(lab, name)
@@ -157,7 +166,7 @@ def as_handed_out(lab: CourseLab, name: str) -> list[Executed]:
     text = lab.notebooks()[name]
     claims = lab.claims(name, solved=False)
     return execute(
-        lab, name, text, "released", strict=False, cluster="subprocess", new_learner=True, claims=claims
+        lab, name, text, keep="released", strict=False, cluster="subprocess", new_learner=True, claims=claims
     )
 
 
@@ -176,6 +185,7 @@ def _excerpt(output: str) -> str:
 
 def _premature_verdicts(name: str, run: Iterable[Executed], lab: CourseLab) -> Iterator[str]:
     """Yield a message for each check cell that gives a verdict although no exercise has been answered."""
+    # A check with should="fail" is meant to show a failure.
     check_ids = {lab.ids[cell] for cell in _check_cells(lab).values() if 'should="fail"' not in cell.text}
     for cell in run:
         if cell.id not in check_ids or cell.error:
@@ -197,7 +207,7 @@ def _require_matching_checks(lab: CourseLab) -> None:
         )
     if without_cell := lab.points.keys() - cells.keys():
         name = min(without_cell)
-        places = "\n".join(f"  {_definition(check)}" for check in lab.checks if check.exercise == name)
+        places = "\n".join(f"  {_location_of(check)}" for check in lab.checks if check.exercise == name)
         raise CourseError(
             f"lab {lab.id} has @checks({name!r}, ...), but no cell check={name}. "
             f"Add the cell to the source in {lab.own}, or delete these checks:\n{places}"
@@ -209,6 +219,6 @@ def _check_cells(lab: CourseLab) -> dict[str, SourceCell]:
     return {name: cell for part in lab.parts for name, cell in part.of_kind("check").items()}
 
 
-def _definition(check: Check) -> str:
+def _location_of(check: Check) -> str:
     code = inspect.unwrap(check.function).__code__
     return f"{code.co_filename}:{code.co_firstlineno}: {check.name}"

@@ -34,7 +34,7 @@ def require_no_conflicts(labs: Iterable[CourseLab]) -> None:
             else:
                 places.append(f"{_relative(lab, path)}:{line}")
         if _has_duplicate_ids(lab):
-            commands.append(_restoring_notebooks(lab, "ORIG_HEAD"))
+            commands.append(_command_to_restore_notebooks(lab, "ORIG_HEAD"))
     advice = [
         *_listed("Resolve the conflicts in these files with an editor:", places),
         *_listed("For the generated files, run in the clone's top folder:", commands),
@@ -56,11 +56,12 @@ def _conflicts(lab: CourseLab) -> Iterator[tuple[Path, int]]:
 def _resolving_command(lab: CourseLab, path: Path) -> str:
     """Return the command that resolves a generated file, or "" if the file is not generated.
 
-    A class keeps the cell ids and gradebook columns of its own branch. The revisions come from the other
-    branch, so that the author has to classify only their own edits again.
+    Cell ids and gradebook columns come from the current branch, because its students already use them. The
+    log of edits to exercises (REVISIONS_FILE) comes from the other branch, so that the next build asks the
+    author only about their own edits.
     """
     if path.suffix == ".ipynb" or path.name == HISTORY_FILE:
-        return _restoring_notebooks(lab, "HEAD")
+        return _command_to_restore_notebooks(lab, "HEAD")
     if path.name in (TITLES_FILE, ORDER_FILE):
         return f"git checkout HEAD -- {_relative(lab, path)}"
     if path.name == REVISIONS_FILE or path.parent.name == "recorded":
@@ -68,7 +69,7 @@ def _resolving_command(lab: CourseLab, path: Path) -> str:
     return ""
 
 
-def _restoring_notebooks(lab: CourseLab, commit: str) -> str:
+def _command_to_restore_notebooks(lab: CourseLab, commit: str) -> str:
     folder = _relative(lab, lab.lab.folder)
     return f'git checkout {commit} -- "{folder}/*.ipynb" {folder}/{HISTORY_FILE}'
 

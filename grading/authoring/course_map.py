@@ -1,7 +1,12 @@
-"""Generate the prerequisite tree and the tables of labs in ``labs/README.md``.
+"""Generate the prerequisite tree and the tables of labs in ``labs/README.md``. The build calls ``write_map``.
 
-The inputs are each lab's ``lab.toml``, and each notebook's "Time" row and links to notes. A ``Listing``
-is a parsed ``lab.toml``. Each of its prerequisites is a *choice* of one or more labs, such as "08 or 09".
+A lab's title, summary and prerequisites come from its ``lab.toml``, which is parsed into a ``Listing``. A
+prerequisite may offer a choice of labs:
+
+    listing.requires == ["01", "08 or 09"]
+    listing.choices  == [["01"], ["08", "09"]]
+
+A lab's hours come from the "Time" row of the table that opens each of its notebooks.
 """
 
 from __future__ import annotations
@@ -29,7 +34,8 @@ DURATION = re.compile(r"(\d+(?:\.\d)?) h(?:ours?)?\b(?: (\d+) min)?|(\d+) min")
 def write_map(root: Path, whole: Path | None = None) -> None:
     """Regenerate each part of ``labs/README.md`` that has its opening marker and an END marker after it.
 
-    If `root` has only some labs, `whole` is the course that they come from.
+    `root` is the folder that contains ``labs/``. If it has only a selection of the labs, `whole` is the root
+    of the complete course, which supplies the prerequisites of the absent labs.
     """
     path = root / "labs" / "README.md"
     for begin, generate in ((BEGIN, course_map), (BEGIN_ELECTIVES, elective_table)):
@@ -78,21 +84,30 @@ def _listings(root: Path, whole: Path | None) -> dict[str, Listing]:
     present = _folders(root)
     folders = _folders(whole or root) | present
     listings = {lab_id: read_listing(folder) for lab_id, folder in folders.items()}
-    _verify(listings)
+    _require_valid_prerequisites(listings)
     return {
-        lab_id: replace(listings[lab_id], requires=_requires(lab_id, listings, present)) for lab_id in present
+        lab_id: replace(listings[lab_id], requires=_present_prerequisites(lab_id, listings, present))
+        for lab_id in present
     }
 
 
-def _requires(lab_id: str, listings: Mapping[str, Listing], present: Collection[str]) -> list[str]:
-    """Return a lab's prerequisites. An absent one is replaced by its own nearest ones that are present."""
-    entries = []
+def _present_prerequisites(
+    lab_id: str, listings: Mapping[str, Listing], present: Collection[str]
+) -> list[str]:
+    """Return a lab's prerequisites in a course that has only the labs in `present`.
+
+    Suppose that each of the labs 01 to 04 requires the one before it, and that 03 is absent. Then 04 requires
+    02 instead. Lab 01 is not listed, because 02 implies it.
+    """
+    direct = []
     for choice in listings[lab_id].choices:
         if available := [lab for lab in choice if lab in present]:
-            entries.append(" or ".join(available))
-    inherited = ancestors(listings, [lab_id]).intersection(present)
-    implied = ancestors(listings, [*inherited, *entries])
-    return entries + sorted(inherited - implied - set(entries))
+            direct.append(" or ".join(available))
+
+    transitive = ancestors(listings, [lab_id]).intersection(present)
+    implied_by_others = ancestors(listings, [*transitive, *direct])
+    replacements = transitive - implied_by_others - set(direct)
+    return direct + sorted(replacements)
 
 
 def _table(folders: Mapping[str, Path], listings: Mapping[str, Listing], group: str) -> str:
@@ -102,7 +117,7 @@ def _table(folders: Mapping[str, Path], listings: Mapping[str, Listing], group: 
     return "\n".join(["| lab | what you do | after | hours |", "|---|---|---|---|", *rows, ""])
 
 
-def _verify(listings: Mapping[str, Listing]) -> None:
+def _require_valid_prerequisites(listings: Mapping[str, Listing]) -> None:
     """Raise CourseError if a prerequisite is unknown or the prerequisites form a cycle."""
     graph = {}
     for lab_id, listing in listings.items():

@@ -1,16 +1,14 @@
-"""Measure how often the report of a project's stored bug shows a faulty step (see ``faulty_steps``).
+"""Measure how often a failure report shows the student a step in which the bug acted.
 
-Run ``python -m grading.authoring.excerpt_quality 24``. A *project* is a lab whose answer is one whole
-program. When a long run fails a check, the report shows only a selection of its steps: the *excerpt*.
+When a long run fails a check, the report shows only a selection of its steps, the excerpt. This command tests
+that selection on a sample of a project's stored bugs. A project is a lab whose answer is one whole program,
+and each stored bug is an edit of a correct program. For example:
 
-- A stored bug is an edit of a correct program. Before each step of a report's excerpt, the node's state is
-  copied into the correct program, and both programs get the same event. The step is faulty if their effects
-  or resulting states differ. Students' reports never use a correct program.
-- The sample is the first SAMPLE bugs, in the order of a hash of their names, whose rejecting check reports an
-  excerpt under the public seed. A shrunk schedule or a unit test is not an excerpt, and is left out.
-- The first, third, ... bug are reported apart from the others, so that the weights in
-  ``labkit/diagnosis/suspicion.py`` can be tuned on one half. Adding a bug moves others between the halves.
-- Any faulty step counts, even if a different one caused the failure. So does one that is listed as ignored.
+    python -m grading.authoring.excerpt_quality 24
+
+A bug is "shown" if its excerpt has a faulty step: one in which the correct program, given the same state and
+event, behaves differently. Otherwise it is "MISSED". Any faulty step counts, even if a different one caused
+the failure. Only this measurement uses the correct program; students' reports never do.
 """
 
 from __future__ import annotations
@@ -36,6 +34,7 @@ from labkit.notebook.course.lab import CourseError
 from labkit.notebook.display.report import Report
 
 SAMPLE = 20
+"""The default number of excerpts to measure."""
 IGNORED_STEP = re.compile(r"last in step (\d+)")
 """Matches a step's number in a report's list of the inputs that a node ignored."""
 PRINTED_STEP = re.compile(r"ms\s+\(step\s+(\d+)\)")
@@ -51,13 +50,16 @@ class Measured(NamedTuple):
 
 
 def in_sample_order(lab: CourseLab) -> list[Bug]:
-    """Return the bugs that name their rejecting check, in an order that a new bug does not disturb."""
+    """Return the bugs that name their rejecting check, shuffled in a way that a new bug does not disturb."""
     bugs = [bug for bug in read_bugs(lab) if bug.rejected_by]
     return sorted(bugs, key=lambda bug: sha256(str(bug).encode()).digest())
 
 
 def measure(lab: CourseLab, bug: Bug) -> Measured | None:
-    """Run the check that rejects `bug`. Return None if the failure is not reported as an excerpt."""
+    """Run the check that rejects `bug` under the public seed, and look for faulty steps in its report.
+
+    Return None if the report has no excerpt, as for a unit test or a shrunk schedule.
+    """
     wrong_file = bug.program(lab)
     right_file = read_program(designs(lab)[bug.design])
     wrong_loaded = bundle_of(lab, wrong_file).load()
@@ -69,23 +71,31 @@ def measure(lab: CourseLab, bug: Bug) -> Measured | None:
     verdict = run_check(check, wrong)
     if not verdict.rejects:
         raise bug.error(f"{check.name} does not reject it")
-    example = verdict.counterexample
-    if example is None or not example.summary:
+    counterexample = verdict.counterexample
+    if counterexample is None or not counterexample.summary:
         return None
 
-    ignored = _step_numbers(IGNORED_STEP, dict(example.evidence).get(IGNORED, ""))
-    excerpt = ignored | {step.number for step in example.steps if step.number}
-    compared = ComparedProgram(wrong, right, excerpt, added_attributes(wrong_file.source, right_file.source))
-    rerun = reproduce(None if "script" in example.setup else check, wrong, example).rerun
-    assert rerun is not None
-    rerun(compared)
-    faulty = set(compared.faulty)
+    # A report may also list the inputs that a node ignored. Their steps count as shown.
+    ignored_input_steps = _step_numbers(IGNORED_STEP, dict(counterexample.evidence).get(IGNORED, ""))
+    excerpt_steps = ignored_input_steps | {step.number for step in counterexample.steps if step.number}
+
+    # Repeat the failing run on `compared`, which records the excerpt's faulty steps as it goes.
+    compared = ComparedProgram(
+        wrong, right, excerpt_steps, added_attributes(wrong_file.source, right_file.source)
+    )
+    can_replay_without_check = "script" in counterexample.setup
+    failing_run = reproduce(None if can_replay_without_check else check, wrong, counterexample)
+    assert failing_run.rerun is not None
+    failing_run.rerun(compared)
+    faulty_steps = set(compared.faulty)
 
     report = str(Report(check.exercise, (verdict,)))
-    printed = ignored | _step_numbers(PRINTED_STEP, report)
-    drawn = {step.number for _, step in example.numbered(SHOWN)}
+    printed_steps = ignored_input_steps | _step_numbers(PRINTED_STEP, report)
+    diagram_steps = {step.number for _, step in counterexample.numbered(SHOWN)}
     return Measured(
-        in_excerpt=bool(faulty & excerpt), in_text=bool(faulty & printed), in_diagram=bool(faulty & drawn)
+        in_excerpt=bool(faulty_steps & excerpt_steps),
+        in_text=bool(faulty_steps & printed_steps),
+        in_diagram=bool(faulty_steps & diagram_steps),
     )
 
 
@@ -93,7 +103,7 @@ def _step_numbers(pattern: re.Pattern[str], text: str) -> set[int]:
     return {int(number) for number in pattern.findall(text)}
 
 
-def _lines(lab: CourseLab, count: int) -> Iterator[str]:
+def _measurement_lines(lab: CourseLab, count: int) -> Iterator[str]:
     """Yield a line for each bug until `count` excerpts are measured, and then the totals."""
     results: list[Measured] = []
     for bug in in_sample_order(lab):
@@ -106,6 +116,9 @@ def _lines(lab: CourseLab, count: int) -> Iterator[str]:
         yield f"{status:<12}{bug}"
         if len(results) == count:
             break
+
+    # Two halves, so that the weights in labkit/diagnosis/suspicion.py can be tuned on one and tested on the
+    # other. Adding a bug moves others between the halves.
     yield _totals("first, third, ...", results[::2])
     yield _totals("second, fourth, ...", results[1::2])
 
@@ -124,7 +137,7 @@ def main() -> None:
     parser.add_argument("--count", type=positive, default=SAMPLE, help=f"the sample size (default: {SAMPLE})")
     arguments = parser.parse_args()
     try:
-        for line in _lines(open_project(arguments.lab), arguments.count):
+        for line in _measurement_lines(open_project(arguments.lab), arguments.count):
             print(line, flush=True)
     except (AnswersError, CourseError) as error:
         parser.error(str(error))

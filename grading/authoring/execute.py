@@ -1,5 +1,7 @@
 """Execute a notebook from top to bottom in a real kernel, in a temporary copy of the course.
 
+The build uses ``execute`` to test that a lab's notebooks run, both with and without the solutions.
+
 The copy contains only the folders that students receive (``labs/`` and ``datasets/``). Saved answers are not
 copied, so a run can neither read nor change them. Solutions to earlier notebooks and labs are added, unless
 the run simulates a new learner. Executed notebooks are saved in ``build/executed/``.
@@ -28,6 +30,7 @@ CELL_TIMEOUT_S = 300
 UNWANTED = shutil.ignore_patterns(".ipynb_checkpoints", "__pycache__", ".labkit", "answers.json")
 """Files to omit from the copy. If ``answers.json`` were hard-linked, a run would overwrite the original."""
 KIT = Path(__file__).resolve().parents[2]
+"""The folder that contains the ``labkit`` and ``grading`` packages."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,13 +60,16 @@ def execute(
     claims: Mapping[str, Sequence[Claim]] | None = None,
     budget: str = "small",
 ) -> list[Executed]:
-    """Execute the notebook `text` as the file `name` in its lab's folder. Return each code cell's result.
+    """Execute a notebook, and return each code cell's result. A cell's exception does not stop the run.
 
-    With `strict`, a check that does not pass raises an exception. Exceptions do not stop the run. `cluster`
-    is the launcher: "ray", "subprocess", or "recorded" to show only recordings. The executed notebook is
-    saved as ``build/executed/<keep>/<name>``. If the run creates the folder `bring_back`, that folder is
-    copied into the real lab. `claims` maps a cell id to the assertions to evaluate after that cell. With
-    `new_learner`, no solutions are available. `budget` sets the number of runs in a check.
+    - `name` and `text`: the notebook's file name in the lab's folder, and its JSON.
+    - `keep`: the subfolder of ``build/executed/`` in which to save the executed notebook.
+    - `strict`: whether a check that does not pass raises an exception.
+    - `cluster`: how cells start real processes: "ray", "subprocess", or "recorded" to show only recordings.
+    - `bring_back`: a folder to copy into the real lab after the run. Setting it also turns on recording.
+    - `new_learner`: whether to run without any solutions.
+    - `claims`: the author's assertions to evaluate after a cell, by the cell's id.
+    - `budget`: the name of the factor that scales the number of runs per check.
     """
     import nbformat
     from nbclient import NotebookClient
@@ -74,7 +80,7 @@ def execute(
     async def evaluate_claims(cell: Any, **_: Any) -> None:
         for claim in (claims or {}).get(cell.id, ()):
             output = _whole_output(notebook.cells, cell.id)
-            if failure := await _evaluate(client.kc, lab, claim, output):
+            if failure := await _evaluate_claim(client.kc, lab, claim, output):
                 false_claims.setdefault(cell.id, []).append(failure)
 
     with (
@@ -94,17 +100,21 @@ def execute(
         run_notebook(client)
         if bring_back and (folder / bring_back).is_dir():
             shutil.copytree(folder / bring_back, lab.lab.folder / bring_back, dirs_exist_ok=True)
+
     path = executed_path(lab, keep, name)
     path.parent.mkdir(parents=True, exist_ok=True)
     nbformat.write(notebook, path)
-    code = (cell for cell in notebook.cells if cell.cell_type == "code")
-    return [_executed(cell, false_claims.get(cell.id, ())) for cell in code]
+    code_cells = (cell for cell in notebook.cells if cell.cell_type == "code")
+    return [_cell_result(cell, false_claims.get(cell.id, ())) for cell in code_cells]
 
 
 def _whole_output(cells: Sequence[Any], cell_id: str) -> str:
-    """Return a cell's output. If the build split the author's cell in two, include the first half's."""
+    """Return the output of a cell as the author wrote it.
+
+    The build may split a cell "ID" into "ID" and "ID_outcome". For the latter, return the output of both.
+    """
     halves = [cell for cell in cells if cell_id in (cell.id, cell.id + OUTCOME_SUFFIX)]
-    outputs = [_executed(cell).text for cell in halves]
+    outputs = [_cell_result(cell).text for cell in halves]
     return "\n".join(output for output in outputs if output)
 
 
@@ -113,7 +123,7 @@ def executed_path(lab: CourseLab, keep: str, name: str) -> Path:
     return lab.lab.root / "build" / "executed" / keep / name
 
 
-async def _evaluate(kernel: Any, lab: CourseLab, claim: Claim, output: str) -> str:
+async def _evaluate_claim(kernel: Any, lab: CourseLab, claim: Claim, output: str) -> str:
     """Evaluate a claim in the kernel. Return a failure message with file and line, or "" if it holds."""
     file = f"grading/{lab.name}/{claim.cell.file}"
     line = claim.cell.line
@@ -166,16 +176,16 @@ def course_copy(
             hide_installed_solutions(lab_folder)
         else:
             lab.release_answers(course, before=notebook)
-            _release_earlier_labs(lab, course)
+            _write_earlier_solutions(lab, course)
         yield lab_folder
 
 
-def _release_earlier_labs(lab: CourseLab, folder: Path) -> None:
+def _write_earlier_solutions(lab: CourseLab, folder: Path) -> None:
     """Write to `folder` the reference solutions of all labs that `lab` builds on, transitively."""
     for lab_id in earlier_labs(lab.lab.given_source):
         earlier = open_lab(lab_id, lab.lab.root)
         earlier.release_answers(folder)
-        _release_earlier_labs(earlier, folder)
+        _write_earlier_solutions(earlier, folder)
 
 
 def hide_installed_solutions(folder: Path) -> None:
@@ -213,7 +223,7 @@ def environment(*, strict: bool, cluster: str, record: bool = False, budget: str
                 os.environ[name] = value
 
 
-def _executed(cell: Any, false_claims: Sequence[str] = ()) -> Executed:
+def _cell_result(cell: Any, false_claims: Sequence[str] = ()) -> Executed:
     """Collect the outputs of an nbformat cell."""
     errors = []
     displayed = []

@@ -1,24 +1,26 @@
 """Find the steps of a run in which a wrong program behaved differently from the right one.
 
-Before a step, the wrong program's node is copied, and the copy gets the right program's classes. Both nodes
-then handle the same event. The step is *faulty* if their effects or resulting states differ. Handlers are
-deterministic, so only edited code can cause a difference. A step that merely passes on the consequences of an
-earlier faulty step is not faulty, because both nodes begin in the same state.
+``excerpt_quality`` uses this to measure whether failure reports show those steps. It passes a
+``ComparedProgram`` to the simulator in place of the wrong program, and reads ``faulty`` after the run.
 
-The simulator reaches a node through a *handle*. Each call of a handle is one step: it delivers an event, and
-returns the node's *effects*, such as ("send", destination, message).
+The simulator reaches a node through a *handle*. Each call of a handle is one *step*: it delivers an event,
+and returns the node's *effects*, such as ("send", destination, message). Before a step, the wrong program's
+node is copied into the right program. Both nodes then handle the same event. The step is *faulty* if their
+effects or resulting states differ. Handlers are deterministic, so only edited code can cause a difference.
+
+For example, if the wrong program forgets to save its vote, the step in which it votes is faulty. Restarting
+without that vote is not: from the same storage, the right program would do the same.
 """
 
 from __future__ import annotations
 
 import ast
 import copy
-from collections import deque
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
-from enum import Enum, EnumType
-from types import FunctionType, MethodType
+from enum import EnumType
 from typing import Any
 
+from grading.authoring.structural_comparison import COMPARED_BY_NAME, differ_structurally
 from labkit.nodes.handle import LocalHandle
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
@@ -26,7 +28,6 @@ from labkit.nodes.node import Effect, NodeRandom
 from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.program import LocalProgram
 
-_COMPARED_BY_NAME = (type, Enum, FunctionType, MethodType)
 _KIT_ATTRIBUTES = frozenset({"_effects", "_handler_args", "_system", "storage", "random"})
 """A node's attributes that belong to the kit. Writes to storage are compared as effects."""
 
@@ -52,8 +53,10 @@ class ComparedProgram:
     def __init__(
         self, wrong: LocalProgram, right: LocalProgram, numbers: Container[int], ignored: frozenset[str]
     ) -> None:
+        # With `handle`, these two make up the interface that the simulator expects of a program.
         self.classes = wrong.classes
         self.call = wrong.call
+
         self.faulty: list[int] = []
         self._wrong = wrong
         self._right = right
@@ -70,60 +73,30 @@ class ComparedProgram:
         return _ComparedHandle(self, self._wrong.handle(*arguments), self._right.handle(*arguments))
 
     def step(self, wrong: LocalHandle, right: LocalHandle, method: str, *arguments: Any) -> list[Effect]:
-        """Call the handle method `method` of `wrong`, and return its effects."""
+        """Call the method `method` of `wrong`, and return its effects. Record the step if it is faulty."""
         self._step_number += 1
         handler: Callable[..., list[Effect]] = getattr(wrong, method)
         if self._step_number not in self._compared_steps:
             return handler(*arguments)
 
-        # Entries in deepcopy's memo replace the objects that they name, which converts the classes.
+        # deepcopy(value, memo) substitutes memo[id(x)] for each object x that it meets. With this memo, the
+        # copy of an instance of the wrong program's Server class is an instance of the right program's.
         memo: dict[int, Any] = dict(self._counterparts)
-        if method != "start":
-            random: Any = wrong.node.random
-            memo[id(random)] = NodeRandom(random.seed_text, random.count)
+        if method != "start":  # "start" creates a new node
+            generator: Any = wrong.node.random
+            memo[id(generator)] = NodeRandom(generator.seed_text, generator.count)  # the same next numbers
             right.node = copy.deepcopy(wrong.node, memo)
-        right._stated = copy.deepcopy(wrong._stated, memo)  # a handle reports each fact only once
+        # A handle reports each fact, such as "n1 leads term 3", only once. Both must omit the same ones.
+        right._stated = copy.deepcopy(wrong._stated, memo)
 
-        expected = getattr(right, method)(*copy.deepcopy(arguments, memo))
-        effects = handler(*arguments)
-        # If the right program raises, it cannot work with this state, and the step proves nothing.
-        is_comparable = all(effect[0] != "error" for effect in expected)
-        if is_comparable and self._differ((effects, wrong.node), (expected, right.node), set()):
+        right_effects = getattr(right, method)(*copy.deepcopy(arguments, memo))
+        wrong_effects = handler(*arguments)
+        if any(kind == "error" for kind, *_ in right_effects):
+            return wrong_effects  # the right program cannot work with this state, so the step proves nothing
+
+        if differ_structurally((wrong_effects, wrong.node), (right_effects, right.node), self._ignored):
             self.faulty.append(self._step_number)
-        return effects
-
-    def _differ(self, wrong: Any, right: Any, seen: set[tuple[int, int]]) -> bool:
-        """Compare two values by structure, because their classes come from different programs."""
-        if type(wrong).__name__ != type(right).__name__:
-            return True
-        if isinstance(wrong, _COMPARED_BY_NAME):
-            return _name(wrong) != _name(right)
-        if isinstance(wrong, set | frozenset):
-            return sorted(map(repr, wrong)) != sorted(map(repr, right))
-        if isinstance(wrong, dict):
-            return self._differ(_sorted_items(wrong), _sorted_items(right), seen)
-        if isinstance(wrong, list | tuple | deque):
-            if len(wrong) != len(right):
-                return True
-            pairs = zip(wrong, right, strict=False)
-            return any(self._differ(wrong_item, right_item, seen) for wrong_item, right_item in pairs)
-        return self._objects_differ(wrong, right, seen)
-
-    def _objects_differ(self, wrong: Any, right: Any, seen: set[tuple[int, int]]) -> bool:
-        """Compare two objects' common attributes. `seen` has the ids of the pairs visited so far."""
-        wrong_attributes = _attributes(wrong)
-        right_attributes = _attributes(right)
-        if not (wrong_attributes or right_attributes):
-            repr_method: object = type(wrong).__repr__
-            repr_shows_value = repr_method is not object.__repr__
-            return repr_shows_value and repr(wrong) != repr(right)
-
-        pair = (id(wrong), id(right))
-        if pair in seen:  # a cycle, such as a log that refers to its node
-            return False
-        seen.add(pair)
-        names = (wrong_attributes.keys() & right_attributes.keys()) - self._ignored
-        return any(self._differ(wrong_attributes[name], right_attributes[name], seen) for name in names)
+        return wrong_effects
 
 
 class _ComparedHandle:
@@ -131,6 +104,8 @@ class _ComparedHandle:
 
     def __init__(self, program: ComparedProgram, wrong: LocalHandle, right: LocalHandle) -> None:
         self._step: Callable[..., list[Effect]] = lambda *call: program.step(wrong, right, *call)
+
+        # These methods run no handler, so they need no comparison.
         self.observe = wrong.observe
         self.attributes = wrong.attributes
         self.close = wrong.close
@@ -152,21 +127,7 @@ class _ComparedHandle:
 def _counterparts(wrong: Mapping[str, Any], right: Mapping[str, Any]) -> Iterator[tuple[int, Any]]:
     """Pair the id of each class, function and Enum member in `wrong` with its namesake in `right`."""
     for name, value in wrong.items():
-        if name in right and isinstance(value, _COMPARED_BY_NAME):
+        if name in right and isinstance(value, COMPARED_BY_NAME):
             yield id(value), right[name]
             if isinstance(value, EnumType):
                 yield from _counterparts(value.__members__, right[name].__members__)
-
-
-def _sorted_items(mapping: dict[Any, Any]) -> list[tuple[Any, Any]]:
-    return sorted(mapping.items(), key=lambda item: repr(item[0]))
-
-
-def _name(value: Any) -> str:
-    return str(value.name if isinstance(value, Enum) else value.__name__)
-
-
-def _attributes(value: Any) -> dict[str, Any]:
-    slots = (name for kind in type(value).__mro__ for name in getattr(kind, "__slots__", ()))
-    names = [*getattr(value, "__dict__", ()), *slots]
-    return {name: getattr(value, name) for name in names if hasattr(value, name)}

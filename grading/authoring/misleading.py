@@ -21,6 +21,7 @@ EXPLAINED = re.compile(r"\bexercises? \d{1,2}\.\d{1,2}\b|\brecord(ed run|ing)", 
 EMPTY = re.compile(
     r"Nothing to \w+|\bNone\b|\bnan\b|\b0 operations|(?<!\S)\?(?!\S)|^(\[\]|\{\}|0)$", re.MULTILINE
 )
+"""Matches a sign of an empty result: the words above, a lone "?", or a line with only [], {} or 0."""
 
 
 def misleading(
@@ -28,17 +29,18 @@ def misleading(
 ) -> Iterator[str]:
     """Yield a message for each misleading output. `cells` maps ids to one notebook's cells, in order."""
     solved_outputs = {cell.id: cell.text for cell in solved}
-    nondeterministic_ids = set(_on_real_processes(cells))
+    nondeterministic_ids = set(_cluster_dependent_ids(cells))
     for run in handed_out:
         cell = cells.get(run.id)
         if cell is None or cell.kind not in RESULT_KINDS or run.error or EXPLAINED.search(run.text):
             continue
         solved_output = solved_outputs.get(run.id, "")
         if run.id in nondeterministic_ids:
-            is_wrong = bool(_signs_of_empty_result(run.text) - _signs_of_empty_result(solved_output))
+            is_misleading = bool(_signs_of_empty_result(run.text) - _signs_of_empty_result(solved_output))
         else:
-            is_wrong = run.text != solved_output and not re.search(r"\bprogress\(\)", cell.text)
-        if is_wrong:
+            shows_progress = re.search(r"\bprogress\(\)", cell.text)  # this output is meant to differ
+            is_misleading = run.text != solved_output and not shows_progress
+        if is_misleading:
             yield (
                 f"{cell.file}:{cell.line}: without any answers this cell's output differs from the solved "
                 f"one, but does not name the exercise that it needs: {run.text.strip()[:200]!r}"
@@ -49,14 +51,16 @@ def _signs_of_empty_result(text: str) -> set[str]:
     return {match[0] for match in EMPTY.finditer(text)}
 
 
-def _on_real_processes(cells: Mapping[str, SourceCell]) -> Iterator[str]:
+def _cluster_dependent_ids(cells: Mapping[str, SourceCell]) -> Iterator[str]:
     """Yield the ids of the cluster cells, and of the cells that depend on their results."""
-    cluster_variables: set[str] = set()
+    cluster_variables: set[str] = set()  # the variables whose current value derives from a cluster
     for cell_id, cell in cells.items():
-        if cell.kind in RESULT_KINDS:
-            flow = Dataflow(cell.text)
-            cluster_inputs = cluster_variables.intersection(flow.inputs)
-            cluster_variables -= flow.assigned.keys()
-            if cell.kind == "cluster" or cluster_inputs:
-                cluster_variables |= {name for name, is_computed in flow.assigned.items() if is_computed}
-                yield cell_id
+        if cell.kind not in RESULT_KINDS:  # only experiments, charts and cluster cells show results
+            continue
+        flow = Dataflow(cell.text)
+        reads_cluster_variable = not cluster_variables.isdisjoint(flow.inputs)
+        cluster_variables -= flow.assigned.keys()  # the cell overwrites these
+        if cell.kind == "cluster" or reads_cluster_variable:
+            # A constant, a definition or an import is not computed, so it cannot depend on the cluster.
+            cluster_variables |= {name for name, is_computed in flow.assigned.items() if is_computed}
+            yield cell_id

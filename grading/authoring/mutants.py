@@ -1,13 +1,16 @@
 """Mutation testing of a lab's checks: make small changes to the reference solutions, and list survivors.
 
-A mutant survives if no check rejects it. A survivor either reveals an untested requirement or is equivalent
-to the solution. For example, a counter's initial value is irrelevant if the counter only has to increase. The
-author must decide which case applies. See DeMillo, Lipton and Sayward, "Hints on Test Data Selection" (1978).
+A *mutant* is a program with one such change:
 
-The ``oral`` command also uses ``mutants``, to make changes to a student's program.
+>>> [(mutant.before, mutant.after) for mutant in mutants("def is_newer(a, b): return a > b")]
+[('a > b', 'a >= b')]
 
-Besides the classic changes, mutants imitate mistakes in persistence. A *save* is a call of ``storage.save``.
-`savers` names the program's functions that only save, and `senders` names those that send a message.
+``python -m grading mutants`` lists the ``survivors``, which no check rejects. A survivor either reveals an
+untested requirement or is equivalent to the solution, and the author must decide which. See DeMillo, Lipton
+and Sayward, "Hints on Test Data Selection" (1978).
+
+``grading.oral`` also calls ``mutants``, to find changes of a student's program to ask about in an oral exam.
+Only it uses a mutant's ``Kind`` and ``Trigger``.
 """
 
 from __future__ import annotations
@@ -35,21 +38,22 @@ NEIGHBOURS: dict[type[ast.cmpop], type[ast.cmpop]] = {
 }  # fmt: skip
 """The operator that replaces each comparison operator in a mutant."""
 SENDS = frozenset({"send", "broadcast"})
+"""The methods with which a node sends a message."""
 
 
 class Kind(StrEnum):
     """The mistake that a mutant imitates."""
 
-    SAVE_REMOVED = auto()
+    SAVE_REMOVED = auto()  # a save is a write to stable storage: a call of `storage.save`
     SAVE_DELAYED = auto()  # the save is moved after a send
-    GUARD_DROPPED = auto()
+    GUARD_DROPPED = auto()  # a condition is no longer tested
     COMPARISON_CHANGED = auto()
     STATEMENT_REMOVED = auto()  # a call, or an update of an object's state
     OTHER = auto()
 
 
 class When(StrEnum):
-    """The condition on a syntax node under which a mutant can behave differently from the original."""
+    """What must happen to a statement or expression in order to meet a ``Trigger``."""
 
     EXECUTED = auto()
     TRUE = auto()
@@ -64,7 +68,10 @@ ONE_SIDED: dict[type[ast.cmpop], dict[type[ast.cmpop], When]] = {
     ast.Eq: {ast.LtE: When.LESS, ast.GtE: When.GREATER},
     ast.NotEq: {ast.Lt: When.GREATER, ast.Gt: When.LESS},
 }
-"""The weaker operators that replace a test of equality, each with the difference that it overlooks."""
+"""Further replacements for ``==`` and ``!=``, each with the case in which it gives a different result.
+
+For example, ``a <= b`` differs from ``a == b`` only if `a` is LESS than `b`.
+"""
 
 
 class Span(NamedTuple):
@@ -83,7 +90,11 @@ class Span(NamedTuple):
 
 
 class Trigger(NamedTuple):
-    """A run can reveal a mutant only if the original's expression or statement at `span` meets `when`."""
+    """What must happen in a run of the original program for a mutant to behave differently.
+
+    For the mutant that turns ``a > b`` into ``a >= b``, `span` covers ``a > b`` and `when` is EQUAL. A run in
+    which the operands are never equal cannot reveal that mutant, so it need not be tried.
+    """
 
     span: Span
     is_statement: bool
@@ -92,7 +103,7 @@ class Trigger(NamedTuple):
 
 NOWHERE = Span(0, 0, 0, 0)
 NEVER = Trigger(NOWHERE, is_statement=True, when=When.EXECUTED)
-"""The defaults for a ``Mutant`` that is built from only its four released fields."""
+"""Placeholders for callers that create a ``Mutant`` without a span or a trigger."""
 
 
 class Change(NamedTuple):
@@ -106,7 +117,10 @@ class Change(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Mutant:
-    """A solution with one small change, which is in `function`, such as "Server.on_start"."""
+    """A program in which the code `before`, at `span`, was replaced by `after`.
+
+    `text` is the whole changed program. `function` names the changed function, such as "Server.on_start".
+    """
 
     text: str
     line: int
@@ -129,7 +143,8 @@ def survivors(lab: CourseLab, exercise: str, host: str, budget: str) -> Iterator
         budgets.append(CONFIRMATION_BUDGET)
 
     names = {check.name for check in lab.checks if exercise in lab.exercises_of(check.exercise)}
-    # All mutants share this judge. Past a total limit, the remaining ones would seem rejected.
+    # The judge runs the checks. It counts all mutants as one submission, so lift its time limit for that.
+    # Otherwise, the later mutants would time out and seem rejected.
     with judging(lab, host, Limits(submission_s=math.inf)) as judge:
         for mutant in mutants(lab.exercises[exercise].solved):
             answer = Section(f"exercise {exercise}", mutant.text)
@@ -145,10 +160,11 @@ def _survives(judge: LabJudge, program: Bundle, check_names: Collection[str], bu
 
 def mutants(text: str, kinds: Collection[Kind] = tuple(Kind)) -> Iterator[Mutant]:
     """Yield every mutant of these `kinds` that differs from `text` by one change inside a function."""
-    functions = dict(_functions(ast.parse(text).body))
+    functions = dict(_functions_with_names(ast.parse(text).body))
     source = Source(text)
+    # A call of one of the program's own helpers can be a save or a send too.
     savers = {function.name for function in functions if _only_saves(function)}
-    senders = _senders(functions)
+    senders = _sender_names(functions)
 
     for function, name in functions.items():
         for change in _function_changes(function, source, savers, senders):
@@ -174,30 +190,40 @@ def _quoted_like(before: str, after: str) -> str:
     return after.replace("'", '"') if has_plain_strings else after
 
 
-def _functions(body: list[ast.stmt], prefix: str = "") -> Iterator[tuple[ast.FunctionDef, str]]:
+def _functions_with_names(body: list[ast.stmt], prefix: str = "") -> Iterator[tuple[ast.FunctionDef, str]]:
     """Yield each function and method with its qualified name."""
     yield from ((node, prefix + node.name) for node in body if isinstance(node, ast.FunctionDef))
     for node in body:
         if isinstance(node, ast.ClassDef):
-            yield from _functions(node.body, f"{prefix}{node.name}.")
+            yield from _functions_with_names(node.body, f"{prefix}{node.name}.")
 
 
-def _change(
+# -- changes of one expression or statement ---------------------------------------------------
+
+
+def _replacement(
     node: ast.expr | ast.stmt,
     after: str,
     kind: Kind = Kind.OTHER,
     when: When = When.EXECUTED,
-    watched: ast.expr | None = None,
+    trigger_node: ast.expr | None = None,
 ) -> Change:
-    """Replace `node`. The condition `when` is about the part `watched`, by default about the whole node."""
-    part = watched or node
-    return Change(Span.of(node), after, kind, Trigger(Span.of(part), isinstance(part, ast.stmt), when))
+    """Return the change that replaces `node` with the code `after`.
+
+    The change has an effect only if `trigger_node`, by default `node` itself, meets the condition `when`.
+    """
+    watched = trigger_node or node
+    trigger = Trigger(Span.of(watched), is_statement=isinstance(watched, ast.stmt), when=when)
+    return Change(Span.of(node), after, kind, trigger)
 
 
 def _function_changes(
     function: ast.FunctionDef, source: Source, savers: Collection[str], senders: Collection[str]
 ) -> list[Change]:
-    """Return every possible change of a function's body."""
+    """Return every possible change of a function's body.
+
+    `savers` names the program's functions that only save, and `senders` names those that send a message.
+    """
     nodes = [node for statement in function.body for node in ast.walk(statement)]
     changes: list[Change] = []
     for node in nodes:
@@ -206,88 +232,98 @@ def _function_changes(
         changes += _statement_changes(node, savers)
     for node in (function, *nodes):
         for block in _blocks(node):
-            changes += _late_saves(block, source, savers, senders)
+            changes += _delayed_saves(block, source, savers, senders)
     return changes
 
 
 def _expression_changes(node: ast.AST) -> Iterator[Change]:
+    """Yield the classic mutations, such as ``not x`` to ``x``, ``3`` to ``4``, and ``a + b`` to ``a``."""
     match node:
         case ast.Compare(ops=[_]):
-            yield from _comparisons(node)
+            yield from _comparison_changes(node)
         case ast.BoolOp():
             yield from _dropped_operands(node)
         case ast.UnaryOp(op=ast.Not(), operand=operand):
-            yield _change(node, ast.unparse(operand))
+            yield _replacement(node, ast.unparse(operand))
         case ast.Constant(value=bool(value)):
-            yield _change(node, str(not value))
+            yield _replacement(node, str(not value))
         case ast.Constant(value=int(value)):
-            yield _change(node, str(value + 1))
-            yield _change(node, f"({value - 1})")
+            yield _replacement(node, str(value + 1))
+            yield _replacement(node, f"({value - 1})")
         case ast.BinOp(left=left, right=right):
-            yield _change(node, f"({ast.unparse(left)})")
-            yield _change(node, f"({ast.unparse(right)})")
+            yield _replacement(node, f"({ast.unparse(left)})")
+            yield _replacement(node, f"({ast.unparse(right)})")
         case ast.Call(func=ast.Name(id="max" | "min" as name)):
-            yield _change(node.func, "min" if name == "max" else "max")
+            yield _replacement(node.func, "min" if name == "max" else "max")
 
 
 def _dropped_operands(node: ast.BoolOp) -> Iterator[Change]:
-    """Leave out each operand of an ``and`` or an ``or`` in turn."""
+    """Leave out each operand in turn. ``a and b`` becomes ``b``, which matters only if `a` is false."""
     when = When.FALSE if isinstance(node.op, ast.And) else When.TRUE
     for dropped in node.values:
         rest = [operand for operand in node.values if operand is not dropped]
         shortened = ast.BoolOp(node.op, rest) if len(rest) > 1 else rest[0]
-        yield _change(node, ast.unparse(shortened), Kind.GUARD_DROPPED, when, watched=dropped)
+        yield _replacement(node, ast.unparse(shortened), Kind.GUARD_DROPPED, when, trigger_node=dropped)
 
 
 def _branch_changes(node: ast.AST) -> Iterator[Change]:
+    """Replace a condition with a constant. "True" matters only if the condition is false, and vice versa."""
     match node:
         case ast.If(test=test, body=body, orelse=orelse):
-            # A guard either skips what follows it, or protects its own body.
-            skips = isinstance(body[-1], ast.Return | ast.Continue | ast.Pass)
-            protects = not (skips or orelse)
-            yield _change(test, "True", Kind.GUARD_DROPPED if protects else Kind.OTHER, When.FALSE)
-            yield _change(test, "False", Kind.GUARD_DROPPED if skips else Kind.OTHER, When.TRUE)
+            # "False" drops the guard in `if is_stale: return`. "True" drops it in `if is_valid: apply()`.
+            exits_early = isinstance(body[-1], ast.Return | ast.Continue | ast.Pass)
+            guards_body = not (exits_early or orelse)
+            yield _replacement(test, "True", Kind.GUARD_DROPPED if guards_body else Kind.OTHER, When.FALSE)
+            yield _replacement(test, "False", Kind.GUARD_DROPPED if exits_early else Kind.OTHER, When.TRUE)
         case ast.IfExp(test=test):
-            yield from (_change(test, "True"), _change(test, "False"))
+            yield from (_replacement(test, "True"), _replacement(test, "False"))
         case ast.match_case(guard=ast.expr() as guard, body=body):
             if isinstance(body[0], ast.Pass | ast.Return):
-                yield _change(guard, "False", Kind.GUARD_DROPPED, When.TRUE)
+                yield _replacement(guard, "False", Kind.GUARD_DROPPED, When.TRUE)
             else:
-                yield _change(guard, "True", Kind.GUARD_DROPPED, When.FALSE)
+                yield _replacement(guard, "True", Kind.GUARD_DROPPED, When.FALSE)
         case ast.comprehension(ifs=tests):
-            yield from (_change(test, "True", Kind.GUARD_DROPPED, When.FALSE) for test in tests)
+            yield from (_replacement(test, "True", Kind.GUARD_DROPPED, When.FALSE) for test in tests)
 
 
 def _statement_changes(node: ast.AST, savers: Collection[str]) -> Iterator[Change]:
+    """Remove a call or an assignment. For ``storage.save(a=1, b=2)``, also leave out each field in turn."""
     match node:
         case ast.Expr(value=ast.Call() as call) if _is_save(node, savers):
-            yield _change(node, "pass", Kind.SAVE_REMOVED)
+            yield _replacement(node, "pass", Kind.SAVE_REMOVED)
             if len(call.keywords) > 1:
                 for dropped in call.keywords:
                     rest = [keyword for keyword in call.keywords if keyword is not dropped]
                     partial_save = ast.Call(call.func, call.args, rest)
-                    yield _change(node, ast.unparse(partial_save), Kind.SAVE_REMOVED)
+                    yield _replacement(node, ast.unparse(partial_save), Kind.SAVE_REMOVED)
         case ast.Assign() | ast.AugAssign() | ast.Expr(value=ast.Call()):
             is_local = not isinstance(node, ast.Expr) and not _updates_state(node)
-            yield _change(node, "pass", Kind.OTHER if is_local else Kind.STATEMENT_REMOVED)
+            yield _replacement(node, "pass", Kind.OTHER if is_local else Kind.STATEMENT_REMOVED)
 
 
-def _comparisons(node: ast.Compare) -> Iterator[Change]:
-    def using(operator: type[ast.cmpop]) -> str:
+def _comparison_changes(node: ast.Compare) -> Iterator[Change]:
+    """Replace the operator of a comparison: ``<`` with ``<=``, or ``==`` with ``!=``, ``<=`` and ``>=``."""
+
+    def with_operator(operator: type[ast.cmpop]) -> str:
         changed = copy.copy(node)
         changed.ops = [operator()]
         return ast.unparse(changed)
 
     operator = type(node.ops[0])
     if operator in (ast.Lt, ast.LtE, ast.Gt, ast.GtE):
-        yield _change(node, using(NEIGHBOURS[operator]), Kind.COMPARISON_CHANGED, When.EQUAL)
+        yield _replacement(node, with_operator(NEIGHBOURS[operator]), Kind.COMPARISON_CHANGED, When.EQUAL)
     else:
-        yield _change(node, using(NEIGHBOURS[operator]))
-    is_text = any(isinstance(getattr(side, "value", 0), str) for side in (node.left, *node.comparators))
-    if is_text:
+        yield _replacement(node, with_operator(NEIGHBOURS[operator]))
+    has_string_operand = any(
+        isinstance(getattr(side, "value", 0), str) for side in (node.left, *node.comparators)
+    )
+    if has_string_operand:
         return
-    for weaker, when in ONE_SIDED.get(operator, {}).items():
-        yield _change(node, using(weaker), Kind.COMPARISON_CHANGED, when)
+    for one_sided, when in ONE_SIDED.get(operator, {}).items():
+        yield _replacement(node, with_operator(one_sided), Kind.COMPARISON_CHANGED, when)
+
+
+# -- saves that are delayed until after a send ------------------------------------------------
 
 
 def _blocks(node: ast.AST) -> Iterator[list[ast.stmt]]:
@@ -298,20 +334,24 @@ def _blocks(node: ast.AST) -> Iterator[list[ast.stmt]]:
             yield block
 
 
-def _late_saves(
+def _delayed_saves(
     block: list[ast.stmt], source: Source, savers: Collection[str], senders: Collection[str]
 ) -> Iterator[Change]:
-    """Move each save in a block after the next statement of that block that sends."""
+    """Move each save in a block after the next statement of that block that sends.
+
+    The lines ``save(vote); log(); send(reply)`` become ``log(); send(reply); save(vote)``. A crash after the
+    send then loses a vote that the reply has promised.
+    """
     for index, moved in enumerate(block):
-        save = _save_in(moved, savers, senders)
+        save = _movable_save(moved, savers, senders)
         if save is None:
             continue
-        overtaking = _through_first_send(block[index + 1 :], senders)
-        if not overtaking or not _can_move_after(moved, overtaking):
+        through_send = _through_first_send(block[index + 1 :], senders)
+        if not through_send or not _can_move_after(moved, through_send):
             continue
 
-        following = overtaking[0]
-        send = overtaking[-1]
+        following = through_send[0]
+        send = through_send[-1]
         indent = source.at(Span(moved.lineno, 0, moved.lineno, moved.col_offset))
         has_lines_to_itself = indent.isspace() and following.lineno > (moved.end_lineno or 0)
         if has_lines_to_itself:
@@ -329,18 +369,18 @@ def _through_first_send(statements: list[ast.stmt], senders: Collection[str]) ->
 
 
 def _sends(statement: ast.stmt, senders: Collection[str]) -> bool:
-    return any(name in senders for name in _called(statement))
+    return any(name in senders for name in _called_names(statement))
 
 
 def _can_move_after(moved: ast.stmt, statements: list[ast.stmt]) -> bool:
     """Whether `moved` would still run after the statements, and would delay no update that they read."""
     if isinstance(statements[-1], ast.Return):
         return False
-    assigned = _names(moved, ast.Store)
-    return not any(assigned & _names(statement, ast.Load) for statement in statements)
+    assigned = _accessed_names(moved, ast.Store)
+    return not any(assigned & _accessed_names(statement, ast.Load) for statement in statements)
 
 
-def _save_in(statement: ast.stmt, savers: Collection[str], senders: Collection[str]) -> ast.stmt | None:
+def _movable_save(statement: ast.stmt, savers: Collection[str], senders: Collection[str]) -> ast.stmt | None:
     """Return the statement if it is a save, or the save in an ``if`` that can be moved as a whole."""
     if _is_save(statement, savers):
         return statement
@@ -351,12 +391,17 @@ def _save_in(statement: ast.stmt, savers: Collection[str], senders: Collection[s
     return next((inner for inner in statement.body if _is_save(inner, savers)), None)
 
 
+# -- questions about code ---------------------------------------------------------------------
+
+
 def _is_save(node: ast.AST, savers: Collection[str] = ()) -> bool:
     """Whether this statement calls ``storage.save``, or one of the functions in `savers`."""
-    match node:
-        case ast.Expr(ast.Call(ast.Attribute(ast.Attribute(attr="storage") | ast.Name("storage"), "save"))):
+    if not (isinstance(node, ast.Expr) and isinstance(node.value, ast.Call)):
+        return False
+    match node.value.func:
+        case ast.Attribute(value=ast.Attribute(attr="storage") | ast.Name(id="storage"), attr="save"):
             return True
-        case ast.Expr(ast.Call(ast.Attribute(attr=name) | ast.Name(name))):
+        case ast.Attribute(attr=name) | ast.Name(id=name):
             return name in savers
     return False
 
@@ -374,15 +419,15 @@ def _updates_state(node: ast.AST) -> bool:
     return any(isinstance(part.ctx, ast.Store) for part in parts)
 
 
-def _names(node: ast.AST, context: type[ast.expr_context]) -> set[str]:
+def _accessed_names(node: ast.AST, context: type[ast.expr_context]) -> set[str]:
     """Return the variables and attributes that the code reads (``ast.Load``) or assigns (``ast.Store``)."""
     parts = (part for part in ast.walk(node) if isinstance(part, ast.Name | ast.Attribute))
     return {ast.unparse(part) for part in parts if isinstance(part.ctx, context)}
 
 
-def _senders(functions: Collection[ast.FunctionDef]) -> set[str]:
+def _sender_names(functions: Collection[ast.FunctionDef]) -> set[str]:
     """Return the names of the functions that send a message, directly or through other functions."""
-    calls = [(function.name, _called(function)) for function in functions]
+    calls = [(function.name, _called_names(function)) for function in functions]
     senders = set(SENDS)
     while True:
         callers = {name for name, callees in calls if callees & senders}
@@ -391,7 +436,7 @@ def _senders(functions: Collection[ast.FunctionDef]) -> set[str]:
         senders |= callers
 
 
-def _called(node: ast.AST) -> set[str]:
+def _called_names(node: ast.AST) -> set[str]:
     """Return the names of the functions and methods that the code calls."""
     names = set()
     for part in ast.walk(node):

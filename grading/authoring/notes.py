@@ -1,7 +1,7 @@
-"""Regenerate the worked examples in a lab's notes: ``python -m grading.authoring.notes 09``.
+"""Regenerate the worked examples in a lab's notes.
 
-In ``labs/notes/09_raft.md``, the text between ``<!-- example: NAME -->`` and ``<!-- end -->`` is the result
-of the function NAME in ``grading/09_raft/note_examples.py``, which runs the reference solution.
+For example, in labs/notes/09_raft.md, the text between "<!-- example: NAME -->" and "<!-- end -->" is the
+result of the function NAME in grading/09_raft/note_examples.py, which runs the reference solution.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ def generated_files(lab: CourseLab) -> dict[Path, str]:
     if not notes.exists():
         raise CourseError(f"Lab {lab.id} has no notes. Write them in {notes}.")
     functions = runpy.run_path(str(source)) if source.exists() else {}
-    reference = lab.program(lab.submitted(), ())
+    reference = lab.program(lab.submitted(), exercises=())
     program = LocalProgram(reference.load().namespace)
     files: dict[Path, str] = {}
 
@@ -61,7 +61,9 @@ def generated_files(lab: CourseLab) -> dict[Path, str]:
         if name not in functions:
             raise CourseError(f"{notes.name} has the example {name}. Define that function in {source}.")
         example = functions[name](program)
-        if not isinstance(example, str):  # under python -m, the examples import another class Picture
+        # isinstance(example, Picture) would fail under python -m, which loads this module a second time.
+        is_picture = not isinstance(example, str)
+        if is_picture:
             link = f"figures/{lab.id}_{name}.svg"
             files[notes.parent / link] = example.svg.rstrip() + "\n"
             example = f"![{example.description}]({link})"

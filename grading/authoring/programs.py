@@ -4,6 +4,10 @@ A project is a lab in which the student writes one whole program, graded in mile
 A program is one Python file, as a student would write it. Every file in ``grading/<lab>/programs/`` is a
 correct program, called a *design*. A design's name is its file name without ".py". Nothing here needs the
 lab's ``source.py``, so an author can develop the checks before the notebook.
+
+    lab = open_project("25")
+    runner = Runner(lab, read_program(designs(lab)["reference"]))
+    results = [runner.run(check.name) for check in public_checks(lab)]
 """
 
 from __future__ import annotations
@@ -64,7 +68,7 @@ def designs(lab: CourseLab) -> dict[str, Path]:
 
 
 def milestones(lab: CourseLab) -> list[str]:
-    """Return the ids of the project's milestones, in order."""
+    """Return the ids of the project's milestones in numerical order: "25.9" comes before "25.10"."""
     return sorted({check.exercise for check in lab.checks}, key=lambda milestone: (len(milestone), milestone))
 
 
@@ -120,7 +124,11 @@ class Result:
 
 
 class Runner:
-    """A loaded program, with the checks bound to its classes. Raises AnswersError if it does not load."""
+    """Loads one program, and runs checks on it. Raises AnswersError if the program does not load.
+
+    `program` is one file's source (a ``Section``), or a ``Bundle`` that includes the lab's provided code.
+    ``warnings`` lists the code that the loader skipped and any undefined names, for the caller to report.
+    """
 
     def __init__(self, lab: CourseLab, program: Section | Bundle) -> None:
         bundle = program if isinstance(program, Bundle) else bundle_of(lab, program)

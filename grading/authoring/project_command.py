@@ -32,7 +32,7 @@ from grading.authoring.programs import (
     open_unbuilt,
     read_program,
 )
-from grading.authoring.project_output import SUMMARY_MAX as SUMMARY_MAX  # a released import path
+from grading.authoring.project_output import SUMMARY_MAX as SUMMARY_MAX  # re-exported for compatibility
 from grading.authoring.project_output import check_lines, goal_lines, student_report, totals, unexpected_lines
 from grading.authoring.variants import Variant, Variants
 from grading.content.course import CourseLab
@@ -221,10 +221,10 @@ def _bugs_command(arguments: argparse.Namespace) -> int:
 
 def _selected_bugs(lab: CourseLab, arguments: argparse.Namespace) -> list[Bug]:
     """Return the bugs that --milestone, --design and --match select."""
-    selected_milestones = _selected_milestones(lab, arguments)
+    selected_milestones = _selected_milestones(lab, arguments) if arguments.milestone else []
     bugs = []
     for bug in read_bugs(lab):
-        if arguments.milestone and bug.milestone not in selected_milestones:
+        if selected_milestones and bug.milestone not in selected_milestones:
             continue
         if arguments.design and bug.design not in arguments.design:
             continue
@@ -235,7 +235,11 @@ def _selected_bugs(lab: CourseLab, arguments: argparse.Namespace) -> list[Bug]:
 
 
 def _try_bug(lab: CourseLab, bug: Bug, arguments: argparse.Namespace) -> str:
-    """Run the checks on a bug under each seed, print the results, and return the worst outcome."""
+    """Run the checks on a bug under each seed, print the results, and return the worst outcome.
+
+    The outcome is "INVALID" if the bug cannot be loaded. Otherwise it is one of ``OUTCOMES``, which go from
+    the worst, "MISSED", to the best, "rejected".
+    """
     try:
         runner = bug.runner(lab)
     except AnswersError as error:

@@ -1,12 +1,13 @@
-"""The soak test of a project: every right program must pass every check, hidden ones too, under many seeds.
+"""``python -m grading soak`` for a project: look for checks that reject a correct program under some seed.
 
-So must the variants of the right programs (see ``variants``), which a lab with exercises can have too.
-A *project* is a lab whose answer is one whole program, and a *design* is one of its right programs. A check
-derives the seeds of its runs from a *base seed*, and the *budget* scales the number of those runs.
+A *project* is a lab whose answer is one whole program. Its author keeps several correct programs, called
+*designs*. Each must pass every check, hidden ones too, under many seeds. So must each *variant*, which is a
+design with harmless changes. The test prints a line for each program and seed:
 
-The unit of work is one program under one base seed. When a unit passes, a digest of its inputs is saved in
-``build/soak/``, so an interrupted soak test can resume. After a program is edited, only that program's units
-run again.
+    7/120 reference, seed 'soak 2': passed, 31 CPU s
+
+Each such combination is a ``Unit``. When a unit passes, a digest of its inputs is saved in ``build/soak/``,
+so an interrupted soak test can resume. After a program is edited, only that program's units run again.
 """
 
 from __future__ import annotations
@@ -46,15 +47,21 @@ OTHERS_DIVISOR = 5
 
 @dataclass(frozen=True, slots=True)
 class Unit:
-    """A unit of work: one program under one base seed. It is plain data, so it can be sent to a worker."""
+    """A unit of work: one program under one seed. It can be pickled, and so sent to a worker process."""
 
     root: Path
     lab: str
+    """The lab's number. A worker opens that lab again, in the course at `root`."""
     design: str
+    """The program's name: "reference", or "reference+shuffled" for a variant."""
     program: Section | Bundle
+    """The program's source code."""
     seed: str
+    """The base seed, from which each check derives the seeds of its runs."""
     budget: str
+    """The name of the factor that scales the number of runs per check."""
     digest: str
+    """A hash of the inputs that determine the unit's result."""
     variant: Variant | None = None
 
 
@@ -66,23 +73,29 @@ class Done:
     failures: tuple[str, ...]
     cpu_seconds: float
     over_limit: tuple[str, ...] = ()
-    """The checks of cost limits that a costly variant failed, which is acceptable."""
+    """The checks that failed for an accepted reason: the variant is known to exceed their cost limits.
+
+    For example, a variant that sends every message twice is correct, but may send too many messages.
+    """
 
 
 def soak_project(lab: CourseLab, seeds: int = SEEDS, budget: str = "public", jobs: int = 1) -> int:
     """Run every unit that has not yet passed, using `jobs` processes. Return the number of failed checks."""
     if seeds < 1 or REFERENCE not in designs(lab):
         raise CourseError(f"a soak test of lab {lab.id} needs at least one seed, and programs/{REFERENCE}.py")
-    return _soak(lab, [*_units(lab, seeds, budget), *_variant_units(lab, seeds, budget)], budget, jobs)
+    return _run_pending(
+        lab, [*_design_units(lab, seeds, budget), *_variant_units(lab, seeds, budget)], budget, jobs
+    )
 
 
 def soak_variants(lab: CourseLab, seeds: int, budget: str) -> int:
     """Like ``soak_project``, but run only the variants. The lab need not be a project."""
     units = list(_variant_units(lab, seeds, budget))
-    return _soak(lab, units, budget, jobs=1) if units else 0
+    return _run_pending(lab, units, budget, jobs=1) if units else 0
 
 
-def _soak(lab: CourseLab, units: Sequence[Unit], budget: str, jobs: int) -> int:
+def _run_pending(lab: CourseLab, units: Sequence[Unit], budget: str, jobs: int) -> int:
+    """Run the units that have not passed before, print their results, and return the number of failures."""
     progress_file = lab.lab.root / "build" / "soak" / f"{lab.id}.txt"
     progress_file.parent.mkdir(parents=True, exist_ok=True)
     passed_digests = set()
@@ -93,7 +106,7 @@ def _soak(lab: CourseLab, units: Sequence[Unit], budget: str, jobs: int) -> int:
 
     failures = 0
     seconds = 0.0
-    for number, done in enumerate(_results(pending, jobs), start=passed_earlier + 1):
+    for number, done in enumerate(_run_units(pending, jobs), start=passed_earlier + 1):
         failures += len(done.failures)
         seconds += done.cpu_seconds
         if not done.failures:
@@ -120,7 +133,7 @@ def _digest(*inputs: object) -> str:
     return sha256(repr(inputs).encode()).hexdigest()
 
 
-def _units(lab: CourseLab, seeds: int, budget: str) -> Iterator[Unit]:
+def _design_units(lab: CourseLab, seeds: int, budget: str) -> Iterator[Unit]:
     """Yield the units in seed order, so that even a short soak test covers every program."""
     inputs = inputs_digest(lab)
     programs = {design: read_program(path) for design, path in designs(lab).items()}
@@ -128,7 +141,15 @@ def _units(lab: CourseLab, seeds: int, budget: str) -> Iterator[Unit]:
         for design, program in programs.items():
             if design == REFERENCE or number <= math.ceil(seeds / OTHERS_DIVISOR):
                 digest = _digest(inputs, program, number, budget)
-                yield Unit(lab.lab.root, lab.id, design, program, f"soak {number}", budget, digest)
+                yield Unit(
+                    root=lab.lab.root,
+                    lab=lab.id,
+                    design=design,
+                    program=program,
+                    seed=f"soak {number}",
+                    budget=budget,
+                    digest=digest,
+                )
 
 
 def _variant_units(lab: CourseLab, seeds: int, budget: str) -> Iterator[Unit]:
@@ -148,22 +169,34 @@ def _variant_units(lab: CourseLab, seeds: int, budget: str) -> Iterator[Unit]:
         if variant.changes:
             bundle = variants.bundle(variant)
             digest = _digest(inputs, bundle.digest, variants.tolerated(variant), seed, budget)
-            yield Unit(lab.lab.root, lab.id, str(variant), bundle, seed, budget, digest, variant)
+            yield Unit(
+                root=lab.lab.root,
+                lab=lab.id,
+                design=str(variant),
+                program=bundle,
+                seed=seed,
+                budget=budget,
+                digest=digest,
+                variant=variant,
+            )
 
 
-def _results(units: Sequence[Unit], jobs: int) -> Iterator[Done]:
+def _run_units(units: Sequence[Unit], jobs: int) -> Iterator[Done]:
     """Run the units in `jobs` processes, and yield each result when it is ready."""
     if jobs == 1:
         yield from map(_run, units)
         return
     unrelated_children = set(multiprocessing.active_children())
-    with ProcessPoolExecutor(jobs, multiprocessing.get_context("spawn"), _exit_with_parent) as pool:
+    with ProcessPoolExecutor(
+        jobs, multiprocessing.get_context("spawn"), initializer=_exit_with_parent
+    ) as pool:
         try:
             with starting_workers():
                 futures = [pool.submit(_run, unit) for unit in units]
             for future in as_completed(futures):
                 yield future.result()
         except BaseException:
+            # Kill the workers, or leaving the `with` block would wait for all remaining units.
             for process in multiprocessing.active_children():
                 if process not in unrelated_children:
                     process.kill()
@@ -179,7 +212,7 @@ def _exit_with_parent() -> None:
         parent.join()
         os._exit(1)
 
-    ignore_in_worker()
+    ignore_in_worker()  # leave Ctrl-C to the parent
     threading.Thread(target=watch, daemon=True).start()
 
 

@@ -1,4 +1,11 @@
-"""``docs/kit.md``: the API reference, generated from the kit's docstrings."""
+"""Generate ``docs/kit.md``, the API reference of ``labkit``, from its docstrings.
+
+``python -m grading build`` calls ``reference``. The page has three parts, whose contents are listed below:
+
+1. ``GROUPS``: a section for each top-level export, with its signature, docstring and methods.
+2. ``HELPERS``: a table row for each name that labs import from a submodule.
+3. ``OLD_NAMES`` and ``OLD_PATHS``: a table of aliases.
+"""
 
 from __future__ import annotations
 
@@ -124,7 +131,10 @@ HELPERS = {
     "notebook.study.predictions": "saved_guess",
     "notebook.study.scorecard": "Scorecard Figures measuring",
 }
-"""The names that labs import from ``labkit``'s submodules. A test fails if a lab imports any other name."""
+"""Maps each submodule of ``labkit`` to the names that labs import from it, separated by spaces.
+
+A test fails if a lab imports any other name.
+"""
 
 OLD_NAMES = {
     "by_hand": "node_harness",
@@ -135,11 +145,12 @@ OLD_NAMES = {
     "Broken": "CheckViolation",
     "retell": "replay_steps",
 }
+"""Maps each old name that labs still use to the current one."""
 OLD_PATHS = (
     "judging.by_hand", "judging.portfolio", "nodes.bundle", "nodes.telling", "notebook.answers",
     "notebook.exercise", "notebook.lab", "notebook.predictions",
 )  # fmt: skip
-"""The aliases that labs still use."""
+"""The old module paths that labs still use."""
 
 HEAD = """\
 # API reference
@@ -152,24 +163,24 @@ Node ids are strings such as `"n1"`, and times are in milliseconds.
 
 def reference() -> str:
     """Return the API reference page as Markdown."""
-    groups = (line for title, names in GROUPS.items() for line in _group(title, names))
-    return "\n".join([HEAD, *groups, *_helpers(), *_aliases()])
+    groups = (line for title, names in GROUPS.items() for line in _group_section(title, names))
+    return "\n".join([HEAD, *groups, *_helper_table(), *_alias_table()])
 
 
-def _helpers() -> Iterator[str]:
+def _helper_table() -> Iterator[str]:
     yield "## Helpers for lab authors\n\n| import from | name | purpose |\n|---|---|---|"
     for path, names in HELPERS.items():
         module = importlib.import_module(f"labkit.{path}")
-        source = f"`{module.__name__}`"
+        module_column = f"`{module.__name__}`"
         # Constants that share a docstring share a row.
         for summary, group in groupby(names.split(), key=partial(_summary, module)):
             calls = ", ".join(f"`{name}{_signature(getattr(module, name))}`" for name in group)
-            yield f"| {source} | {calls} | {summary} |"
-            source = ""
+            yield f"| {module_column} | {calls} | {summary} |"
+            module_column = ""  # only a module's first row names it
     yield ""
 
 
-def _aliases() -> Iterator[str]:
+def _alias_table() -> Iterator[str]:
     yield "## Aliases\n\nOlder labs use these names and import paths. They still work.\n"
     yield "| alias | current name |\n|---|---|"
     paths = {f"labkit.{old}": current_path(f"labkit.{old}") for old in OLD_PATHS}
@@ -201,21 +212,25 @@ def _is_definition(export: Any) -> bool:
 
 @cache
 def _constant_docstrings(module: ModuleType) -> dict[str, str]:
-    """Map each of a module's constants to the string below its assignment, or below a block of them."""
+    """Map each of a module's constants to the string literal below its assignment.
+
+    Python discards such strings, so they are read from the source. Assignments on consecutive lines share the
+    string below the last one.
+    """
     docstrings: dict[str, str] = {}
-    names: list[str] = []
+    undocumented_names: list[str] = []
     last_line = 0
     for statement in ast.parse(inspect.getsource(module)).body:
         if statement.lineno > last_line + 1:  # a gap ends a block of assignments
-            names = []
+            undocumented_names = []
         last_line = statement.end_lineno or statement.lineno
         match statement:
             case ast.Assign() | ast.AnnAssign():
                 nodes = (node for node in ast.walk(statement) if isinstance(node, ast.Name))
-                names += [node.id for node in nodes if isinstance(node.ctx, ast.Store)]
+                undocumented_names += [node.id for node in nodes if isinstance(node.ctx, ast.Store)]
             case ast.Expr(ast.Constant(str(text))):
-                docstrings |= dict.fromkeys(names, text)
-                names = []
+                docstrings |= dict.fromkeys(undocumented_names, text)
+                undocumented_names = []
     return docstrings
 
 
@@ -230,14 +245,14 @@ def _signature(export: Any) -> str:
     return _parameters(export)
 
 
-def _group(title: str, names: tuple[str, ...]) -> Iterator[str]:
+def _group_section(title: str, names: tuple[str, ...]) -> Iterator[str]:
     yield f"## {title}\n"
     for name in names:
         export = getattr(labkit, name)
         yield f"### {name}\n"
         if not isinstance(export, type) or name in CONSTRUCTED:
             yield f"```python\n{name}{_parameters(export)}\n```\n"
-        yield _prose(export) + "\n"
+        yield _docstring_as_markdown(export) + "\n"
         cls = NodeHarness if name == "node_harness" else export  # list the methods of its return value
         rows = list(_method_rows(cls)) if isinstance(cls, type) else []
         if rows:
@@ -264,7 +279,7 @@ def _method_rows(cls: type) -> Iterator[str]:
             usage += _parameters(member, without=("self",))
         if inspect.ismethod(member):  # a class method
             usage = f"{cls.__name__}.{usage}"
-        yield f"| `{usage}` | {_table_cell(_prose(function))} |"
+        yield f"| `{usage}` | {_table_cell(_docstring_as_markdown(function))} |"
 
 
 def _parameters(function: Any, without: tuple[str, ...] = ()) -> str:
@@ -275,11 +290,12 @@ def _parameters(function: Any, without: tuple[str, ...] = ()) -> str:
         parameter.replace(annotation=parameter.empty) for name, parameter in parameters if name not in without
     ]
     text = str(signature.replace(parameters=untyped, return_annotation=signature.empty))
+    # A default that is a class or a function is shown by its name: <class 'a.B'> becomes B.
     text = re.sub(r"<class '(?:\w+\.)*(\w+)'>", r"\1", text)
     return re.sub(r"<function (\w+) at \w+>", r"\1", text)  # drop memory addresses, which vary between runs
 
 
-def _prose(export: Any) -> str:
+def _docstring_as_markdown(export: Any) -> str:
     return _markdown(inspect.getdoc(export) or "")
 
 

@@ -1,6 +1,11 @@
 """Record each edit of an exercise's stub. The author classifies the edit as reworded, relaxed or changed.
 
 A stub is the exercise's cell as students get it: the signature and docstring, without the solution.
+
+Suppose that the author edits the docstring of exercise 9.1. The build then stops with ``ADVICE`` until it is
+given a flag such as ``--reworded 9.1``. It appends a ``Revision`` of that kind to the lab's
+``.revisions.json``, from which a course update tells students whether their answers are still valid. A
+revision's `cell` field is the digest of the stub.
 """
 
 from __future__ import annotations

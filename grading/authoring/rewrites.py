@@ -1,12 +1,18 @@
-"""Harmless rewrites of a node's effects, which turn a correct program into another correct program.
+"""Harmless rewrites of a node's behaviour, for testing that a lab's checks accept unusual correct programs.
 
-``variants.py`` appends the text of this file to a program, so it may use only what a student's file may use.
-A rewrite sees the effects of one step after the handler has returned. It knows nothing about the program's
-design. Each docstring says why the rewrite keeps a correct program safe; a lab's ``variants.py`` applies it
-only where the lab's page allows it.
+Each call of a node's handler is a *step*. It records *effects*, which are tuples such as:
 
-An *effect* is a tuple that starts with its kind, such as ("send", destination, message), ("save", fields) or
-("set_timer", name, least microseconds, most microseconds). A *step* is one call of a node's handler.
+    ("send", destination, message)
+    ("save", fields)
+    ("set_timer", name, least microseconds, most microseconds)
+
+A rewrite changes that list after the handler has returned. For example, ``SendTwice(Messages("Reply"))``
+turns [save, send Reply] into [save, send Reply, send Reply]. Each rewrite's docstring says why a correct
+program stays safe. A lab uses only the rewrites that its specification allows.
+
+``variants.py`` appends the text of this file to a program, and wraps the program's handlers with
+``rewriting``. So this file may use only what a student's file may use. Rewrites are shared between nodes, so
+their state is kept in private attributes of each node, which are reached through ``vars(node)``.
 """
 
 from collections.abc import Callable, Iterator
@@ -19,7 +25,11 @@ from labkit.nodes.instrumentation import add_effects, take_effects
 from labkit.nodes.node import Effect, Node
 
 LATE_SEND = "late send"
-"""The first item in the name of a timer that holds a postponed message."""
+"""The first item in the name of a timer that holds a message postponed by ``SendLate``."""
+
+
+def _effect_kind(effect: Effect) -> str:
+    return effect[0]
 
 
 @dataclass(frozen=True)
@@ -35,9 +45,12 @@ class Messages:
 
     def are_sent_by(self, effect: Effect) -> bool:
         """Whether `effect` sends a selected message."""
-        if effect[0] != "send":
-            return False
-        _, _, message = effect
+        match effect:
+            case ("send", _, message):
+                return self._selects(message)
+        return False
+
+    def _selects(self, message: Any) -> bool:
         name = type(message).__name__
         if not any(fnmatchcase(name, pattern) for pattern in self.names.split()):
             return False
@@ -105,7 +118,8 @@ class SendLate(Rewrite):
             if self.repeat or not is_selected:
                 yield effect
             if is_selected:
-                # The random number keeps the timer from replacing that of an equal message.
+                # The timer's name carries the send to `_send_postponed`. Setting a timer replaces any timer
+                # of the same name, so a random number keeps equal messages apart.
                 name = (LATE_SEND, effect, _highest_terms(node), node.random.getrandbits(32))
                 delay_us = round(self.delay_ms * 1000)
                 yield "set_timer", name, delay_us, delay_us
@@ -113,7 +127,7 @@ class SendLate(Rewrite):
 
 @dataclass(frozen=True)
 class RepeatPrevious(Rewrite):
-    """Answer a node's next message by first repeating the last selected message that it was sent.
+    """When a message arrives from a peer, first send that peer its last selected message again.
 
     A client thus gets a stale reply as soon as its next request arrives. The network could have delivered a
     duplicate at that moment anyway.
@@ -122,13 +136,13 @@ class RepeatPrevious(Rewrite):
     messages: Messages
 
     def apply(self, node: Node, source: str | None, effects: list[Effect]) -> Iterator[Effect]:
-        previous = vars(node).setdefault("_previous_sends", {})
-        if source is not None and source in previous:
-            yield "send", source, previous.pop(source)
+        last_sent_to = vars(node).setdefault("_previous_sends", {})
+        if source is not None and source in last_sent_to:
+            yield "send", source, last_sent_to.pop(source)
         for effect in effects:
-            if effect[0] == "send" and self.messages.are_sent_by(effect):
-                _, destination, message = effect
-                previous[destination] = message
+            match effect:
+                case ("send", destination, message) if self.messages.are_sent_by(effect):
+                    last_sent_to[destination] = message
             yield effect
 
 
@@ -143,7 +157,7 @@ class SaveMore(Rewrite):
 
     def apply(self, node: Node, source: str | None, effects: list[Effect]) -> Iterator[Effect]:
         for effect in effects:
-            if effect[0] == "save":
+            if _effect_kind(effect) == "save":
                 yield effect
             elif self.messages.are_sent_by(effect):
                 yield "save", {"unused": 1}
@@ -159,24 +173,27 @@ class ShuffleSends(Rewrite):
     """
 
     def apply(self, node: Node, source: str | None, effects: list[Effect]) -> Iterator[Effect]:
-        for _, group in groupby(effects, lambda effect: effect[0] in ("send", "set_timer", "cancel_timer")):
+        movable_kinds = ("send", "set_timer", "cancel_timer")
+        for _, group in groupby(effects, lambda effect: _effect_kind(effect) in movable_kinds):
             consecutive = list(group)
-            sends = [effect for effect in consecutive if effect[0] == "send"]
+            sends = [effect for effect in consecutive if _effect_kind(effect) == "send"]
             node.random.shuffle(sends)
-            yield from (effect for effect in consecutive if effect[0] != "send")
+            yield from (effect for effect in consecutive if _effect_kind(effect) != "send")
             yield from sends
 
 
 def _highest_terms(node: Node) -> tuple[int, int]:
-    """Return the highest `term` that the node has sent or received, and the highest that it has adopted.
+    """Return the highest Raft term that the node has sent or received, and the highest that it has adopted.
 
-    They differ if it ignores a candidate, or if a pre-vote proposes a term.
+    ``SendLate`` needs these to notice a new term. They are inferred from the `term` fields of messages,
+    because each program stores its term differently. The two differ if the node ignores a candidate, or if a
+    pre-vote proposes a term. In a protocol without terms, both stay 0.
     """
     seen, adopted = vars(node).get("_highest_terms", (0, 0))
     return seen, adopted
 
 
-def _note_terms(node: Node, received: Any, sent: list[Any]) -> None:
+def _update_highest_terms(node: Node, received: Any, sent: list[Any]) -> None:
     """Update the node's ``_highest_terms`` with the messages of one step."""
     seen, adopted = _highest_terms(node)
     for message in (received, *sent):
@@ -191,6 +208,22 @@ def _note_terms(node: Node, received: Any, sent: list[Any]) -> None:
         vars(node)["_highest_terms"] = seen, adopted
 
 
+def _send_postponed(node: Node, timer: tuple[Any, ...]) -> None:
+    """Handle a timer that ``SendLate`` set: send its message, unless a new term has appeared since."""
+    _, send, terms_when_postponed, _ = timer
+    if terms_when_postponed == _highest_terms(node):
+        add_effects(node, [send])
+
+
+def _messages_sent_by(effects: list[Effect]) -> list[Any]:
+    messages = []
+    for effect in effects:
+        match effect:
+            case ("send", _, message):
+                messages.append(message)
+    return messages
+
+
 def rewriting(handler: Callable[..., None], rewrites: tuple[Rewrite, ...]) -> Callable[..., None]:
     """Return a handler that calls `handler`, and applies `rewrites` to its effects in order."""
 
@@ -203,9 +236,7 @@ def rewriting(handler: Callable[..., None], rewrites: tuple[Rewrite, ...]) -> Ca
         timer = arguments[0] if len(arguments) == 1 else None
         source, message = arguments if len(arguments) == 2 else (None, None)
         if type(timer) is tuple and timer[:1] == (LATE_SEND,):
-            _, send, terms_when_postponed, _ = timer
-            if terms_when_postponed == _highest_terms(node):
-                add_effects(node, [send])
+            _send_postponed(node, timer)  # the program's own handler never sees this timer
             return
 
         vars(node)["_is_in_handler"] = True
@@ -215,8 +246,7 @@ def rewriting(handler: Callable[..., None], rewrites: tuple[Rewrite, ...]) -> Ca
             del vars(node)["_is_in_handler"]
 
         effects = take_effects(node)
-        sent_messages = [effect[2] for effect in effects if effect[0] == "send"]
-        _note_terms(node, message, sent_messages)
+        _update_highest_terms(node, received=message, sent=_messages_sent_by(effects))
         for rewrite in rewrites:
             effects = list(rewrite.apply(node, source, effects))
         add_effects(node, effects)

@@ -1,10 +1,17 @@
 """Test a lab's checks against the author's wrong and right answers.
 
-The kill matrix shows which checks reject ("kill") which wrong answers. The soak test runs the right answers
-under many seeds, to find checks that reject correct code. Both run in this process, without a sandbox,
-because the answers are the lab author's own.
+``python -m grading matrix`` looks for checks that are too lenient. ``kills`` computes which checks reject
+("kill") which wrong answers, and ``matrix`` formats this *kill matrix*, with a column for each check:
 
-A check derives the seeds of its runs from a *base seed*, and the *budget* scales the number of those runs.
+                                      123
+    9.1 the newest request counts     X.X
+    9.1 the vote is not saved         .X.
+
+``python -m grading soak`` looks for checks that are too strict. ``soak`` runs the right answers under many
+*base seeds*. A check derives the seeds of its random runs from the base seed, and `budget` names the factor
+that scales the number of those runs.
+
+Everything runs in this process, without a sandbox, because the answers are the lab author's own.
 """
 
 from __future__ import annotations
@@ -47,55 +54,58 @@ def kills(
     Only the checks that ``_relevant_checks`` selects for an answer are run, including hidden ones.
     If `exercises` is not empty, only the answers to those exercises are run.
     """
-    answers = _answers(lab, "wrong")
+    answers = _read_answers(lab, "wrong")
     if exercises:
         answers = [answer for answer in answers if set(answer.exercises) & set(exercises)]
 
     rows = {}
     for answer in answers:
-        verdicts = _verdicts(lab, answer.bundle(lab), "public", budget, _relevant_checks(lab, answer))
+        verdicts = _run_checks(lab, answer.bundle(lab), "public", budget, _relevant_checks(lab, answer))
         rejections = (verdict for verdict in verdicts if verdict.rejects)
         rows[_label(answer)] = {verdict.check.name: _failing_run(verdict) for verdict in rejections}
     return rows
 
 
 def _failing_run(verdict: Verdict) -> int:
-    """Return the 1-based number of the run in which the check failed, or 1 if it has no numbered runs."""
-    example = verdict.counterexample
-    if not example or "experiment" not in example.setup:
+    """Return the 1-based number of the random run in which the check failed, or 1 for a unit test."""
+    counterexample = verdict.counterexample
+    if not counterexample or "experiment" not in counterexample.setup:  # not from a series of random runs
         return 1
-    _, _, run_index = str(example.seed).rpartition("/")
+    # A run's seed ends with its index: ".../0" for the first run.
+    _, _, run_index = str(counterexample.seed).rpartition("/")
     return int(run_index) + 1 if run_index.isdigit() else 1
 
 
 def witnesses(
     lab: CourseLab, budget: str = "small", try_first: Mapping[str, str] | None = None
 ) -> dict[str, list[str]]:
-    """For each check, find a wrong answer that it rejects. Return {wrong answer: names of those checks}.
+    """For each check, find a *witness*: a wrong answer that it rejects, which proves that it can fail.
 
-    Each answer is assumed to fail its ``rejected_by`` check; ``grading try`` verifies this assumption.
-    For any other check, the relevant wrong answers are run until one is rejected. `try_first` maps a check's
-    name to the wrong answer to start with, which shortens the search.
+    Return {wrong answer: names of the checks that it is a witness for}. This is cheaper than ``kills``:
+
+    - If an answer names a check in its ``rejected_by``, that is trusted; ``grading try`` verifies it.
+    - For any other check, the relevant wrong answers are run until one is rejected. `try_first` maps a
+      check's name to the wrong answer to start with.
     """
     try_first = try_first or {}
-    wrong = _answers(lab, "wrong")
-    rejecting: dict[str, list[str]] = {_label(answer): [] for answer in wrong}
-    relevant = [(answer, _relevant_checks(lab, answer)) for answer in wrong]
+    wrong_answers = _read_answers(lab, "wrong")
+    checks_by_witness: dict[str, list[str]] = {_label(answer): [] for answer in wrong_answers}
+    relevant_checks = [(answer, _relevant_checks(lab, answer)) for answer in wrong_answers]
 
     for check in lab.checks:
-        declared = [answer for answer in wrong if check.name in answer.rejecting]
-        for answer in declared:
-            rejecting[_label(answer)].append(check.name)
-        if declared:
+        declared_witnesses = [answer for answer in wrong_answers if check.name in answer.rejecting]
+        for answer in declared_witnesses:
+            checks_by_witness[_label(answer)].append(check.name)
+        if declared_witnesses:
             continue
 
-        candidates = [answer for answer, names in relevant if check.name in names]
+        candidates = [answer for answer, names in relevant_checks if check.name in names]
         preferred = try_first.get(check.name)
         for answer in sorted(candidates, key=lambda answer: _label(answer) != preferred):
             if _is_rejected(lab, answer, check.name, budget):
-                rejecting[_label(answer)].append(check.name)
+                checks_by_witness[_label(answer)].append(check.name)
                 break
-    return rejecting
+    return checks_by_witness
 
 
 def _is_rejected(lab: CourseLab, answer: Answer, name: str, budget: str) -> bool:
@@ -127,11 +137,14 @@ def _label(answer: Answer) -> str:
 
 
 def late(lab: CourseLab, rejected: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
-    """Yield a line for each check that needs more than one randomized run to reject some wrong answer."""
+    """Yield a line for each check that rejects some wrong answer only after its first random run.
+
+    `rejected` is the result of ``kills``.
+    """
     for check in lab.checks:
-        needed = max((names.get(check.name, 0) for names in rejected.values()), default=0)
-        if needed > 1:
-            yield f"needs {needed} runs: {check.title}"
+        runs_needed = max((row.get(check.name, 0) for row in rejected.values()), default=0)
+        if runs_needed > 1:
+            yield f"needs {runs_needed} runs: {check.title}"
 
 
 def matrix(lab: CourseLab, rejected: Mapping[str, Collection[str]], exercises: Collection[str] = ()) -> str:
@@ -143,8 +156,8 @@ def matrix(lab: CourseLab, rejected: Mapping[str, Collection[str]], exercises: C
     checks = lab.checks
     if exercises:
         checks = [check for check in checks if check.exercise in exercises or check.name in rejecting]
-    idle = [f"rejects nothing: {check.title}" for check in checks if check.name not in rejecting]
-    return "\n".join([*_matrix_lines(checks, rejected), *idle])
+    warnings = [f"rejects nothing: {check.title}" for check in checks if check.name not in rejecting]
+    return "\n".join([*_matrix_lines(checks, rejected), *warnings])
 
 
 def _matrix_lines(checks: list[Check], rejected: Mapping[str, Collection[str]]) -> list[str]:
@@ -163,9 +176,7 @@ def soak(lab: CourseLab, seeds: int, budget: str = "soak") -> Iterator[str]:
     """Run the right answers under base seeds 1 to `seeds`, and yield a message for each failure.
 
     The answers take turns, one answer per seed. This covers more seeds in a given time than running every
-    answer under every seed. A check that passes without drawing random numbers runs only once per answer. The
-    "soak" budget may be too small to trigger every fault, so "not exercised" verdicts are ignored under that
-    budget.
+    answer under every seed.
 
     Progress up to the first failure is saved in ``build/soak/``. An interrupted test resumes unless the
     answers, budget, lab, data or kit have changed.
@@ -179,9 +190,13 @@ def soak(lab: CourseLab, seeds: int, budget: str = "soak") -> Iterator[str]:
     has_failed = False
     for seed in range(first_seed, seeds + 1):
         answer = answers[seed % len(answers)]
-        for verdict in _verdicts(lab, answer.bundle, f"soak {seed}", budget, answer.check_names):
-            if verdict.passed and not verdict.drawn:  # another seed would give the same verdict
+        for verdict in _run_checks(lab, answer.bundle, f"soak {seed}", budget, answer.check_names):
+            used_random_numbers = verdict.drawn
+            if verdict.passed and not used_random_numbers:
+                # Another seed would give the same verdict, so skip this check in the answer's later turns.
                 answer.check_names.discard(verdict.check.name)
+
+            # The smallest budget may have too few runs to trigger the fault that a check is about.
             is_excused = budget == "soak" and verdict.status == "not exercised"
             if not (verdict.passed or is_excused):
                 has_failed = True
@@ -194,7 +209,7 @@ def soak(lab: CourseLab, seeds: int, budget: str = "soak") -> Iterator[str]:
 def _right_answers(lab: CourseLab) -> list[_SoakedAnswer]:
     reference = lab.program(lab.submitted(), exercises=[])
     answers = [_SoakedAnswer("the reference solutions", reference, {check.name for check in lab.checks})]
-    for answer in _answers(lab, "right"):
+    for answer in _read_answers(lab, "right"):
         answers.append(_SoakedAnswer(answer.name, answer.bundle(lab), _relevant_checks(lab, answer)))
     return answers
 
@@ -211,11 +226,12 @@ def soaked(lab: CourseLab, seeds: int, budget: str) -> int:
     return failures
 
 
-def _answers(lab: CourseLab, name: str) -> list[Answer]:
-    return [answer for path in lab.files(name) for answer in answers_in(lab, path)]
+def _read_answers(lab: CourseLab, kind: str) -> list[Answer]:
+    """Return the lab's "wrong" or "right" answers."""
+    return [answer for path in lab.files(kind) for answer in answers_in(lab, path)]
 
 
-def _verdicts(
+def _run_checks(
     lab: CourseLab, bundle: Bundle, seed: str, budget: str, names: Container[str]
 ) -> Iterator[Verdict]:
     """Run the checks with these names, and yield their verdicts."""

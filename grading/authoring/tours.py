@@ -1,7 +1,9 @@
-"""Play a lab's guided tours in a terminal, or record them: ``python -m grading.authoring.tours 09``.
+"""Run a lab's guided tours in a terminal, or record them.
 
-A *tour* runs a student's program on real processes, one narrated step at a time. If that is not possible, the
-notebook shows a recording of the reference solution instead.
+A tour runs a student's program on real processes, one narrated step at a time. If that is not possible, the
+notebook shows a recording of the reference solution instead. This command records lab 09's tours:
+
+    python -m grading.authoring.tours 09 --record
 """
 
 from __future__ import annotations
@@ -34,7 +36,10 @@ def tours_file(lab: CourseLab) -> Path:
 
 
 def tours_of(lab: CourseLab) -> list[Tour]:
-    """Import a lab's tours as its notebooks do. A process can do this for only one lab."""
+    """Change into the lab's folder, as a notebook's kernel does, and import the lab's tours from there.
+
+    A process can do this for only one lab, because the labs' modules have the same names.
+    """
     os.chdir(lab.lab.folder)
     sys.path.insert(0, str(lab.lab.folder))
     module = import_module(".".join(tours_file(lab).with_suffix("").parts))
@@ -50,11 +55,14 @@ def program_of(lab: CourseLab, wrong: str = "") -> Bundle:
         return matching[0].bundle(lab)
     if is_project(lab):
         return bundle_of(lab, read_program(designs(lab)["reference"]))
-    return lab.program(lab.submitted(), ())
+    return lab.program(lab.submitted(), exercises=())
 
 
 def with_pause(step: Step, pause_s: float) -> Step:
-    """Block the event loop as soon as the step waits, as another cell of the notebook can."""
+    """Return a version of the step that blocks the event loop for `pause_s` seconds when it first waits.
+
+    This tests that a tour survives when the student runs a slow cell in the meantime.
+    """
 
     async def action(run: Run) -> str:
         asyncio.get_running_loop().call_soon(time.sleep, pause_s)
@@ -66,7 +74,10 @@ def with_pause(step: Step, pause_s: float) -> Step:
 async def play(
     lab: CourseLab, tour: Tour, program: Bundle, *, record: bool = False, pages: Path | None = None
 ) -> bool:
-    """Play a tour, print its narration, and return whether it passed."""
+    """Run a tour on `program`, print its narration, and return whether it passed.
+
+    With `record`, the run becomes the lab's recording. `pages` is a folder in which to save it as HTML.
+    """
     if is_project(lab) and tour.monitor is None:
         raise CourseError(f"{tour.name} needs a monitor, or its recording would show the solution's state")
     live = LiveTour(tour, lambda: program)
@@ -124,7 +135,11 @@ def main() -> int:
 
 
 def _ask_predictions(lab: CourseLab) -> None:
-    """Run the lab's prediction cells, so that a step that reveals an unknown key or option fails."""
+    """Run the cells that ask the student to predict an outcome, as the notebook would before a tour.
+
+    A tour's step can reveal the answer to such a question. In strict mode, the step fails if it names a
+    question or an option that these cells did not define.
+    """
     os.environ["LABKIT_STRICT"] = "1"
     for part in lab.parts:
         for cell in part.cells:

@@ -1,9 +1,18 @@
 """Metamorphic tests of a lab's checks: a harmless change of a correct program must not change its verdicts.
 
-A lab's ``variants.py`` lists the changes that its page allows, as ``ALLOWED = Allowed(...)``. A *variant* is
-a correct program with some of those changes. Its source text is a program that a student could hand in.
-The unchanged program is called its *design*. A *rewrite* changes what a node sends and saves (see
-``rewrites``). A *project* is a lab whose answer is one whole program, instead of separate exercises.
+Each of a lab's correct programs is called a *design*. The lab's own ``variants.py`` lists changes that its
+specification allows:
+
+    ALLOWED = Allowed(
+        classes=["Replica"],
+        changes={
+            "replies_twice": Change(SendTwice(Messages("Reply"))),
+            "fast_pings": Change(constants={"reference": {"PING_MS": 20}}),
+        },
+    )
+
+A *variant* is a design with some of those changes, such as "reference+replies_twice+fast_pings". This module
+generates its source code, on which ``python -m grading variant`` and the soak test then run the checks.
 """
 
 from __future__ import annotations
@@ -31,16 +40,16 @@ HANDLERS = ("on_start", "on_message", "on_timer")
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """A change that a lab's page allows: a `rewrite`, which fits every design, or a change of some designs.
-
-    `edits` maps a design to (old text, new text) pairs, and `constants` maps a design to new values of its
-    constants. A variant has at most one change of each `group`.
-    """
+    """One harmless change of a correct program."""
 
     rewrite: rewrites.Rewrite | None = None
+    """Alters what a node sends and saves, at run time. It therefore fits every design."""
     edits: Mapping[str, Sequence[tuple[str, str]]] = field(default_factory=dict)
+    """Replacements in the source code, as {design: [(old text, new text), ...]}."""
     constants: Mapping[str, Mapping[str, object]] = field(default_factory=dict)
+    """New values of module constants, as {design: {name: value}}."""
     group: str = ""
+    """A label for changes that exclude each other. A random variant has at most one of them."""
 
     def fits(self, design: str) -> bool:
         """Whether this change can be applied to the design."""
@@ -49,16 +58,18 @@ class Change:
 
 @dataclass(frozen=True, slots=True)
 class Allowed:
-    """A lab's changes by name, and the node `classes` that rewrites apply to.
-
-    `costly` names the smallest variants that exceed a cost limit; the design "*" stands for all designs. The
-    `cost_checks` may reject those variants, also with further changes.
-    """
+    """The changes that one lab allows."""
 
     classes: Sequence[str] = ()
+    """The names of the node classes that rewrites apply to."""
     changes: Mapping[str, Change] = field(default_factory=dict)
     cost_checks: Sequence[str] = ()
+    """The names of the checks that limit a cost, such as the number of messages."""
     costly: Sequence[str] = ()
+    """The variants that are correct but wasteful, so that the `cost_checks` may reject them.
+
+    "*+messages_twice" means every design with that change, and with any further changes.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,15 +96,16 @@ class Variant:
 class Variants:
     """The variants of a lab's correct programs. A lab without ``variants.py`` allows no changes.
 
-    In a lab with exercises, the designs are the reference solutions and each answer in ``right.py``.
+    In a *project*, whose answer is one whole program, the designs are the files in ``programs/``. In a lab
+    with separate exercises, they are the reference solutions and each answer in ``right.py``.
     """
 
     def __init__(self, lab: CourseLab) -> None:
         self.lab = lab
         path = lab.own / "variants.py"
         self.allowed: Allowed = runpy.run_path(str(path))["ALLOWED"] if path.exists() else Allowed()
-        self._answers = {} if is_project(lab) else _right_answers(lab)
-        self.designs = list(designs(lab) or self._answers)
+        self._exercise_answers = {} if is_project(lab) else _right_answers(lab)
+        self.designs = list(designs(lab) or self._exercise_answers)
         for name, change in self.allowed.changes.items():
             if unknown := sorted({*change.edits, *change.constants} - {*self.designs}):
                 raise CourseError(f"{path}: {name} changes {unknown[0]!r}, which is not a design")
@@ -112,6 +124,7 @@ class Variants:
         names = self.fitting(design)
         shuffled = generator.sample(names, len(names))
 
+        # Toss a coin for each change. In a group, the last one chosen wins, and the shuffle makes that fair.
         chosen_by_group = {}
         for name in shuffled:
             if generator.random() < 0.5:
@@ -121,7 +134,7 @@ class Variants:
 
     def checks(self, variant: Variant) -> list[Check]:
         """Return the public and hidden checks that the variant's design can affect."""
-        exercises = set(self._answers[variant.design].exercises if self._answers else ())
+        exercises = set(self._exercise_answers[variant.design].exercises if self._exercise_answers else ())
         checks = all_checks(self.lab)
         if not exercises:  # a project's program, or the reference solutions
             return checks
@@ -134,7 +147,7 @@ class Variants:
 
     def source(self, variant: Variant) -> str:
         """Return a variant of a project's design, as the text of a student's file."""
-        changes = self._changes(variant)
+        changes = self._validated_changes(variant)
         text = read_program(designs(self.lab)[variant.design]).source
         try:
             for change in changes:
@@ -143,20 +156,20 @@ class Variants:
                 for name, value in change.constants.get(variant.design, {}).items():
                     if not re.search(rf"\b{name}\b", text):
                         raise EditError(f"the design has no constant {name}")
-                    text += f"\n{name} = {value!r}\n"
+                    text += f"\n{name} = {value!r}\n"  # overrides the design's own assignment
         except EditError as error:
             raise CourseError(f"lab {self.lab.id}, variant {variant}: {error}") from error
         return text + self._rewriting_code(changes)
 
     def bundle(self, variant: Variant) -> Bundle:
-        """Return a variant with the lab's given code."""
+        """Return a variant as a loadable program, which includes the code that the lab provides."""
         if is_project(self.lab):
             return bundle_of(self.lab, Section(f"{variant.design}.py", self.source(variant)))
-        code = self._rewriting_code(self._changes(variant))
-        bundle = self._answers[variant.design].bundle(self.lab)
+        code = self._rewriting_code(self._validated_changes(variant))
+        bundle = self._exercise_answers[variant.design].bundle(self.lab)
         return replace(bundle, sections=(*bundle.sections, Section("variant", code)))
 
-    def _changes(self, variant: Variant) -> list[Change]:
+    def _validated_changes(self, variant: Variant) -> list[Change]:
         if variant.design not in self.designs:
             raise CourseError(f"there is no design {variant.design!r}; use one of {', '.join(self.designs)}")
         fitting = self.fitting(variant.design)
@@ -166,7 +179,14 @@ class Variants:
         return [self.allowed.changes[name] for name in variant.changes]
 
     def _rewriting_code(self, changes: Sequence[Change]) -> str:
-        """Return the code that applies the changes' rewrites to every handler of the lab's node classes."""
+        """Return the code that applies the changes' rewrites to every handler of the lab's node classes.
+
+        A variant must be a program that a student could hand in, so it cannot import the grader. The code is
+        therefore the whole text of ``rewrites.py``, followed by lines such as:
+
+            REWRITES = (ShuffleSends(),)
+            Replica.on_start = rewriting(Replica.on_start, REWRITES)
+        """
         chosen = tuple(change.rewrite for change in changes if change.rewrite)
         if not chosen:
             return ""
