@@ -15,20 +15,26 @@ from itertools import accumulate, cycle, pairwise
 
 from labkit.figures.scene import Scene
 
-TO_SCALE_FROM = 120
+LINEAR_FROM = 120
 """A diagram with at least this many distinct times uses a linear axis."""
 TICK_GAP = 52
-"""On an uneven axis, the least distance between ticks in pixels."""
+"""On a nonlinear axis, the least distance between ticks in pixels."""
+WIDE_GAP = 4 * TICK_GAP
+"""A stretch of more pixels than this without a tick is filled with less round ticks."""
 CANDIDATES_MAX = 500
-"""On an uneven axis, the most multiples of a step to try as ticks."""
+"""On a nonlinear axis, the most multiples of a step to try as ticks."""
 
 
 @dataclass(frozen=True, slots=True)
 class Axis:
     """A piecewise linear mapping from time to horizontal position.
 
-    ``knots`` are (time, fraction of the width) pairs in increasing order. ``is_even`` is True if the gaps
-    between events were evened out, so that the axis is not to scale.
+    ``knots`` are (time, fraction of the width) pairs in increasing order. ``is_even`` is True if the events
+    were spread out more evenly than their times are, which makes the axis nonlinear.
+
+    >>> axis = Axis("ms", [(0, 0.0), (5, 0.5), (105, 1.0)], is_even=True)
+    >>> axis.fraction(5), axis.fraction(55)
+    (0.5, 0.75)
     """
 
     unit: str
@@ -40,23 +46,23 @@ class Axis:
         """Choose an axis for the scene, based on its unit and its number of distinct times."""
         first, last = scene.ends
         if scene.unit == "step":
-            return cls("step", [(first - 0.6, 0.0), (last + 0.4, 1.0)], False)
+            return cls("step", [(first - 0.6, 0.0), (last + 0.4, 1.0)], is_even=False)
 
         event_times = [moment.at for moment in scene.moments]
         send_times = [arrow.sent for arrow in scene.arrows]
         times = sorted({last, *event_times, *send_times})
-        if not 2 < len(times) < TO_SCALE_FROM:
+        if not 2 < len(times) < LINEAR_FROM:
             margin = max(last - first, 1.0) * 0.01
-            return cls("ms", [(first - margin, 0.0), (last + margin, 1.0)], False)
-        return cls("ms", _clamped_knots(times), True)
+            return cls("ms", [(first - margin, 0.0), (last + margin, 1.0)], is_even=False)
+        return cls("ms", _clamped_knots(times), is_even=True)
 
-    def share(self, at: float) -> float:
+    def fraction(self, at: float) -> float:
         """Return the position of time `at` as a fraction of the width: 0 is left and 1 is right."""
         next_knot = bisect_right(self.knots, (at, math.inf))
         next_knot = min(max(next_knot, 1), len(self.knots) - 1)  # extrapolate beyond either end
-        left_time, left_share = self.knots[next_knot - 1]
-        right_time, right_share = self.knots[next_knot]
-        return left_share + (at - left_time) / (right_time - left_time) * (right_share - left_share)
+        left_time, left_fraction = self.knots[next_knot - 1]
+        right_time, right_fraction = self.knots[next_knot]
+        return left_fraction + (at - left_time) / (right_time - left_time) * (right_fraction - left_fraction)
 
     def ticks(self, width: float) -> list[tuple[float, str]]:
         """Return (time, label) ticks that are far enough apart to read on an axis `width` pixels wide."""
@@ -64,7 +70,7 @@ class Axis:
         if not self.is_even:
             return round_ticks(times[0], times[-1], whole=self.unit == "step")
         # The first and last knots are only margins.
-        return uneven_ticks(times[1], times[-2], lambda time: self.share(time) * width)
+        return uneven_ticks(times[1], times[-2], lambda time: self.fraction(time) * width)
 
     @property
     def caption(self) -> str:
@@ -113,7 +119,7 @@ def uneven_ticks(first: float, last: float, pixel: Callable[[float], float]) -> 
         if (last - first) / step > CANDIDATES_MAX:
             break
         bounds = sorted([pixel(first), *tick_pixels.values(), pixel(last)])
-        wide_gaps = [(left, right) for left, right in pairwise(bounds) if right - left > 4 * TICK_GAP]
+        wide_gaps = [(left, right) for left, right in pairwise(bounds) if right - left > WIDE_GAP]
         for time in _multiples(step, first, last):
             x = pixel(time)
             is_needed = any(left <= x <= right for left, right in wide_gaps)

@@ -31,12 +31,13 @@ from labkit.nodes.history import Annotation, Operation
 WIDTH = 760
 LEFT = 76.0
 """The width of the column of row names."""
-ROW = 40
-"""The height of a row."""
-BAR = 24
-"""The height of a bar."""
+ROW_HEIGHT = 40
+BAR_HEIGHT = 24
 BAR_OPACITY = 0.28
 LINE_HEIGHT = 12
+# Estimates of a character's width in pixels. The one for text outside a bar leaves some clearance.
+CHARACTER_INSIDE = 6.4
+CHARACTER_OUTSIDE = 7
 LEGEND_MAX = 6
 """The number of operation types that fit in the legend."""
 BESIDE_MAX = 5
@@ -59,13 +60,24 @@ class _BarSource(Protocol):
     points: dict[int, tuple[int, float]]  # each linearization point's rank and position, by operation id
 
     def summary(self) -> str: ...
-    def band(self, fault: Annotation) -> tuple[float, float]: ...
-    def ends(self, operation: Operation) -> tuple[float, float]: ...
     def row_name(self, operation: Operation) -> str: ...
-    def label(self, operation: Operation) -> str: ...
-    def gist(self, operation: Operation) -> str: ...
-    def caption(self, operation: Operation) -> str: ...
-    def role(self, operation: Operation) -> str: ...
+    def band(self, fault: Annotation) -> tuple[float, float]:
+        """Return a fault's start and end on the axis."""
+
+    def ends(self, operation: Operation) -> tuple[float, float]:
+        """Return an operation's start and end on the axis."""
+
+    def label(self, operation: Operation) -> str:
+        """Return the full label, such as "get x → 1"."""
+
+    def gist(self, operation: Operation) -> str:
+        """Return the short label, such as "1"."""
+
+    def caption(self, operation: Operation) -> str:
+        """Return the text to write above a bar in which neither label fits, or ""."""
+
+    def role(self, operation: Operation) -> str:
+        """Return "stuck" if the checker could not order it, "core" if it is in the violation, or else ""."""
 
 
 class _FaultBand(NamedTuple):
@@ -91,7 +103,7 @@ class Bars:
 
         # The bars begin below the heading and the bands' labels.
         self.top = 52 + LINE_HEIGHT * len(set(self._band_label_rows))
-        self.bottom = self.top + ROW * len(figure.rows) + 10.0
+        self.bottom = self.top + ROW_HEIGHT * len(figure.rows) + 10.0
 
     def svg(self) -> str:
         figure = self.figure
@@ -114,7 +126,7 @@ class Bars:
         return min(max(x, LEFT), WIDTH - 10.0)
 
     def _y(self, row: str) -> float:
-        return float(self.top + ROW * self.figure.rows.index(row))
+        return float(self.top + ROW_HEIGHT * self.figure.rows.index(row))
 
     def _row_name(self, row: str) -> str:
         return text_at(8, self._y(row) + 17, cut(row, 9))
@@ -167,10 +179,10 @@ class Bars:
         parts = [
             tag("title", clean(op)),
             _outline(start, y, width, op.outcome, **style),
-            _stripe(kind_index, start, y + BAR, width),
+            _stripe(kind_index, start, y + BAR_HEIGHT, width),
             self._linearization_point(op, y, width),
             label,
-            _above(self._remarks(op, has_label=bool(label)), start, end, y - 4),
+            _text_above(self._remarks(op, has_label=bool(label)), start, end, y - 4),
         ]
         is_faded = bool(self.figure.core) and not is_marked
         return tag("g", parts, opacity=DIM if is_faded else None)
@@ -193,11 +205,11 @@ class Bars:
         """
         full_label = self.figure.label(op)
         short_label = self.figure.gist(op)
-        max_characters = int((width - 4) / 6.4)
+        max_characters = int((width - 4) / CHARACTER_INSIDE)
 
         if self.figure.places.to_scale and max_characters < len(short_label) <= BESIDE_MAX:
             x = start + width + 4
-            label_end = x + 7 * len(short_label)
+            label_end = x + CHARACTER_OUTSIDE * len(short_label)
             covers_a_bar = any(start < other < label_end for other in self._bar_starts_in_row_of(op))
             return "" if covers_a_bar else text_at(x, y, short_label)
 
@@ -217,18 +229,18 @@ class Bars:
             return ""
         rank, position = self.figure.points[op.id]
         x = self._x(position)
-        bottom = y + BAR
+        bottom = y + BAR_HEIGHT
         marker = line(x, y - 3, x, bottom, FAINT) + circle(x, bottom, 3)
         if width > 11 * len(str(rank)):
             marker += text_at(x, y - 4, rank, "middle")
         return marker
 
 
-def _above(text: str, start: float, end: float, y: float) -> str:
+def _text_above(text: str, start: float, end: float, y: float) -> str:
     """Write `text`, if any, above a marked bar. Near the right edge, it is right-aligned."""
     if not text:
         return ""
-    if start + 7 * len(text) > WIDTH:
+    if start + CHARACTER_OUTSIDE * len(text) > WIDTH:
         return text_at(end, y, text, "end", fill=VIOLATION)
     return text_at(start + 4, y, text, fill=VIOLATION)
 
@@ -246,7 +258,7 @@ def _stripe(kind_index: int, x: float, bottom: float, width: float) -> str:
 
 def _outline(x: float, y: float, width: float, outcome: str, **style: Any) -> str:
     """Draw a bar's outline: solid for success, dashed for failure, open-ended for an unknown outcome."""
-    if outcome == "info":
-        return tag("path", d=f"M{x + width:.1f} {y:.1f}H{x:.1f}v{BAR}H{x + width:.1f}", **style)
+    if outcome == "info":  # unknown
+        return tag("path", d=f"M{x + width:.1f} {y:.1f}H{x:.1f}v{BAR_HEIGHT}H{x + width:.1f}", **style)
     dashes = "3 3" if outcome == "fail" else ""
-    return tag("rect", x=x, y=y, width=width, height=BAR, stroke_dasharray=dashes, **style)
+    return tag("rect", x=x, y=y, width=width, height=BAR_HEIGHT, stroke_dasharray=dashes, **style)

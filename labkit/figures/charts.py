@@ -1,7 +1,14 @@
-"""Altair charts of measurements, such as availability, latency and staleness.
+"""Altair charts for the labs' measurements, such as availability, latency and staleness.
 
-Each function takes records (dicts or a pandas DataFrame), a history or a run, and returns an ordinary Altair
-chart. Altair is imported on first use. Call ``enable()`` to use the same theme in your own charts.
+Each chart function takes `records` (dicts or a pandas DataFrame) or a `source` (a run or its history of
+client operations), and returns an ordinary Altair chart::
+
+    sweep([{"nodes": 3, "ms": 12}, {"nodes": 5, "ms": 19}], x="nodes", y="ms", title="Commit latency")
+
+They share one pattern. ``enable()`` imports and returns Altair with labkit's theme, which also suits your own
+charts. ``instead`` returns a message if there is nothing to plot. Otherwise, ``chart_of`` starts a chart, and
+``finished`` adds its title and text alternative. In a field, ":Q", ":O" and ":N" are Altair's codes for
+quantitative, ordinal and nominal data.
 """
 
 from __future__ import annotations
@@ -55,7 +62,7 @@ def availability(
     """
     rows = [
         {"time_ms": start, "answered": _success_rate(group, within_ms), "side": side}
-        for (start, side), group in _binned(source, bin_ms, sides)
+        for (start, side), group in _by_time_bin_and_side(source, bin_ms, sides)
     ]
     return _over_time(rows, "answered", "availability", source, "Availability over time", top=1)
 
@@ -68,7 +75,7 @@ def latency(
     Faults are shaded. `sides` maps each client to its side of a partition, and each side gets its own lines.
     """
     rows = []
-    for (start, side), group in _binned(source, bin_ms, sides):
+    for (start, side), group in _by_time_bin_and_side(source, bin_ms, sides):
         latencies = [_latency_ms(op) for op in group if op.outcome == "ok"]
         if not latencies:
             continue
@@ -174,7 +181,7 @@ def quorum_grid(records: Any, value: str, *, title: str) -> Any:
     colour = alt.Color(f"{value}:Q", scale=alt.Scale(scheme="blues"))
     middle = (max(row[value] for row in rows) + min(row[value] for row in rows)) / 2
     text_colour = alt.condition(f"datum['{value}'] > {middle}", alt.value("white"), alt.value(INK))
-    cells = base.mark_rect(strokeWidth=3).encode(color=colour, stroke=_framed("overlap"))
+    cells = base.mark_rect(strokeWidth=3).encode(color=colour, stroke=_outline_if("overlap"))
     numbers = base.mark_text(fontSize=13).encode(
         text=alt.Text(f"{value}:Q", format=".3~g"), color=text_colour
     )
@@ -195,6 +202,7 @@ def pacelc(records: Any, *, theory: Any = (), title: str = "Latency and availabi
     points = base.mark_point(size=140, filled=True)
     points = points.encode(color="consistency:N", shape="consistency:N", tooltip=tooltip(rows))
 
+    # Label each point on its side towards the middle. `base` shares these rows, so it sees the new field.
     for rank, row in enumerate(sorted(rows, key=lambda row: row["latency_ms"])):
         row["below"] = _label_offset(row["availability"], rank)
     middle = max((row["latency_ms"] for row in [*rows, *lines]), default=0) / 2
@@ -323,7 +331,7 @@ def log_table(
     base = chart_of(rows).encode(x=x, y=alt.Y("node:N", title=None), tooltip=tooltip(rows))
     cells = base.mark_rect(strokeWidth=min(2, cell_width / 10), opacity=0.55)
     terms = {str(row[term_field]) for row in rows}
-    cells = cells.encode(color=_by_term(term_field, terms), stroke=_framed("committed"))
+    cells = cells.encode(color=_colour_by_term(term_field, terms), stroke=_outline_if("committed"))
     chart = alt.layer(cells, base.mark_text(fontSize=11, color=INK).encode(text="entry:N"))
     return finished(chart, rows, title, width=alt.Step(cell_width), height=34 * max(1, len(views)))
 
@@ -337,16 +345,16 @@ def _command_text(entry: Any, cell_width: int) -> str:
     return cut(text, round(cell_width / CHARACTER_WIDTH))
 
 
-def _by_term(name: str, terms: set[str]) -> Any:
+def _colour_by_term(name: str, terms: set[str]) -> Any:
     """Colour entries by term. If no entry has a term, as in Paxos, use one colour and no legend."""
     alt = enable()
-    known = sorted(terms - {""}, key=lambda term: (len(term), term))
+    known = sorted(terms - {""}, key=lambda term: (len(term), term))  # "9" before "10"
     if not known:
         return alt.Color(f"{name}:N", legend=None)
     return alt.condition(f"datum.{name}", alt.Color(f"{name}:N", scale={"domain": known}), alt.value(BAND))
 
 
-def _framed(flag: str) -> Any:
+def _outline_if(flag: str) -> Any:
     """Return a stroke encoding that outlines the rows whose field `flag` is true."""
     alt = enable()
     return alt.condition(f"datum.{flag}", alt.value(INK), alt.value("transparent"))
@@ -360,7 +368,9 @@ def _operations(source: Any) -> Sequence[Operation]:
     return (source if isinstance(source, History) else source.history).operations
 
 
-def _binned(source: Any, bin_ms: float, sides: Sides) -> list[tuple[tuple[float, str], list[Operation]]]:
+def _by_time_bin_and_side(
+    source: Any, bin_ms: float, sides: Sides
+) -> list[tuple[tuple[float, str], list[Operation]]]:
     """Group operations by (start of their time bin in ms, side), and return the groups sorted."""
     groups: dict[tuple[float, str], list[Operation]] = {}
     for op in _operations(source):

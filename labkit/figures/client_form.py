@@ -18,7 +18,7 @@ from labkit.state.text import readable
 
 LINES_MAX = 4
 """The number of lines in the list."""
-OWN_MAX = 3
+USER_LINES_MAX = 3
 """Up to this many lines stay reserved for the user's latest requests."""
 TEXT_MAX = 80
 
@@ -72,7 +72,7 @@ class ClientForm:
                 user_lines.append(f"{_call_text(request.client, request.call)} is queued")
 
         lines = [_line(operation) for operation in operations[-LINES_MAX:] if operation.id not in claimed]
-        lines += user_lines[-OWN_MAX:]
+        lines += user_lines[-USER_LINES_MAX:]
         return lines[-LINES_MAX:]
 
 

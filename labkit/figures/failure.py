@@ -1,11 +1,14 @@
-"""Draw a counterexample for a report or a feedback page: one picture, with the other views folded below it.
+"""Draw a counterexample, the steps that made a check fail, as HTML for a report or a feedback page.
 
-The picture is the table of inputs for a test of one node, the replicas' state if it holds the values that
-violate the rule, and otherwise the space-time diagram. In a timed run, the evidence on a stall and the key
-steps come before it. The markup needs no script; report.css styles it.
+The most useful view is shown, and the others are *folded* into ``<details>`` elements:
 
-A *counterexample* is the sequence of steps that made a check fail. To *fold* a view is to put it in a
-``<details>`` element, which opens on a click.
+- A test of one node shows a table of its last inputs, and the node's state.
+- A run of several nodes shows their state if that holds the *conflict*, the values that violate the
+  invariant (two nodes with ``role = leader``, say). Otherwise, it shows the space-time diagram.
+
+Above that, a run may have *evidence* on why it stalled, and *key steps*, the few most relevant to the
+failure. The *essentials* of the state are the first few fields that the nodes' ``__display__`` selects.
+The markup needs no script; report.css styles it.
 """
 
 from __future__ import annotations
@@ -30,7 +33,11 @@ INPUTS_SHOWN = 3
 
 def failure_html(example: Counterexample, last: int | None, *, show_steps: bool = False) -> str:
     """Return the views of `example`. The diagram has `last` steps. `show_steps` unfolds the list of steps."""
-    views = _of_one_node(example, show_steps) if example.is_unit_test else _of_run(example, last, show_steps)
+    views = (
+        _single_node_views(example, show_steps)
+        if example.is_unit_test
+        else _run_views(example, last, show_steps)
+    )
     return f'<div class="lk-views">{"".join(views)}{_other_state(example)}</div>'
 
 
@@ -40,7 +47,7 @@ def folded(summary: str, html: str, *, is_open: bool = False) -> str:
     return f'<details class="lk-fold"{state}><summary>{escape(summary)}</summary>{html}</details>'
 
 
-def _of_one_node(example: Counterexample, show_steps: bool) -> Iterator[str]:
+def _single_node_views(example: Counterexample, show_steps: bool) -> Iterator[str]:
     """Yield the views of a test of one node: its inputs, then its state."""
     rows = _step_rows(example.numbered())
     shown = len(rows) if show_steps else INPUTS_SHOWN
@@ -51,10 +58,10 @@ def _of_one_node(example: Counterexample, show_steps: bool) -> Iterator[str]:
     yield _table(rows[-shown:])
     essentials = example.replicas.essentials() if example.replicas else None
     if essentials:
-        yield _state(essentials)
+        yield _state_tables(essentials)
 
 
-def _of_run(example: Counterexample, last: int | None, show_steps: bool) -> Iterator[str]:
+def _run_views(example: Counterexample, last: int | None, show_steps: bool) -> Iterator[str]:
     """Yield the views of a run of several nodes, from top to bottom."""
     yield from (_labelled_text(label, text) for label, text in example.evidence)
     if key_steps := example.key_steps(KEY_STEPS_SHOWN):
@@ -62,10 +69,12 @@ def _of_run(example: Counterexample, last: int | None, show_steps: bool) -> Iter
         yield _table(_step_rows(key_steps))
 
     picture, folded_picture = _pictures(example, last)
-    facts = {label: _labelled_text(label, text) for label, text in example.summary if label != FINAL_STATE}
-    minimized = facts.pop(MINIMIZED, "")  # this one goes with the list of steps
+    summary_rows = {
+        label: _labelled_text(label, text) for label, text in example.summary if label != FINAL_STATE
+    }
+    minimized = summary_rows.pop(MINIMIZED, "")  # how the run was shortened; shown with the steps
     yield picture
-    yield from facts.values()
+    yield from summary_rows.values()
     yield folded_picture
 
     steps = minimized + _table(_step_rows(example.numbered()))
@@ -83,7 +92,7 @@ def _pictures(example: Counterexample, last: int | None) -> tuple[str, str]:
     if replicas is None or essentials is None:
         return diagram, ""
 
-    state = _state(essentials) + "".join(_origin(example, origin) for origin in replicas.origins)
+    state = _state_tables(essentials) + "".join(_origin(example, origin) for origin in replicas.origins)
     if not diagram:
         return state, ""
     if _has_conflict(essentials):
@@ -95,7 +104,7 @@ def _has_conflict(comparison: Comparison) -> bool:
     return any(cell.is_conflict for table in comparison.tables for cell in table.cells)
 
 
-def _state(comparison: Comparison) -> str:
+def _state_tables(comparison: Comparison) -> str:
     return f'<div class="lk-caption">{escape(comparison.title)}</div>{tables_html(comparison)}'
 
 
@@ -124,9 +133,9 @@ def _labelled_text(label: str, text: str) -> str:
 
 def _step_rows(steps: Numbered) -> list[str]:
     rows = []
-    for (number, step), head in zip(steps, heads(steps), strict=True):
+    for (number, step), input_text in zip(steps, heads(steps), strict=True):
         effects = [*step.effect_texts, *(f"printed: {line}" for line in step.printed)]
-        step_input = _lines(head.split("\n"))
+        step_input = _lines(input_text.split("\n"))
         cells = f"<td>{step_input}</td><td>{_lines(effects)}{_changes(step)}</td>"
         rows.append(f'<tr><th scope="row">{number}</th>{cells}</tr>')
     return rows

@@ -1,7 +1,15 @@
-"""The guide of a tour: the progress through its steps, and the bar that shows the narration and one button.
+"""The guide of a tour (a narrated demonstration): the bar with the narration, the progress and a button.
 
-The cluster panel's tours and lab 07's CAP explorer both use it. A button sends the command in its
-``data-command``. js/guide.js updates the bar in place, and guide.css styles it.
+The cluster panel's tours and lab 07's CAP explorer both use it:
+
+>>> guide = Guide(["Write", "Read"], Narration("Replication", "There are three nodes."))
+>>> guide.begin()
+>>> guide.finish("n1 stored x.")
+>>> guide.text()
+'Step 1 of 2: Write. n1 stored x.'
+
+A button sends the command in its ``data-command``. js/guide.js updates the bar in place, and guide.css styles
+the CSS classes, which ``element`` takes as `kind`.
 """
 
 from __future__ import annotations
@@ -10,7 +18,7 @@ import json
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from labkit.figures.replicas import Element, element, markup
+from labkit.figures.html_tree import Element, element, markup
 
 TONES = {"": "", "passed": "lk-pass", "failed": "lk-fail", "notice": "lk-warning"}
 """The CSS class that colours the bar, for each tone of narration."""

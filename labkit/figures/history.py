@@ -1,12 +1,18 @@
-"""The history figure: each operation is a bar from invocation to response, with one row per process.
+"""The history figure: each client operation is a bar from invocation to response, with a row per process.
 
-The layout follows figure 1 of Herlihy and Wing, "Linearizability" (1990). An operation with an unknown
-outcome is open on the right, and faults are shaded. Given a checker's result, the figure outlines the
-operations of a violation in red. If the checker found a valid order, each bar shows a numbered linearization
-point instead.
+``history_figure(run)`` follows figure 1 of Herlihy and Wing, "Linearizability" (1990)::
 
-A violation's *core* is the set of operations that contradict each other, and its *stuck* operation is the one
-that the checker could not order. An operation's ``f`` is its name, and the outcome "info" means unknown.
+    c1  [ put x 1 ]      [ put x 2 ?
+    c2        [ get x → 1 ]
+
+An operation's ``f`` is its name, such as "put". Its outcome is "ok", "fail" or "info" (unknown, drawn open on
+the right). Faults are shaded. A consistency checker's result, the *judgement*, adds one of two things:
+
+- A violation: its *core*, the operations that contradict each other, is outlined in red. The *stuck*
+  operation is the one that the checker could not order.
+- A valid order: each bar gets a numbered linearization point.
+
+This module decides what to show. bars.py draws it as SVG, and js/history.js draws the interactive view.
 """
 
 from __future__ import annotations
@@ -84,9 +90,9 @@ class HistoryFigure(Figure):
     ) -> None:
         self.operations = sorted(operations, key=lambda operation: operation.invoked)
         self.title = title or str(getattr(judgement, "reason", "Client history"))
-        self.places = Places(self.operations, to_scale=to_scale)
+        self.places = Places(self.operations, to_scale=to_scale)  # the horizontal axis
         self.faults = list(faults)
-        self.notes = dict(highlight or {})
+        self.notes = dict(highlight or {})  # by operation id
         self.kinds = sorted({operation.f for operation in self.operations})  # sorted, for consistent colours
 
         self.names = dict(names or {})
@@ -99,7 +105,7 @@ class HistoryFigure(Figure):
         stuck = getattr(violation, "stuck", None)
         self.core = {operation.id for operation in core}
         self.stuck = getattr(stuck, "id", None)
-        self.captioned = self._ids_to_caption(core)
+        self._captioned_ids = self._ids_to_caption(core)
 
         valid_order = getattr(judgement, "witness", None) or ()
         self.points = self._linearization_points(valid_order)
@@ -113,7 +119,7 @@ class HistoryFigure(Figure):
     def _ids_to_caption(self, core: Sequence[Operation]) -> set[int]:
         """Choose one operation of the violation in each row: the stuck one, or else the latest."""
         best_last = sorted(core, key=lambda op: (op.id == self.stuck, op.invoked))
-        id_by_row = {self.row_name(op): op.id for op in best_last}
+        id_by_row = {self.row_name(op): op.id for op in best_last}  # the last of each row wins
         return set(id_by_row.values())
 
     def _linearization_points(self, order: Sequence[Operation]) -> dict[int, tuple[int, float]]:
@@ -123,7 +129,7 @@ class HistoryFigure(Figure):
         for rank, operation in enumerate(order, 1):
             # Just after both the previous point and the operation's invocation.
             event_index = max(event_index + 0.01, operation.invoked + 0.4)
-            points[operation.id] = (rank, self.places.of_moment(round(event_index, 2)))
+            points[operation.id] = (rank, self.places.of_event_number(round(event_index, 2)))
         return points
 
     def row_name(self, operation: Operation) -> str:
@@ -145,7 +151,9 @@ class HistoryFigure(Figure):
     def text(self) -> str:
         """List the operations in invocation order. A long history is shortened as in the image."""
         shown = self._shown()
-        lines = [f"  {self._sign(op)} {self._when(op):<24} {self._description(op)}" for op in shown]
+        lines = [
+            f"  {self._line_prefix(op)} {self._interval_text(op):<24} {self._description(op)}" for op in shown
+        ]
         if len(shown) < len(self.operations):
             lines.append(f"  ... {len(self.operations) - len(shown)} more")
         faults = [f"  fault: {fault.text} {_interval(fault.start_us, fault.end_us)}" for fault in self.faults]
@@ -155,7 +163,7 @@ class HistoryFigure(Figure):
         note = self.notes.get(operation.id)
         return f"{operation} [{note}]" if note else str(operation)
 
-    def _sign(self, operation: Operation) -> str:
+    def _line_prefix(self, operation: Operation) -> str:
         if operation.id == self.stuck:
             return "✗"
         if operation.id in self.core:
@@ -165,7 +173,7 @@ class HistoryFigure(Figure):
             return f"{rank:>3}."
         return " "
 
-    def _when(self, operation: Operation) -> str:
+    def _interval_text(self, operation: Operation) -> str:
         if operation.invoked_us is None:
             return f"{operation.invoked}-{operation.returned or ''}"
         return _interval(operation.invoked_us, operation.returned_us)
@@ -191,7 +199,7 @@ class HistoryFigure(Figure):
             "rows": self.rows,
             "kinds": self.kinds,
             "tints": NODE_COLOURS,
-            "inOrder": self.places.in_order,
+            "inOrder": self.places.is_evenly_spaced,
             "toScale": self.places.to_scale,
             "ends": [self.places.first, self.places.last],
             "ticks": self.places.ticks(),
@@ -209,7 +217,7 @@ class HistoryFigure(Figure):
             op.outcome,
             self.label(op),
             self._description(op),
-            self._when(op),
+            self._interval_text(op),
             self.role(op),
             self.points.get(op.id),
             self.gist(op),
@@ -222,7 +230,7 @@ class HistoryFigure(Figure):
 
         Only one operation of the violation in each row has a caption, so that captions cannot overlap.
         """
-        return cut(self.label(operation), CAPTION_MAX) if operation.id in self.captioned else ""
+        return cut(self.label(operation), CAPTION_MAX) if operation.id in self._captioned_ids else ""
 
     def ends(self, operation: Operation) -> tuple[float, float]:
         """Return the bar's start and end positions. A bar without an end time extends to the right edge."""
@@ -233,7 +241,7 @@ class HistoryFigure(Figure):
         """Return the bar's label: the call and its result, or a marker for a failed or unknown outcome."""
         arguments = [str(part) for part in (operation.key, operation.value) if part is not None]
         if operation.outcome != "ok":
-            return " ".join([operation.f, *arguments, self._no_result(operation)])
+            return " ".join([operation.f, *arguments, self._outcome_text(operation)])
         call = f"{operation.f} {' '.join(arguments)}"
         is_write = operation.result is None and operation.value is not None
         return call if is_write else f"{call} → {operation.result}"
@@ -246,7 +254,7 @@ class HistoryFigure(Figure):
             return str(operation.value)
         return str(operation.result) if operation.outcome == "ok" else no_result
 
-    def _no_result(self, operation: Operation) -> str:
+    def _outcome_text(self, operation: Operation) -> str:
         is_unknown = operation.outcome == "info"
         if self.places.to_scale:
             return "(unknown)" if is_unknown else "(failed)"
@@ -288,7 +296,9 @@ def _faults_in_trace(source: Any, *, with_network: bool) -> list[Annotation]:
         return []
     faults = []
     for span in scene_of(source).spans:
-        if span.node != NETWORK or (with_network and span.start != span.end):
+        is_node_fault = span.node != NETWORK
+        has_duration = span.start != span.end
+        if is_node_fault or (with_network and has_duration):
             faults.append(Annotation(round(span.start * 1000), round(span.end * 1000), span.text))
     return faults
 

@@ -1,7 +1,11 @@
-"""The labels of a space-time diagram, and their placement in the static one (see also js/labels.js).
+"""The texts of a space-time diagram's labels, and the candidate positions for each.
 
-Arrows, event markers and labels are all modelled as line segments with a thickness. A label takes the first
-candidate position that overlaps nothing else. If there is no such position, the label is omitted.
+Space is scarce, so a label has several *forms*, such as "Vote(term=3)", "Vote(3)" and "Vote", and several
+positions. picture_text.py offers these candidates to a ``Layout``, which takes one that overlaps nothing.
+js/labels.js does the same for the interactive diagram.
+
+Three things are labelled: a message's arrow, a *step* (an event, or ``Moment``, in a diagram whose events are
+numbered instead of timed), and an event to which a lab's author has attached a *note*.
 """
 
 from __future__ import annotations
@@ -12,6 +16,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
 from typing import NamedTuple
 
+from labkit.figures.label_layout import Label, Layout, Segment
 from labkit.figures.scene import NETWORK, Arrow, Change, Moment, Scene
 from labkit.nodes.formatting import as_words
 from labkit.state.text import POSITIONAL_MAX
@@ -38,67 +43,16 @@ LABEL_STEPS = 2
 """The approximate number of steps that a label spans."""
 NOTE_ROWS = (24, 12, -14, -26)
 """The candidate distances in pixels from a node's line to a note, away from the middle of the diagram."""
+SIDE_GAP = 11
+"""The horizontal distance in pixels from an event to its label."""
 
 
-class Segment(NamedTuple):
-    """All points within `radius` of the line from (x1, y1) to (x2, y2)."""
+class StepLabel(NamedTuple):
+    """The label of one step, before it is placed."""
 
-    x1: float
-    y1: float
-    x2: float
-    y2: float
-    radius: float
-
-
-class Label(NamedTuple):
-    """A line of text and the segment that it covers."""
-
-    text: str
-    at: Segment
-
-
-class Layout:
-    """Places labels between the x coordinates `left` and `right`, avoiding obstacles and each other."""
-
-    def __init__(self, obstacles: Iterable[Segment], left: float, right: float) -> None:
-        self.occupied = list(obstacles)
-        self.left = left
-        self.right = right
-        self.labels: list[Label] = []
-
-    def is_free(self, label: Label) -> bool:
-        """Return True if the label is within bounds and touches nothing."""
-        area = label.at
-        is_inside = self.left <= min(area.x1, area.x2) and max(area.x1, area.x2) <= self.right
-        return is_inside and not any(_touch(area, other) for other in self.occupied)
-
-    def add(self, label: Label) -> None:
-        """Place the label, and mark its area as occupied."""
-        self.labels.append(label)
-        self.occupied.append(label.at)
-
-    def add_first(self, candidates: Iterable[Label]) -> bool:
-        """Place the first candidate label that fits. Return False if no candidate fits."""
-        label = next(filter(self.is_free, candidates), None)
-        if label:
-            self.add(label)
-        return label is not None
-
-    def add_best(self, blocks: Iterable[Sequence[Label]]) -> None:
-        """Place a multi-line label. Each item of `blocks` is a candidate layout of the label's lines.
-
-        Choose the layout in which the most lines fit, preferring earlier layouts. Lines that do not fit are
-        omitted.
-        """
-        best: list[Label] = []
-        for block in blocks:
-            if len(block) <= len(best):
-                continue
-            fitting = [label for label in block if self.is_free(label)]
-            if len(fitting) > len(best):
-                best = fitting
-        for label in best:
-            self.add(label)
+    moment_index: int  # into ``Scene.moments``
+    preferred_side: int  # LEFT or RIGHT
+    versions: list[list[str]]  # the lines in their long forms, and the lines in their short forms
 
 
 def width_of(text: str) -> float:
@@ -117,16 +71,16 @@ def _character_width(character: str) -> float:
     return 7.4
 
 
-def step_labels(scene: Scene) -> list[tuple[int, int, list[list[str]]]]:
-    """Return (moment index, preferred side, [long lines, short lines]) for each step, the final step first.
+def step_labels(scene: Scene) -> list[StepLabel]:
+    """Return each step's label. The final step matters most, so it comes first and has first pick of space.
 
-    A line that is much wider than a step, or that holds a truncated value, is left out.
+    A line that is much wider than a step, or that holds a truncated value ("…"), is left out.
     """
     if scene.unit != "step" or not 0 < len(scene.moments) <= STEPS_MAX:
         return []
-    max_length = max(28, 200 // len(scene.moments))
+    max_length = max(28, 200 // len(scene.moments))  # in characters; fewer steps leave more room for each
     *earlier, final = [
-        (index, _clear_side(scene, index), _label_versions(moment, max_length))
+        StepLabel(index, _preferred_side(scene, index), _label_versions(moment, max_length))
         for index, moment in enumerate(scene.moments)
     ]
     return [final, *earlier]
@@ -135,7 +89,7 @@ def step_labels(scene: Scene) -> list[tuple[int, int, list[list[str]]]]:
 def _label_versions(moment: Moment, max_length: int) -> list[list[str]]:
     """Return the lines of a step's label twice: each in its longest form that fits, and in its shortest."""
     forms_per_line = [[moment.label]]
-    forms_per_line += [_forms(change) for change in moment.sent + moment.changes]
+    forms_per_line += [_long_and_short_form(change) for change in moment.sent + moment.changes]
 
     long_lines = []
     short_lines = []
@@ -161,20 +115,26 @@ def outward_direction(scene: Scene, node: int) -> int:
     return UP if node < len(scene.nodes) / 2 else DOWN
 
 
-def place_note(layout: Layout, notes: Layout, text: str, x: float, y: float, outward: int) -> bool:
-    """Add a note to `notes`, and reserve its space in `layout`. Return False if other notes leave no room.
+def place_note(
+    layout: Layout, only_notes: Layout, text: str, x: float, y: float, outward: int
+) -> Segment | None:
+    """Reserve an area near (x, y) for a note in both layouts. Return it, or None if there is no room.
 
-    Unlike a label, a note covers arrows and markers if it has to.
+    A note prefers an area that is free in `layout`. Failing that, it may cover arrows and markers, but never
+    another note. That is why `only_notes` tracks the notes separately.
     """
-    candidates = [beside(text, x, y + outward * row, side) for row, side in product(NOTE_ROWS, (RIGHT, LEFT))]
+    candidates = [
+        label_beside(text, x, y + outward * row, side) for row, side in product(NOTE_ROWS, (RIGHT, LEFT))
+    ]
     preferred = [candidate for candidate in candidates if layout.is_free(candidate)]
-    if not notes.add_first(preferred + candidates):
-        return False
-    layout.occupied.append(notes.labels[-1].at)
-    return True
+    if not only_notes.add_first(preferred + candidates):
+        return None
+    area = only_notes.labels[-1].area
+    layout.occupied.append(area)
+    return area
 
 
-def _clear_side(scene: Scene, index: int) -> int:
+def _preferred_side(scene: Scene, index: int) -> int:
     """Return LEFT if only a label on the right would reach another step of the same node, else RIGHT."""
     node = scene.moments[index].node
     before = scene.moments[:index][-LABEL_STEPS:]
@@ -184,11 +144,13 @@ def _clear_side(scene: Scene, index: int) -> int:
     return LEFT if is_right_taken and not is_left_taken else RIGHT
 
 
-def _forms(change: Change) -> list[str]:
-    """Return the label of a change, and a shorter one without the old value or a sent message's fields.
+def _long_and_short_form(change: Change) -> list[str]:
+    """Word a state change, or a sent message, which is stored as a change with the name "→".
 
-    >>> _forms(("role", "candidate", "leader")), _forms(("→", "", "c1 Reply(7)"))
-    (['role candidate→leader', 'role = leader'], ['→ c1 Reply(7)', '→ c1 Reply'])
+    >>> _long_and_short_form(("role", "candidate", "leader"))
+    ['role candidate→leader', 'role = leader']
+    >>> _long_and_short_form(("→", "", "c1 Reply(7)"))
+    ['→ c1 Reply(7)', '→ c1 Reply']
     """
     name, before, after = change
     long_form = as_words(change)
@@ -204,7 +166,7 @@ def message_labels(arrow: Arrow) -> list[str]:
     return [form for form in dict.fromkeys((arrow.text, values, arrow.type)) if "…" not in form]
 
 
-def along_arrow(forms: Iterable[str], ends: Sequence[float]) -> Iterator[Label]:
+def candidates_along_arrow(forms: Iterable[str], ends: Sequence[float]) -> Iterator[Label]:
     """Yield candidate labels beside an arrow, for each of the texts in `forms`."""
     x, y, tip_x, tip_y = ends
     dx, dy = tip_x - x, tip_y - y
@@ -212,12 +174,13 @@ def along_arrow(forms: Iterable[str], ends: Sequence[float]) -> Iterator[Label]:
     for form in forms:
         # The distances below are fractions of the arrow's length.
         half_width = width_of(form) / 2 / length
-        if half_width >= 0.5:
+        if half_width >= 0.5:  # the text is longer than the arrow
             continue
         for position in POSITIONS:
             middle = min(max(position, half_width), 1 - half_width)
             start = middle - half_width
             for sideways in (OFFSET / length, -OFFSET / length):
+                # (dx, dy) points along the arrow, and (dy, -dx) is at a right angle to it.
                 x1 = x + dx * start + dy * sideways
                 y1 = y + dy * start - dx * sideways
                 x2 = x1 + dx * 2 * half_width
@@ -225,61 +188,25 @@ def along_arrow(forms: Iterable[str], ends: Sequence[float]) -> Iterator[Label]:
                 yield Label(form, Segment(x1, y1, x2, y2, TEXT_RADIUS))
 
 
-def beside(text: str, x: float, y: float, side: int) -> Label:
+def label_beside(text: str, x: float, y: float, side: int) -> Label:
     """Return a horizontal label on the LEFT or RIGHT `side` of a point."""
     width = width_of(text)
-    start = x + 11 if side > 0 else x - 11 - width
+    start = x + SIDE_GAP if side == RIGHT else x - SIDE_GAP - width
     return Label(text, Segment(start, y, start + width, y, TEXT_RADIUS))
 
 
-def around(lines: Sequence[str], x: float, y: float, first_side: int) -> Iterator[list[Label]]:
+def candidates_around(lines: Sequence[str], x: float, y: float, first_side: int) -> Iterator[list[Label]]:
     """Yield four candidate layouts for `lines`, one in each quadrant around the point (x, y)."""
     for side in (first_side, -first_side):
         for top in (y + LINE_HEIGHT, y - LINE_HEIGHT * len(lines)):
-            yield [beside(line, x, top + LINE_HEIGHT * row, side) for row, line in enumerate(lines)]
+            yield [label_beside(line, x, top + LINE_HEIGHT * row, side) for row, line in enumerate(lines)]
 
 
-def clear_of(steps: Sequence[float], labels: Iterable[Label]) -> list[Label]:
+def clear_of(step_xs: Sequence[float], labels: Iterable[Label]) -> list[Label]:
     """Leave out the labels that span the x coordinate of another step, and would seem to belong to it."""
 
     def spans_a_step(label: Label) -> bool:
-        left, right = sorted((label.at.x1, label.at.x2))
-        return any(left < x < right for x in steps)
+        left, right = sorted((label.area.x1, label.area.x2))
+        return any(left < x < right for x in step_xs)
 
     return [label for label in labels if not spans_a_step(label)]
-
-
-def _touch(a: Segment, b: Segment) -> bool:
-    """Return True if the segments cross, or an end of one is too close to the other."""
-    reach = a.radius + b.radius
-    if _apart(a.x1, a.x2, b.x1, b.x2, reach) or _apart(a.y1, a.y2, b.y1, b.y2, reach + 1):
-        return False  # the bounding boxes are apart; the + 1 leaves borderline cases to the exact test
-    if _straddles(a, b) and _straddles(b, a):
-        return True
-    ends = (a.x1, a.y1, b), (a.x2, a.y2, b), (b.x1, b.y1, a), (b.x2, b.y2, a)
-    return any(_distance(*end) < reach for end in ends)
-
-
-def _apart(a1: float, a2: float, b1: float, b2: float, gap: float) -> bool:
-    """Return True if two intervals are at least `gap` apart. Their ends may be in either order."""
-    if a1 > b1:
-        return a1 - b1 >= gap and a1 - b2 >= gap and a2 - b1 >= gap and a2 - b2 >= gap
-    return b1 - a1 >= gap and b1 - a2 >= gap and b2 - a1 >= gap and b2 - a2 >= gap
-
-
-def _straddles(a: Segment, b: Segment) -> bool:
-    """Return True if the ends of `b` lie on opposite sides of the line through `a`."""
-    dx, dy = a.x2 - a.x1, a.y2 - a.y1
-    # The sign of a cross product tells the side.
-    start_side = dx * (b.y1 - a.y1) - dy * (b.x1 - a.x1)
-    end_side = dx * (b.y2 - a.y1) - dy * (b.x2 - a.x1)
-    return start_side * end_side < 0
-
-
-def _distance(x: float, y: float, segment: Segment) -> float:
-    """Return the distance from (x, y) to the nearest point on a segment's centre line."""
-    dx, dy = segment.x2 - segment.x1, segment.y2 - segment.y1
-    squared_length = dx * dx + dy * dy
-    projection = ((x - segment.x1) * dx + (y - segment.y1) * dy) / (squared_length or 1)
-    fraction = min(1, max(0, projection))
-    return math.hypot(x - segment.x1 - fraction * dx, y - segment.y1 - fraction * dy)

@@ -8,23 +8,23 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from labkit.figures.scene import NETWORK, Arrow, Moment, Scene
+from labkit.figures.scene import NETWORK, Arrow, MarkerCode, Moment, Scene
 from labkit.figures.theme import clip
 from labkit.nodes.formatting import as_words, cut
 
 ROWS_MAX = 80
 SIGNS = {
-    "C": "✗",  # crash
-    "R": "▲",  # restart
-    "E": "!",  # error
-    "V": "‼",  # violation
-    "s": "▪",  # disk write
-    "d": "◆",  # state change
-    "t": "⧖",  # timer
-    "i": "▽",  # operation invoked
-    "o": "✓",  # operation succeeded
-    "x": "✗",  # operation failed
-    "u": "?",  # outcome unknown
+    MarkerCode.CRASH: "✗",
+    MarkerCode.RESTART: "▲",
+    MarkerCode.ERROR: "!",
+    MarkerCode.VIOLATION: "‼",
+    MarkerCode.DISK_WRITE: "▪",
+    MarkerCode.STATE_CHANGE: "◆",
+    MarkerCode.TIMER: "⧖",
+    MarkerCode.INVOKED: "▽",
+    MarkerCode.SUCCEEDED: "✓",
+    MarkerCode.FAILED: "✗",
+    MarkerCode.OUTCOME_UNKNOWN: "?",
 }
 """The symbol for each letter of ``Moment.marks``."""
 

@@ -1,11 +1,16 @@
-"""Jupyter widgets (built on anywidget) that exchange state with the kernel. Imported on first use.
+"""Jupyter widgets for figures, the cluster panel, tours, the debugger and questions. Imported on first use.
 
-JupyterLab shows an error for a saved widget whose kernel is gone, even if the output has a fallback image. In
-JupyterLab, the output therefore replaces the widget with an HTML placeholder that shows a static image. While
-the widget is alive, it finds the placeholder and renders into it (see ``initialize`` in js/lifecycle.js).
+Each is an anywidget: ``_esm`` is its JavaScript, ``_css`` its styles, and the traits tagged ``sync`` are
+shared with the browser.
 
-Throughout this module, `still` is that static HTML, and `beside` holds an output's other formats by MIME
-type. anywidget takes a widget's JavaScript from ``_esm`` and its styles from ``_css``.
+JupyterLab shows an error for a saved widget whose kernel is gone. There, a cell therefore outputs a
+*placeholder* instead of the widget::
+
+    <div data-lk-widget="MODEL_ID"><img ...></div>
+
+A live widget finds the placeholder with its id and renders into it (js/lifecycle.js). Otherwise, the static
+HTML inside remains. Throughout this module, `still` is that static HTML, and `beside` has the output's other
+formats, such as ``{"text/plain": ...}``.
 """
 
 from __future__ import annotations
@@ -23,7 +28,7 @@ from labkit.figures.lifecycle import open_in_cell, request_metadata
 from labkit.figures.theme import clean
 
 VIEW = "application/vnd.jupyter.widget-view+json"
-SEEK = '<script type="module">document.dispatchEvent(new Event("lk-place"));</script>'
+ANNOUNCE_PLACEHOLDER = '<script type="module">document.dispatchEvent(new Event("lk-place"));</script>'
 """The script that tells the live widgets to look for a new placeholder."""
 NO_CONTROLS = Template(
     "<style>@keyframes lk-wait { from, to { visibility: hidden } }</style>"
@@ -109,13 +114,13 @@ class View(Linked):
 
 def linked(figure: Drawable) -> View:
     """Return a widget for `figure`. Frontends without widget support show a static image and text."""
-    view = _view_of(figure.scripts)(data=figure.data())
+    view = _view_class(figure.scripts)(data=figure.data())
     view.picture = figure
     return view
 
 
 @cache
-def _view_of(scripts: tuple[str, ...]) -> type[View]:
+def _view_class(scripts: tuple[str, ...]) -> type[View]:
     """Return a subclass of ``View`` that loads these scripts."""
     return type("View", (View,), {"_esm": source(scripts)})
 
@@ -129,10 +134,8 @@ def placed(bundle: Any, still: str, beside: dict[str, Any]) -> tuple[dict[str, A
     data, metadata = bundle if isinstance(bundle, tuple) else (bundle or {}, {})
     if VIEW in data and _in_jupyterlab():
         placeholder = _placeholder(data[VIEW]["model_id"], still)
-        return {
-            **beside,
-            "text/html": placeholder,
-        }, metadata  # the placeholder overrides any HTML in `beside`
+        # The placeholder overrides any HTML in `beside`.
+        return {**beside, "text/html": placeholder}, metadata
     return {**data, **beside}, metadata
 
 
@@ -142,11 +145,13 @@ def place_in_html(make: Callable[[], Linked]) -> str:
         return ""
     widget = make()
     open_in_cell(widget)
-    return f'<div data-lk-widget="{widget.place}">{widget.note()}</div>\n{SEEK}'
+    return f'<div data-lk-widget="{widget.place}">{widget.note()}</div>\n{ANNOUNCE_PLACEHOLDER}'
 
 
 def _placeholder(model_id: str, still: str) -> str:
-    return f'<div class="lk-figure {NO_MATH}" data-lk-widget="{model_id}">{still}</div>\n{SEEK}'
+    return (
+        f'<div class="lk-figure {NO_MATH}" data-lk-widget="{model_id}">{still}</div>\n{ANNOUNCE_PLACEHOLDER}'
+    )
 
 
 def _in_jupyterlab() -> bool:
@@ -169,6 +174,7 @@ class PanelView(Linked):
 class TourView(PanelView):
     """The widget of a live tour. ``diagram`` is the data of a space-time diagram to show, if any."""
 
+    # The diagram's scripts and the tour's both define ``render``, so the former get a scope of their own.
     _esm = f"const renderDiagram = (() => {{\n{module(DIAGRAM_SCRIPTS)}\nreturn render;\n}})();\n"
     _esm += source(TOUR_SCRIPTS)
     _css = stylesheet() + "".join(map(stylesheet, TOUR_STYLES))
@@ -220,7 +226,11 @@ class QuestionView(Linked):
 
 
 def question_view(asked: Any) -> dict[str, Any]:
-    """Return a question's MIME bundle. ``asked.keep`` is called with the chosen option or the typed text."""
+    """Return the MIME bundle of a question that asks the student to predict an outcome.
+
+    `asked` has the ``question``, its ``options``, any earlier guess as ``before``, and ``keep(guess)``, which
+    saves a new one. The browser sends ``{"option": index}`` or ``{"text": typed_text}``.
+    """
     saved_guess = "" if asked.before is None else str(asked.before)
     view = QuestionView(
         question=asked.question, options=[str(option) for option in asked.options], guess=saved_guess

@@ -1,10 +1,14 @@
 """The cluster panel: a live view of a running cluster, with mouse and keyboard controls to inject faults.
 
-It works with any object that has the interface of ``Simulation`` and ``Cluster``: ``observe``, ``crash``,
-``restart``, ``pause``, ``resume``, ``cut``, ``heal``, ``set_link``, ``network.cuts``, ``trace`` and
-``history``. If the object also has ``invoke``, the user can act as a client, and with ``storage`` the
-panel also compares what the nodes have saved. A simulation runs in slow motion. Each action is appended to
-``actions`` as a line of Python that the user can run in the notebook.
+This is the kernel's side of ``labkit.panel(cluster)``. At each tick, the base class ``Refreshing`` calls
+``step`` and sends the result to the widget. The widget sends each click to ``apply``::
+
+    panel.apply({"do": "node", "given": ["crash", "n1"]})
+    panel.actions  # ["cluster.crash('n1')  # at 120 ms"], for the user to copy into a cell
+
+`cluster` is a real ``Cluster``, or a ``Simulation``, which runs in slow motion. This package may import
+neither, so ``hasattr`` finds the methods that only one of them has. Both have ``observe``, ``crash``,
+``restart``, ``pause``, ``resume``, ``cut``, ``heal``, ``set_link``, ``network``, ``trace`` and ``history``.
 
 The panel runs on the notebook's event loop, without threads, so a cell that waits must use ``await``.
 """
@@ -20,29 +24,21 @@ from labkit.figures.client_form import ClientForm
 from labkit.figures.panel_commands import Commands
 from labkit.figures.panel_nodes import node_summary, state_tables
 from labkit.figures.panel_refresh import Refreshing
+from labkit.figures.panel_state import FLIGHTS_MAX, PanelState, RecentActivity
 from labkit.figures.presets import preset_labels
 from labkit.figures.replicas import Element, replica_of
 from labkit.figures.ring import Snapshot, ring_layout
-from labkit.figures.theme import clip, node_colours
+from labkit.figures.theme import node_colours
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import ProgramError
 from labkit.nodes.system import Call
 from labkit.nodes.trace import Event
 from labkit.state.replicas import Replica
-from labkit.state.text import readable
-from labkit.state.values import Text
 
 __all__ = ["NEWS_MAX", "Panel", "Snapshot", "panel"]
 
-LINES_MAX = 30
-"""The number of lines in the event log."""
-FLIGHTS_MAX = 12
-"""A real cluster is *busy* if at least FLIGHTS_MAX messages arrived or were lost since the last refresh."""
 NEWS_MAX = 100
 """The number of recent events that a refresh asks a real cluster for."""
-TEXT_MAX = 240
-STATUS = {"start": "up", "crash": "down", "pause": "paused", "resume": "up"}
-"""A node's status after each kind of event that changes it."""
 
 
 class Panel(Refreshing):
@@ -74,48 +70,61 @@ class Panel(Refreshing):
         """Show `cluster` from now on, and forget everything about the previous one."""
         self.cluster = cluster
         system = getattr(cluster, "system", None)
-        self.members = tuple(cluster.trace.nodes)
+        self.members = tuple(cluster.trace.nodes)  # servers and clients
         servers = tuple(getattr(system, "node_ids", self.members))
-        self.nodes = tuple(self._shown) or servers
+        self.nodes = tuple(self._shown) or servers  # the members that are drawn
         self.clients = tuple(name for name in self.members if name not in servers)
         self.is_simulation = hasattr(cluster, "run") and hasattr(cluster, "now_us")
 
-        self.status = dict.fromkeys(self.members, "up")
         self._read = 0  # how far the trace has been read
-        self._lines: list[str] = []
-        self._violation: Violation | None = None
-        self._failure = ""
+        self._activity = RecentActivity(self.members)
+        self.known_violation: Violation | None = None  # the latest result of ``poll_violation``
+        self._program_error = ""
 
         workload = {name: system.calls(name) for name in self.clients} if system else {}
         self._form = ClientForm(workload, self._example)
         default_name = "run" if self.is_simulation else "cluster"
         self._commands = Commands(cluster, self.nodes, self._form, self._leader, default_name)
-        self.actions = self._commands.actions
-        self.link = self._commands.link
 
-        # The messages to animate at the next refresh: (source, destination, type, whether it was lost).
-        self._flights: list[tuple[str, str, str, bool]] = []
+    @property
+    def status(self) -> dict[str, str]:
+        """Whether each member is "up", "down" or "paused"."""
+        return self._activity.status
+
+    @property
+    def actions(self) -> list[str]:
+        """The user's actions so far, as lines of Python."""
+        return self._commands.actions
+
+    @property
+    def link(self) -> dict[str, float]:
+        """The values of the sliders for the links' delay and loss rate."""
+        return self._commands.link
 
     # -- inspection ---------------------------------------------------------------------------
 
     def look(self) -> dict[str, Any]:
-        """Return the nodes' current state and the recent events, as JSON-serializable data."""
+        """Read the new events, and return the ``PanelState`` that the widget draws."""
         self._read_trace()
-        return self._state(self._replicas())
+        return self._next_state(self._replicas())
 
     def leaders(self) -> list[str]:
         """Return the running nodes that consider themselves leaders."""
         return [name for name, replica in self._replicas().items() if node_summary(name, replica)["leads"]]
 
-    def _state(self, replicas: dict[str, Replica]) -> dict[str, Any]:
+    def poll_violation(self) -> Violation | None:
+        """Look for the first invariant violation. It is cached, since finding it scans the whole run."""
+        self.known_violation = self.known_violation or self.cluster.violation
+        return self.known_violation
+
+    def _next_state(self, replicas: dict[str, Replica]) -> dict[str, Any]:
+        """Build a ``PanelState``. This consumes the pending messages, so that none is animated twice."""
         pid_of = getattr(self.cluster, "pid_of", lambda _name: None)
         nodes = [node_summary(name, replica) | {"pid": pid_of(name)} for name, replica in replicas.items()]
         size, places = ring_layout(len(nodes))
-        flights = self._flights[-FLIGHTS_MAX:]
-        self._flights = []
-        # Cache the result: the first violation never changes, and finding it means scanning the whole run.
-        violation = self._violation = self._violation or self.cluster.violation
-        return {
+        flights = self._activity.take_flights()
+        violation = self.poll_violation()
+        state: PanelState = {
             "now": self.cluster.now_ms,
             "isOver": self.is_over,
             "isSimulation": self.is_simulation,
@@ -133,11 +142,12 @@ class Panel(Refreshing):
             "actions": self.actions,
             "flights": flights,
             "isBusy": not self.is_simulation and len(flights) == FLIGHTS_MAX,
-            "lines": self._lines,
+            "lines": self._activity.lines,
             "answers": self._form.lines(self.cluster.history.operations) if self.clients else [],
-            "violation": violation.what if violation else self._failure,
+            "violation": violation.what if violation else self._program_error,
             "isUnwritten": bool(violation and violation.is_unwritten),
         }
+        return dict(state)
 
     def _tables(self, replicas: dict[str, Replica]) -> Element | None:
         return state_tables(replicas, self.members)
@@ -160,6 +170,7 @@ class Panel(Refreshing):
         return {name: self.cluster.observe(name) for name in up}
 
     def _replicas(self) -> dict[str, Replica]:
+        """Return a copy of each drawn node's attributes and stored values."""
         observed = self._observations()
         return {node_id: self._replica(node_id, observed.get(node_id) or {}) for node_id in self.nodes}
 
@@ -172,16 +183,10 @@ class Panel(Refreshing):
         return replica_of(self.cluster, node_id, observed, self.status[node_id])
 
     def _read_trace(self) -> None:
-        for event in self._new_events():
-            if event.kind in ("deliver", "drop") and event.peer:
-                lost = event.kind == "drop"
-                self._flights.append((event.peer, event.node, type(event.data).__name__, lost))
-            if event.kind in STATUS:
-                self.status[event.node] = STATUS[event.kind]
-            if event.kind not in ("send", "set_timer", "cancel_timer"):
-                self._lines = [*self._lines, _line(event)][-LINES_MAX:]
+        for event in self._take_new_events():
+            self._activity.add(event)
 
-    def _new_events(self) -> list[Event]:
+    def _take_new_events(self) -> list[Event]:
         """Return the events since the last call. For a busy cluster, return only the most recent ones."""
         if hasattr(self.cluster, "since"):
             events, self._read = self.cluster.since(self._read, NEWS_MAX)
@@ -194,7 +199,10 @@ class Panel(Refreshing):
     # -- commands -----------------------------------------------------------------------------
 
     def apply(self, command: dict[str, Any]) -> None:
-        """Run a command from the widget. Ignore the command if it is unknown or the cluster is closed."""
+        """Run a command from the widget. Ignore the command if it is unknown or the cluster is closed.
+
+        "play" and "speed" control a simulation's clock. ``Commands`` handles faults and client requests.
+        """
         name = command.get("do", "")
         arguments = command.get("given", ())
         self._keep_refreshing()
@@ -207,11 +215,11 @@ class Panel(Refreshing):
         else:
             with self._running_handlers():
                 self._commands.run(name, arguments)
-        self._refresh_soon()
+        self.refresh_soon()
 
     def step(self) -> dict[str, Any]:
         """Advance a playing simulation by one tick, then return the panel's state."""
-        if self.is_simulation and self.playing and not (self._failure or self.cluster.violation):
+        if self.is_simulation and self.playing and not (self._program_error or self.cluster.violation):
             with self._running_handlers():
                 self.cluster.run(self.cluster.now_ms + self.tick_s * 1000 * self.speed)
         return self.look()
@@ -223,7 +231,7 @@ class Panel(Refreshing):
             with self._guard():
                 yield
         except ProgramError as error:
-            self._failure = str(error)
+            self._program_error = str(error)
 
     def _leader(self) -> str:
         """Return the node to isolate: a leader, or the first node if none leads."""
@@ -258,14 +266,7 @@ class Panel(Refreshing):
         return Snapshot(self.look()).text()
 
 
-def _line(event: Event) -> str:
-    """Describe an event for the log, with its message formatted as in a report."""
-    if event.kind in ("deliver", "drop"):
-        event = event._replace(data=Text(readable(event.data, TEXT_MAX)))
-    return clip(str(event), 2 * TEXT_MAX)
-
-
-# Released names.
+# Notebooks of earlier releases import ``panel`` from this package.
 
 
 def panel(cluster: Any, *, speed: float = 0.1, tick_s: float = 0.2) -> Panel:

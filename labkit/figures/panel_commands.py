@@ -35,10 +35,10 @@ class Commands:
         """The (source, destination) links that are currently cut."""
         return frozenset(self.cluster.network.cuts)
 
-    def run(self, name: str, given: Sequence[Any]) -> None:
-        """Run the command `name` with the arguments `given`. Ignore an unknown command."""
+    def run(self, name: str, arguments: Sequence[Any]) -> None:
+        """Run a command, as in ``run("node", ["crash", "n1"])``. Ignore an unknown command."""
         if handler := getattr(self, f"_do_{name}", None):
-            handler(*given)
+            handler(*arguments)
 
     def _do_node(self, action: str, name: str) -> None:
         if action in ("crash", "restart", "pause", "resume") and name in self.cluster.trace.nodes:

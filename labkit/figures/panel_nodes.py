@@ -16,7 +16,7 @@ from labkit.state.replicas import Replica, comparison
 from labkit.state.text import brief
 from labkit.state.values import Text
 
-ERAS = ("current_term", "term", "view", "ballot")
+TERM_ATTRIBUTES = ("current_term", "term", "view", "ballot")
 """The attributes whose number is shown in a node's circle."""
 LEADERS = ("leader", "primary", "captain")
 """The roles that count as leading, for a node without a ``__display__``."""
@@ -34,7 +34,7 @@ def node_summary(name: str, replica: Replica) -> dict[str, Any]:
         "name": name,
         "status": replica.status,
         "role": role if len(role) <= ROLE_MAX else "",
-        "era": _era(attributes),
+        "era": _term_text(attributes),
         "leads": leads and replica.status == "up",
         "entries": len(log) if isinstance(log, tuple | list) else None,
         "committed": attributes.get("commit_index"),
@@ -48,9 +48,9 @@ def _role(attributes: Mapping[str, Any]) -> str:
     return ""
 
 
-def _era(attributes: Mapping[str, Any]) -> str:
+def _term_text(attributes: Mapping[str, Any]) -> str:
     """Return the node's term, view or ballot, such as "term 3", or ""."""
-    for name in ERAS:
+    for name in TERM_ATTRIBUTES:
         if isinstance(attributes.get(name), int):
             label = name.removeprefix("current_")
             return f"{label} {attributes[name]}"
@@ -63,7 +63,7 @@ def state_tables(
     heading: str = "Replicas",
     marked: Sequence[Conflict] = (),
 ) -> Element | None:
-    """Compare the replicas. If they declare nothing, only their log, or else one table, is unfolded."""
+    """Return tables that compare the replicas, or None. The cells in `marked` are highlighted as wrong."""
     readable = {node_id: _readable(replica, members) for node_id, replica in replicas.items()}
     conflicts = [_readable_conflict(cell, members) for cell in marked]
     compared = comparison(heading, readable, evidence=Evidence(conflicts))
@@ -72,6 +72,7 @@ def state_tables(
     if any(table.is_essential for table in compared.tables):
         return elements(compared)
 
+    # No node declares its fields, so unfold a single table: the log, if there is one.
     log_first = sorted(compared.tables, key=lambda table: "log" not in table.title.split("."))
     tables = [table._replace(is_essential=index == 0) for index, table in enumerate(log_first)]
     return elements(compared._replace(tables=tables))

@@ -44,7 +44,8 @@ class Refreshing(ABC):
         if self._task is not None:
             self.start()
 
-    def _refresh_soon(self) -> None:
+    def refresh_soon(self) -> None:
+        """Refresh at the next tick, even if the cluster is busy."""
         self._ticks_left = 0
 
     def _stop_refreshing(self) -> None:

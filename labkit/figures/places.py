@@ -1,7 +1,10 @@
-"""The horizontal axis of a history figure: maps events and times to positions.
+"""The horizontal axis of a history figure, in which each client operation is a bar.
 
-An *event* is the invocation or the response of an operation, and a history numbers its events in recorded
-order. A *position* is an event's number if events are evenly spaced, and otherwise a time in milliseconds.
+An operation has two *events*, its invocation and its response. A history numbers them in recorded order
+(``invoked``, ``returned``), and may also have their times (``invoked_us``, ``returned_us``).
+
+A *position* on the axis is an event's number if events are evenly spaced, and otherwise a time in
+milliseconds. So an operation from event 2 at 10 ms to event 5 at 90 ms spans either 2 to 5, or 10 to 90.
 """
 
 from __future__ import annotations
@@ -13,7 +16,7 @@ from typing import NamedTuple
 from labkit.figures.axis import round_ticks, uneven_ticks
 from labkit.nodes.history import Operation
 
-IN_ORDER_MAX = 60
+EVENLY_SPACED_MAX = 60
 """In a history with at most this many operations, events are evenly spaced."""
 AXIS_WIDTH = 660
 """The width in pixels for which the ticks of evenly spaced events are chosen."""
@@ -42,29 +45,28 @@ class Places:
     """
 
     def __init__(self, operations: Sequence[Operation], *, to_scale: bool = False) -> None:
-        self.timed = all(op.invoked_us is not None for op in operations) and bool(operations)
-        self.to_scale = to_scale and self.timed
-        is_short = len(operations) <= IN_ORDER_MAX
-        self.in_order = not self.timed or (is_short and not self.to_scale)
-        """Whether events are evenly spaced."""
+        self.has_timestamps = all(op.invoked_us is not None for op in operations) and bool(operations)
+        self.to_scale = to_scale and self.has_timestamps
+        is_short = len(operations) <= EVENLY_SPACED_MAX
+        self.is_evenly_spaced = not self.has_timestamps or (is_short and not self.to_scale)
         self._events = _sorted_events(operations)
         self.first, self.last = self._range(operations)
 
-        if not self.timed:
+        if not self.has_timestamps:
             self.caption = "event order"
-        elif self.in_order:
+        elif self.is_evenly_spaced:
             self.caption = "time (ms), not to scale"
         else:
             self.caption = "time (ms)"
 
     def _range(self, operations: Sequence[Operation]) -> tuple[float, float]:
         """Return the first and last position on the axis, including a margin at each end."""
-        if self.in_order:
+        if self.is_evenly_spaced:
             numbers = [event.number for event in self._events]
             return min(numbers, default=0) - 1.0, max(numbers, default=1) + 1.0
 
         times_us = [event.time_us for event in self._events if event.time_us is not None]
-        if self.to_scale:
+        if self.to_scale:  # include the times at which clients gave up
             times_us += [op.returned_us for op in operations if op.returned_us is not None]
         first = min(times_us) / 1000
         last = max(times_us) / 1000
@@ -74,27 +76,28 @@ class Places:
 
     def start(self, operation: Operation) -> float:
         """Return the position of the operation's invocation."""
-        if self.in_order:
+        if self.is_evenly_spaced:
             return float(operation.invoked)
         return (operation.invoked_us or 0) / 1000
 
     def end(self, operation: Operation) -> float | None:
         """Return the position at which the operation ends, or None if it stays open."""
+        # An operation that timed out has no response event, but has the time at which its client gave up.
         has_given_up = self.to_scale and operation.returned_us is not None
         if operation.returned is None and not has_given_up:
             return None
-        if self.in_order:
+        if self.is_evenly_spaced:
             return float(operation.returned or 0)
         return (operation.returned_us or 0) / 1000
 
-    def of_moment(self, moment: float) -> float:
+    def of_event_number(self, number: float) -> float:
         """Return the position of a fractional event index, interpolating between the adjacent events."""
-        if self.in_order:
-            return moment
-        index = bisect_left(self._events, (moment, 0))
+        if self.is_evenly_spaced:
+            return number
+        index = bisect_left(self._events, (number, 0))
         before = self._events[index - 1]
         after = self._events[min(index, len(self._events) - 1)]
-        fraction = (moment - before.number) / max(after.number - before.number, 1)
+        fraction = (number - before.number) / max(after.number - before.number, 1)
         before_us = before.time_us or 0
         after_us = after.time_us or 0
         return (before_us + fraction * (after_us - before_us)) / 1000
@@ -104,7 +107,7 @@ class Places:
 
         If events are evenly spaced, the position is just before the next event.
         """
-        if not self.in_order:
+        if not self.is_evenly_spaced:
             return min(max(time_us / 1000, self.first), self.last)
         index = bisect_left(self._events, time_us, key=lambda event: event.time_us or 0)
         if index == len(self._events):
@@ -121,9 +124,9 @@ class Places:
 
     def ticks(self) -> list[tuple[float, str]]:
         """Return the axis ticks as (position, label) pairs."""
-        if not self.in_order:
+        if not self.is_evenly_spaced:
             return round_ticks(self.first, self.last)
-        if not self.timed:
+        if not self.has_timestamps:
             return []
         times = sorted((event.time_us or 0) / 1000 for event in self._events)
         numbers = [event.number for event in self._events]

@@ -1,36 +1,45 @@
-"""Draw a replica comparison as HTML. It needs no script, so it also works on a feedback page.
+"""Draw the nodes' state side by side as HTML tables, for notebooks, reports, the panel and the debugger.
 
-A ``Comparison`` (state/tables.py) holds tables of the nodes' state, with a row per node. A table is
-*essential* if a node's ``__display__`` method *declares* its field. A cell's *tag* is a label such as the
-term of a log entry, and a *conflict* is a cell whose value violates an invariant.
+``compare_replicas({"n1": {"log": ["a", "b"]}, "n2": {"log": ["a", "c"]}})`` shows a table "log" with a row
+per node, and marks the second entry as different. state/replicas.py computes the tables (a ``Comparison``),
+and this module draws them. The HTML needs no script, so it also works on a feedback page.
+
+A node's ``__display__`` method may *declare* the fields that matter. Their tables are ``is_essential``, and
+the other tables are *folded* into a ``<details>`` element.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any
 
 from labkit.figures.assets import NO_MATH, stylesheet
-from labkit.figures.theme import clean
+from labkit.figures.html_tree import Element, element, markup
+from labkit.figures.replica_sources import replica_of, replicas_in
 from labkit.nodes.message import NodeId
-from labkit.nodes.node_state import RULES, observed_snapshot, snapshot_of
 from labkit.state.replicas import Replica, compare, unknown_declarations
 from labkit.state.tables import Cell, Comparison, Table
-from labkit.state.values import snapshot
+
+__all__ = [
+    "COLOURS",
+    "Element",
+    "Replicas",
+    "compare_replicas",
+    "element",
+    "elements",
+    "html",
+    "markup",
+    "replica_of",
+    "tables_html",
+]
 
 COLOURS = ("#E6B800", "#56B4E9", "#009E73", "#A080FF", "#A0C060", "#0072B2", "#8C96A0")
 """The colours of successive terms. None is close to red, which marks a violation."""
+TAG_ALPHA = "40"
+"""The suffix that makes such a colour 25% opaque."""
 NAMES_MAX = 8
 """The heading of the folded state names at most this many fields."""
-
-
-class Element(NamedTuple):
-    """An HTML element. Its attribute values and its strings are plain text."""
-
-    name: str
-    attributes: dict[str, str]
-    children: tuple[Element | str, ...]
 
 
 class Replicas:
@@ -56,10 +65,10 @@ def compare_replicas(source: Any, *names: str, around: Any = None) -> Replicas:
     values. `names` selects attributes or saved values. Of a long log, only the most important entries are
     shown, or those near the index `around`.
     """
-    replicas = _replicas_in(source)
+    replicas = replicas_in(source)
     _require_known_names(replicas, names)
     tables = compare(replicas, around=around, names=names)
-    if names:  # nothing that was asked for is folded
+    if names:  # with no essential table, nothing is folded
         tables = [table._replace(is_essential=False) for table in tables]
 
     errors = _display_errors(replicas)
@@ -91,46 +100,6 @@ def _display_errors(replicas: Mapping[NodeId, Replica]) -> list[str]:
     return errors
 
 
-def _replicas_in(source: Any) -> Mapping[NodeId, Replica]:
-    if hasattr(source, "replicas"):  # a debugger
-        return dict(source.replicas())
-    if isinstance(source, Mapping) and all(isinstance(state, Mapping) for state in source.values()):
-        return {str(node_id): _replica_of_dict(state) for node_id, state in source.items()}
-    if hasattr(source, "observe") and hasattr(source, "system"):
-        return _observed_replicas(source)
-    raise TypeError(
-        f"cannot compare the replicas of a {type(source).__name__}; pass a run, a cluster, a debugger, "
-        'or a dict such as {"n1": {"log": [...]}, "n2": {"log": [...]}}'
-    )
-
-
-def _replica_of_dict(state: Mapping[Any, Any]) -> Replica:
-    attributes = {str(name): value for name, value in state.items()}
-    return Replica(snapshot(attributes, rules=RULES))
-
-
-def _observed_replicas(source: Any) -> dict[NodeId, Replica]:
-    """Return each server's state in a simulation, a cluster or a recording."""
-    node_ids = source.system.node_ids
-    down = {node_id for node_id in node_ids if hasattr(source, "is_up") and not source.is_up(node_id)}
-    replicas = {}
-    for node_id in node_ids:
-        if node_id in down:
-            replicas[node_id] = replica_of(source, node_id, {}, "down")
-        else:
-            replicas[node_id] = replica_of(source, node_id, source.observe(node_id))
-    return replicas
-
-
-def replica_of(source: Any, id: NodeId, observed: Mapping[str, Any], status: str = "up") -> Replica:
-    """Return a node's state in a simulation, a cluster or a recording. `observed` is from ``observe``."""
-    storage = source.storage(id) if hasattr(source, "storage") else {}
-    if status != "down" and hasattr(source, "handle"):
-        return Replica.of(snapshot_of(source.handle(id)), storage, status)
-    state = observed_snapshot(source, id, {} if status == "down" else observed, storage)
-    return Replica.of(state, storage, status)
-
-
 def html(comparison: Comparison) -> str:
     """Return the markup of ``elements``, which base.css and replicas.css style."""
     return markup(elements(comparison))
@@ -139,21 +108,6 @@ def html(comparison: Comparison) -> str:
 def tables_html(comparison: Comparison) -> str:
     """Return the markup of all the comparison's tables and their legend, without a title."""
     return markup(_root(*_tables(comparison.tables)))
-
-
-def markup(part: Element | str) -> str:
-    """Return the HTML of an element or a text."""
-    if isinstance(part, str):
-        return clean(part)
-    attributes = "".join(f' {name}="{clean(value)}"' for name, value in part.attributes.items())
-    content = "".join(map(markup, part.children))
-    return f"<{part.name}{attributes}>{content}</{part.name}>"
-
-
-def element(name: str, *children: Element | str, kind: str = "", **attributes: str) -> Element:
-    """Return an element whose class is `kind`. Empty attributes are left out."""
-    attributes["class"] = kind
-    return Element(name, {key: value for key, value in attributes.items() if value}, children)
 
 
 def _root(*children: Element) -> Element:
@@ -229,6 +183,7 @@ def _table(table: Table) -> Element:
 
 
 def _cell(cell: Cell, location: str) -> Element:
+    """Draw a value after its *tag*, such as a log entry's term. A *conflict* violates an invariant."""
     if not cell.text:
         return element("td")
     return element(
@@ -237,7 +192,7 @@ def _cell(cell: Cell, location: str) -> Element:
         element("b", f"{cell.short_tag} ") if cell.short_tag else "",
         f"{cell.text}*" if cell.is_changed else cell.text,
         kind=_cell_classes(cell),
-        style=f"background: {_colour(cell.tag)}40" if cell.tag and not cell.is_conflict else "",
+        style=f"background: {_colour(cell.tag)}{TAG_ALPHA}" if cell.tag and not cell.is_conflict else "",
         tabindex="0" if cell.is_conflict else "-1",
         title=f"{location}: {cell.detail or cell.text}",
     )

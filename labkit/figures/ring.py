@@ -1,7 +1,10 @@
-"""A snapshot of a cluster's state, as an SVG ring of nodes and as a text table.
+"""A snapshot of a cluster, as an SVG ring of nodes and as a text table. It is the live panel's fallback.
 
-`state` is the dict that ``Panel.look`` returns. Its "nodes" are the summaries from panel_nodes.py, and its
-"cuts" are the (source, destination) links that drop all messages.
+`state` is the dict that ``Panel.look`` returns. Its "cuts" are the (source, destination) links that drop all
+messages, and each of its "nodes" looks like this, where "entries" is the length of the node's log::
+
+    {"name": "n1", "status": "up", "role": "leader", "era": "term 2", "leads": True,
+     "entries": 5, "committed": 4}
 """
 
 from __future__ import annotations
@@ -84,6 +87,8 @@ def cross_places(ends: Ends, others: Sequence[Ends], there: bool, back: bool) ->
 
     if there and back and clearance(0.5) == CROSS_CLEARANCE:
         return [point_at(0.5)]
+
+    # Of the positions that the node's circle does not hide, take the clearest. Ties go to the earliest.
     visible = [fraction for fraction in CROSS_PARTS if (1 - fraction) * math.dist(*ends) > NODE_RADIUS]
     best = max(visible, key=clearance, default=0.55)
     crosses = []

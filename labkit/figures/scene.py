@@ -23,30 +23,42 @@ TEXT_MAX = 400
 """The maximum length of a message's or a value's text in a scene."""
 
 
+class MarkerCode:
+    """The letter for each kind of marker at an event. The JavaScript view uses the same letters."""
+
+    CRASH = "C"
+    RESTART = "R"
+    ERROR = "E"
+    VIOLATION = "V"  # of an invariant
+
+    # Client operations.
+    INVOKED = "i"
+    SUCCEEDED = "o"
+    FAILED = "x"
+    OUTCOME_UNKNOWN = "u"
+
+    DISK_WRITE = "s"
+    STATE_CHANGE = "d"
+    TIMER = "t"
+    FACT = "f"  # the node recorded a fact for the invariants to check
+    PRINT = "p"
+    NOTE = "n"
+
+
 @dataclass(slots=True)
 class Moment:
-    """An event and its effects, at time `at` on `node` (an index into ``Scene.nodes``, or NETWORK).
+    """An event, such as a delivery, together with the effects of its handler."""
 
-    ``marks`` contains one letter for each marker to draw at the event:
-
-    - Failures: C crash, R restart, E error, V invariant violation.
-    - Client operations: i invoked, o succeeded, x failed, u unknown outcome.
-    - Others: s disk write, d state change, t timer, f fact recorded for invariants, p printed output, n note.
-
-    ``label`` names the event in a diagram of steps, unless an arrow already does. ``note`` is the author's
-    own text for the event. ``sent`` has the labels of the messages that are not drawn as arrows.
-    """
-
-    at: float
-    node: int
-    kind: str
-    text: str
-    marks: str = ""
+    at: float  # the time, in ``Scene.unit``
+    node: int  # an index into ``Scene.nodes``, or NETWORK
+    kind: str  # such as "deliver", "timer" or "crash"
+    text: str  # a sentence that describes the event
+    marks: str = ""  # a ``MarkerCode`` for each marker: "ts" is a timer and a disk write
     changes: list[Change] = field(default_factory=list)
-    effects: list[str] = field(default_factory=list)
-    label: str = ""
-    note: str = ""
-    sent: list[Change] = field(default_factory=list)
+    effects: list[str] = field(default_factory=list)  # descriptions of the other effects
+    label: str = ""  # names the event in a diagram of steps, unless an arrow already does
+    note: str = ""  # the text that a lab's author has attached to the event
+    sent: list[Change] = field(default_factory=list)  # messages without an arrow, as ("→", "", text)
 
 
 class Arrow(NamedTuple):
@@ -116,7 +128,7 @@ class Scene:
         parts = [counted(len(self.nodes), "node"), counted(len(self.arrows), "message")]
         if lost := sum(arrow.fate == "lost" for arrow in self.arrows):
             parts.append(f"{lost} lost")
-        if crashes := sum("C" in moment.marks for moment in self.moments):
+        if crashes := sum(MarkerCode.CRASH in moment.marks for moment in self.moments):
             parts.append(counted(crashes, "crash"))
 
         if self.unit == "step":

@@ -17,12 +17,14 @@ from labkit.figures.labels import notes_of, step_labels
 from labkit.figures.lanes import as_text
 from labkit.figures.picture import Picture
 from labkit.figures.reading import Notes, scene_of
-from labkit.figures.scene import Arrow, Moment, Scene, Span
+from labkit.figures.scene import Arrow, MarkerCode, Moment, Scene, Span
 from labkit.figures.theme import message_lines, node_colours
 from labkit.nodes.trace import Trace
 
 ARROWS_MAX = 400
 """If a run contains more than ARROWS_MAX messages, the static image shows only part of the run."""
+EVENTS_AFTER_VIOLATION = 9
+"""That part includes this many events after a violation."""
 
 
 class SpaceTime(Figure):
@@ -45,6 +47,7 @@ class SpaceTime(Figure):
         return Picture(_part_that_fits(self.scene), self.scene).svg()
 
     def data(self) -> dict[str, Any]:
+        """Return the scene for the JavaScript view. ``Scene`` describes the keys that are its fields."""
         scene = self.scene
         types = self.scene.types
         is_small = len(scene.moments) <= ARROWS_MAX
@@ -55,11 +58,11 @@ class SpaceTime(Figure):
             "nodes": list(scene.nodes),
             "colours": node_colours(scene.nodes),
             "types": types,
-            "lines": list(message_lines(types).values()),
+            "lines": list(message_lines(types).values()),  # the arrow style of each message type
             "stepLabels": step_labels(scene),
             "notes": notes_of(scene),
             "ends": [round(end, 3) for end in scene.ends],
-            "even": Axis.of(scene).knots if is_small else None,
+            "even": Axis.of(scene).knots if is_small else None,  # an axis that may compress idle periods
             "moments": [_moment_data(moment) for moment in scene.moments],
             "arrows": [_arrow_data(arrow, types) for arrow in scene.arrows],
             "spans": [[span.kind, span.node, *_interval(span), span.text] for span in scene.spans],
@@ -126,7 +129,7 @@ def counterexample_picture(source: Any, last: int = 12) -> str:
         part = scene.between(max(0, end - last), end)
 
     final = part.moments[-1]
-    ending = "The violating step" if "V" in final.marks else "The last step"
+    ending = "The violating step" if MarkerCode.VIOLATION in final.marks else "The last step"
     leading = "".join(f" {span.text}." for span in part.leaders if span.end >= final.at)
     alt = f"Space-time diagram of {part.summary()}. {ending}: {final.text}.{leading}"
     return themed_image(Picture(part, scene, is_compact=True).svg(), alt)
@@ -141,10 +144,11 @@ def _part_that_fits(scene: Scene) -> Scene:
     if len(scene.arrows) <= ARROWS_MAX:
         return scene
     if violations := _violation_indexes(scene):
-        return scene.between(max(0, violations[-1] - ARROWS_MAX), violations[-1] + 10)
+        violation = violations[-1]
+        return scene.between(max(0, violation - ARROWS_MAX), violation + 1 + EVENTS_AFTER_VIOLATION)
     return scene.between(0, ARROWS_MAX)
 
 
 def _violation_indexes(scene: Scene) -> list[int]:
-    """Return the indexes of the events that are marked "V", for violating an invariant."""
-    return [index for index, moment in enumerate(scene.moments) if "V" in moment.marks]
+    """Return the indexes of the events that violate an invariant."""
+    return [index for index, moment in enumerate(scene.moments) if MarkerCode.VIOLATION in moment.marks]

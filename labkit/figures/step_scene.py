@@ -1,14 +1,28 @@
-"""Convert a counterexample, the numbered steps that made a check fail, to a ``Scene``.
+"""Convert a counterexample, the numbered steps that made a check fail, to a space-time diagram's ``Scene``.
 
-Each step becomes one moment, whose time is the step's number. Anything that happens between two steps gets a
-fractional time. ``Moment`` in scene.py lists the letters that stand for markers.
+Each step is one handler call, and becomes a ``Moment`` (a dot) whose time is the step's number. If step 2
+sends a message that step 5 delivers, an ``Arrow`` runs from time 2 to time 5. Anything that happens between
+two steps gets a fractional time.
+
+A ``FormattedStep`` has the call as ``step``, and its results as text. Some labs provide a replicated log. If
+that log applies entries in a step, ``application`` says so, and is shown in place of the log's own input.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from labkit.figures.scene import NO_MOMENT, TEXT_MAX, Arrow, Change, Moment, Scene, Span, arrow_type
+from labkit.figures.scene import (
+    NO_MOMENT,
+    TEXT_MAX,
+    Arrow,
+    Change,
+    MarkerCode,
+    Moment,
+    Scene,
+    Span,
+    arrow_type,
+)
 from labkit.nodes.counterexample import Counterexample, FormattedStep
 from labkit.nodes.effect_lines import EffectLine
 from labkit.nodes.facts import STORM
@@ -19,7 +33,7 @@ from labkit.state.text import brief, readable
 
 DETAIL_MAX = 2_000
 """The maximum length of a message in the details of a counterexample's step."""
-_STEP_MARKS = {"start": "R", "timer": "t", "invoke": "i"}
+_STEP_MARKS = {"start": MarkerCode.RESTART, "timer": MarkerCode.TIMER, "invoke": MarkerCode.INVOKED}
 
 
 def scene_of_steps(example: Counterexample, title: str | None, last: int) -> Scene:
@@ -32,12 +46,14 @@ def scene_of_steps(example: Counterexample, title: str | None, last: int) -> Sce
 
     for index, (number, formatted) in enumerate(shown):
         _add_step(scene, number, formatted, steps[:index], example.is_unit_test)
+
+    # "broke" says whether the steps end with the violation. In a message storm, no one step is to blame.
     has_violating_step = example.setup.get("broke", True) and example.rule != STORM
     if scene.moments and has_violating_step:
-        scene.moments[-1].marks += "V"
+        scene.moments[-1].marks += MarkerCode.VIOLATION
 
     for node_index, name in enumerate(scene.nodes):
-        scene.leaders += _leading(shown, node_index, name)
+        scene.leaders += _leader_spans(shown, node_index, name)
     return scene
 
 
@@ -51,7 +67,7 @@ def _nodes_in(steps: list[FormattedStep]) -> tuple[str, ...]:
     return tuple(sorted(names, key=lambda name: (name.startswith("c"), name)))
 
 
-def _leading(shown: list[tuple[int, FormattedStep]], node_index: int, name: str) -> Iterator[Span]:
+def _leader_spans(shown: list[tuple[int, FormattedStep]], node_index: int, name: str) -> Iterator[Span]:
     """Yield the intervals in which the node `name` leads."""
     margin = 0.6  # in steps
     samples = []  # (time, whether the node leads)
@@ -82,16 +98,17 @@ def _add_step(
     time = float(number)
     node_index = scene.nodes.index(step.node)
     changes: list[Change] = list(formatted.changes)
-    effects = formatted.change_texts()[len(changes) :] + formatted.effect_texts
+    omitted_changes_note = formatted.change_texts()[len(changes) :]  # follows the line of each change
+    effects = omitted_changes_note + formatted.effect_texts
 
-    if step.kind == "start" and step.data is None:  # a restart
+    if step.kind == "start" and not step.is_first_start:  # a restart, so draw a short outage before it
         scene.spans.append(Span("down", node_index, number - 0.7, number - 0.1, f"{step.node} is down"))
     if step.source is not None and not formatted.application:
         scene.arrows.append(_delivery_arrow(scene, time, step.source, formatted, before))
-        if "…" in brief(step.data):
+        if "…" in brief(step.data):  # the step's sentence truncates the message
             effects.append(f"the message is {readable(step.data, DETAIL_MAX, is_exact=True)}")
 
-    sentence, label = _step_words(formatted)
+    sentence, label = _sentence_and_label(formatted)
     moment = Moment(time, node_index, step.kind, sentence, _step_marks(formatted), changes, effects, label)
     if is_unit_test:
         moment.sent = [("→", "", f"{', '.join(line.peers)} {line.message}") for line in formatted.sendings]
@@ -106,9 +123,9 @@ def _delivery_arrow(
     if start != NO_MOMENT:
         sent = scene.moments[start].at
     elif before:
-        sent = time - 0.8
+        sent = time - 0.8  # just after the previous step
     else:
-        sent = time - 0.5
+        sent = time - 0.5  # within the diagram's left margin
 
     message = delivery.step.data
     return Arrow(
@@ -124,14 +141,15 @@ def _delivery_arrow(
     )
 
 
-def _step_words(formatted: FormattedStep) -> tuple[str, str]:
+def _sentence_and_label(formatted: FormattedStep) -> tuple[str, str]:
     """Return a step's description in the debugger's wording, and its label in the diagram."""
     step = formatted.step
     if step.kind == "start" or formatted.application:
         return str(formatted), formatted.application.partition("(")[0]
     if step.kind == "invoke":
         return str(formatted), INPUT.call(step.data)
-    crash = "" if step.cut is None else CRASHES_IN_HANDLER
+    crashes_in_handler = step.cut is not None
+    crash = CRASHES_IN_HANDLER if crashes_in_handler else ""
     label = INPUT.firing(step.data) if step.kind == "timer" else ""
     return f"{step.sentence}{crash}{formatted.when}", label
 
@@ -141,11 +159,11 @@ def _step_marks(formatted: FormattedStep) -> str:
     step = formatted.step
     marks = "" if step.is_first_start else _STEP_MARKS.get(step.kind, "")
     if formatted.application:
-        marks = "n"
+        marks = MarkerCode.NOTE
     if formatted.changes and step.kind != "start":
-        marks += "d"
+        marks += MarkerCode.STATE_CHANGE
     if step.cut is not None:  # the node crashed in the handler
-        marks += "C"
+        marks += MarkerCode.CRASH
     return marks
 
 
@@ -162,6 +180,6 @@ def _is_delivered(line: EffectLine, delivery: FormattedStep) -> bool:
     """Return True if the send effect `line` sent the message that `delivery` delivers."""
     if delivery.message_id:
         return delivery.message_id in line.ids
-    # Unit tests and released counterexamples do not number their messages.
+    # Tests of one node, and counterexamples saved by earlier releases, have no message ids. Compare the text.
     step = delivery.step
     return step.node in line.peers and line.message in (brief(step.data), released_text(step.data))

@@ -44,7 +44,9 @@ def picture(parts: Iterable[str], width: int, height: float, title: str, about: 
 
 def heading(title: str, width: int) -> str:
     """Draw the title of a picture in one or two lines, within the top 36 pixels."""
-    lines = textwrap.wrap(title, (width - 16) // 8, max_lines=2, placeholder="…")
+    margins = 16
+    character_width = 8
+    lines = textwrap.wrap(title, (width - margins) // character_width, max_lines=2, placeholder="…")
     top = 18 if len(lines) == 1 else 15
     look = {"font_weight": "bold", "font_size": 13}
     return "".join(text_at(8, top + 16 * row, text, "", **look) for row, text in enumerate(lines))

@@ -43,7 +43,7 @@ CHARACTER_WIDTH = 6.5
 
 _UNPRINTABLE = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\x7f\ud800-\udfff\ufffe\uffff]")
 _PALETTE = (*NODE_COLOURS, "#007C89", "#C2569B", "#50688C", "#7A4A21")
-_UNNUMBERED = ("#8A8A00", *_PALETTE[8:])
+_COLOURS_OF_UNNUMBERED = ("#8A8A00", *_PALETTE[8:])
 # With these salts, few of the names that occur together in a lab have the same hash.
 _NODE_SALT = 182
 _MESSAGE_SALT = 3634
@@ -65,22 +65,22 @@ def node_colour(name: str) -> str:
     """
     prefix = _family(name)
     if prefix == name:
-        return _UNNUMBERED[_hash(name, _NODE_SALT) % len(_UNNUMBERED)]
+        return _COLOURS_OF_UNNUMBERED[_hash(name, _NODE_SALT) % len(_COLOURS_OF_UNNUMBERED)]
     if prefix == "c":
         return CLIENT_COLOUR
     first = 0 if prefix == "n" else _hash(prefix, _NODE_SALT)
-    number = int(name.removeprefix(prefix)[-9:])
+    number = int(name.removeprefix(prefix)[-9:])  # int() rejects a very long string of digits
     return _PALETTE[(first + number - 1) % len(_PALETTE)]
 
 
 def node_colours(nodes: Sequence[str]) -> list[str]:
     """Return the colour of each node in a figure. Clients (c1, c2, ...) are grey.
 
-    A node has the colour of its name, unless another node in the figure has that colour. Then the node of the
-    smaller family, such as r1 beside s1 and s2, takes a free colour if there is one.
+    Each node has its ``node_colour``, unless two would clash. Nodes with the same prefix are a *family*, and
+    the larger family keeps its colours: among s1, s2 and r1, it is r1 that takes a free colour, if any.
     """
     colours = {name: node_colour(name) for name in nodes}
-    free = [colour for colour in (*_PALETTE, _UNNUMBERED[0]) if colour not in colours.values()]
+    free = [colour for colour in (*_PALETTE, _COLOURS_OF_UNNUMBERED[0]) if colour not in colours.values()]
     family_sizes = Counter(map(_family, colours))
     taken = set()
     by_priority = sorted(colours, key=lambda name: (-family_sizes[_family(name)], len(name), name))

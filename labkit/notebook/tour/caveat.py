@@ -54,20 +54,20 @@ def is_outdated(lab: Lab, bundle: Bundle, exercises: Sequence[str]) -> bool:
 
 def _standing(lab: Lab, bundle: Bundle, exercise: str) -> Standing:
     """Return an exercise's standing. A solution that was loaded in place of earlier work counts as passed."""
-    owner = lab_of(exercise)
-    is_from_earlier_lab = owner.id != lab.id
+    exercise_lab = lab_of(exercise)
+    is_from_earlier_lab = exercise_lab.id != lab.id
     if is_from_earlier_lab:
-        bundle = dict(bundle.bases)[owner.id]
+        bundle = dict(bundle.bases)[exercise_lab.id]
     was_loaded = is_from_earlier_lab or _is_from_earlier_notebook(exercise)
-    if was_loaded and _is_given_solution(owner, bundle, exercise):
+    if was_loaded and _is_reference_solution(exercise_lab, bundle, exercise):
         return Standing.PASSED
-    return standing(owner, bundle, exercise)
+    return standing(exercise_lab, bundle, exercise)
 
 
 def _is_from_earlier_notebook(exercise: str) -> bool:
     return any(exercise in used_answers(cell.source) for cell in recorder.cells())
 
 
-def _is_given_solution(lab: Lab, bundle: Bundle, exercise: str) -> bool:
+def _is_reference_solution(lab: Lab, bundle: Bundle, exercise: str) -> bool:
     source = answer_cell([section.source for section in bundle.sections], exercise)
     return source in (lab.released_answers().get(exercise), answers.course_answer(lab, exercise))

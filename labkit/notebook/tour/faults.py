@@ -1,12 +1,16 @@
 """Notice the faults that a learner injects between the steps of a tour, and undo them.
 
-A *member* is a node or a client. The *script* is the tour's own steps, whose faults must stay. A cluster logs
-each *link change* as a call on its network: (method name, arguments, keyword arguments).
+Each step expects the cluster as the previous step left it. If step 1 cuts a link and the learner then kills
+n2, the tour restarts n2 before step 2, but leaves the link cut.
+
+A *member* is a node or a client. A cluster logs each *link change* as a call on its network: (method name,
+arguments, keyword arguments).
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import asdict
 from typing import Any, NamedTuple
 
@@ -14,7 +18,7 @@ from labkit.cluster import Cluster
 from labkit.nodes.message import NodeId
 from labkit.runs.network import Link
 
-CHANGES = {"down": "was killed", "paused": "is paused", "up": "is running again"}
+STATUS_PHRASES = {"down": "was killed", "paused": "is paused", "up": "is running again"}
 
 
 class Faults(NamedTuple):
@@ -38,26 +42,67 @@ class Faults(NamedTuple):
         clauses = []
         for member, status in self.status.items():
             if status != before.status[member] or self.pids[member] != before.pids[member]:
-                clauses.append(f"{member} (process {self.pids[member]}) {CHANGES[status]}")
+                clauses.append(f"{member} (process {self.pids[member]}) {STATUS_PHRASES[status]}")
         if self.link_changes != before.link_changes:
             clauses.append("the links have changed")
         return clauses
 
 
-def restore(cluster: Cluster, wanted: Faults, link: Link, script_changes: Sequence[Any]) -> list[str]:
-    """Return a cluster to the `wanted` faults, and describe each action as a clause.
+class ScriptedFaults:
+    """The faults that a tour's own steps have injected into `cluster`, whose links began as `link`."""
 
-    The links began as `link`, and the script has made the `script_changes` to them.
-    """
-    now = Faults.of(cluster)
-    clauses = []
-    if now.link_changes != wanted.link_changes:
-        _restore_links(cluster, wanted, link, script_changes)
-        clauses.append("restored the links")
-    for member, status in wanted.status.items():
-        if status != now.status[member]:
-            clauses.append(_restore_member(cluster, member, status))
-    return clauses
+    def __init__(self, cluster: Cluster, link: Link) -> None:
+        self._cluster = cluster
+        self._initial_link = link
+        self._expected = Faults.of(cluster)
+        self._step_link_changes: list[tuple[Any, ...]] = []
+
+    @contextmanager
+    def recording_link_changes(self) -> Iterator[None]:
+        """Attribute the link changes within the block to a step."""
+        first = len(self._cluster.link_changes)
+        try:
+            yield
+        finally:
+            self._step_link_changes += self._cluster.link_changes[first:]
+
+    def accept_current(self) -> None:
+        """Expect the cluster's current faults from now on. Call this after each step."""
+        self._expected = Faults.of(self._cluster)
+
+    def learner_changes(self) -> list[str]:
+        """Describe the changes since the last step, in clauses such as "the links have changed"."""
+        return Faults.of(self._cluster).changes_since(self._expected)
+
+    def undo_learner_changes(self) -> list[str]:
+        """Undo the changes since the last step. Return a clause for each action, such as "restarted n2"."""
+        now = Faults.of(self._cluster)
+        clauses = []
+        if now.link_changes != self._expected.link_changes:
+            self._restore_links()
+            clauses.append("restored the links")
+        for member, status in self._expected.status.items():
+            if status != now.status[member]:
+                clauses.append(_restore_member(self._cluster, member, status))
+        return clauses
+
+    def _restore_links(self) -> None:
+        cluster = self._cluster
+        learner_changes = cluster.link_changes[self._expected.link_changes :]
+
+        # Healing all links briefly opens a step's partition, so prefer to heal only the learner's cuts.
+        must_heal_all = any(method in ("heal", "slow") for method, *_ in learner_changes)
+        if must_heal_all:
+            cluster.heal()
+        else:
+            for source, destination in sorted(frozenset(cluster.network.cuts) - self._expected.cuts):
+                cluster.network.heal(source, destination)
+        cluster.set_link(**asdict(self._initial_link))
+
+        # Repeat those of the steps' changes that were just overwritten.
+        for method, arguments, keywords in self._step_link_changes:
+            if must_heal_all or method == "set_link":
+                getattr(cluster.network, method)(*arguments, **keywords)
 
 
 def _status(cluster: Cluster, member: NodeId) -> str:
@@ -78,18 +123,3 @@ def _restore_member(cluster: Cluster, member: NodeId, status: str) -> str:
         cluster.pause(member)
         return f"paused {member}"
     return f"restarted {member}"
-
-
-def _restore_links(cluster: Cluster, wanted: Faults, link: Link, script_changes: Sequence[Any]) -> None:
-    """Heal all links only if necessary, because that briefly opens the script's partition."""
-    learner_changes = cluster.link_changes[wanted.link_changes :]
-    must_heal = any(method in ("heal", "slow") for method, *_ in learner_changes)
-    if must_heal:
-        cluster.heal()
-    else:
-        for source, destination in sorted(frozenset(cluster.network.cuts) - wanted.cuts):
-            cluster.network.heal(source, destination)
-    cluster.set_link(**asdict(link))
-    for method, arguments, keywords in script_changes:
-        if must_heal or method == "set_link":
-            getattr(cluster.network, method)(*arguments, **keywords)

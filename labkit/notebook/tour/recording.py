@@ -1,4 +1,9 @@
-"""Recorded tours: save the snapshots of a run, and step through them where the tour cannot run."""
+"""Recorded tours: save the snapshots of a run, and step through them where the tour cannot run.
+
+A recording of the reference solution is shown if an exercise is unanswered, or processes are unavailable.
+Each slide has the cluster panel and the *guide*, the bar with the narration and the buttons. A step's *tone*
+colours that bar, and its *reveals* are the outcomes of questions that the learner was asked to predict.
+"""
 
 from __future__ import annotations
 

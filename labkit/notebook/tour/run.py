@@ -1,7 +1,14 @@
-"""``Run``: what the steps of a tour observe, act on and wait for.
+"""``Run``: the interface through which the steps of a tour observe a cluster, act on it and wait for it.
 
-A tour shows the learner's program on a cluster of real processes. Each of its steps is an ``async`` function
-that takes the ``Run``. A *call* is an (f, key, value) tuple, where f is the name of a client operation.
+A tour shows the learner's program on real processes. A lab's author writes each step like this::
+
+    @tour.step("Write a value")
+    async def write(run: Run) -> str:
+        put = await run.call("c1", "put", "x", 1)
+        run.expect(put.outcome == "ok", "The write did not succeed.")
+        return "c1 wrote x = 1."
+
+A *call* is an (f, key, value) tuple, where f names the operation. The outcome "info" means unknown.
 """
 
 from __future__ import annotations
@@ -34,7 +41,7 @@ SLOWDOWN_MAX = 8
 
 
 class _RunningTour(Protocol):
-    """The part of ``LiveTour`` that a ``Run`` uses, declared here to avoid a circular import."""
+    """The part of ``StepRunner`` that a ``Run`` uses, declared here to avoid a circular import."""
 
     def states(self, ids: Iterable[NodeId]) -> dict[NodeId, State]: ...
     def leaders(self) -> list[NodeId]: ...
@@ -50,6 +57,7 @@ class Batch:
         self.client = client
         self.calls = calls
         self.position = position
+        """The index in the client's history at which the search for this batch's operations starts."""
 
     @property
     def operations(self) -> list[Operation]:
@@ -145,10 +153,12 @@ class Run:
         """Queue operations, each an (f, key, value) or a prefix of that, and return without waiting."""
         if self._link_changes_seen != len(self.cluster.link_changes):
             self._link_changes_seen = len(self.cluster.link_changes)
-            time.sleep(LINK_CHANGE_S)
+            time.sleep(LINK_CHANGE_S)  # otherwise, a request could cross a link that was just cut
 
         # A System pads the calls of its workload to (f, key, value).
         full_calls = System.of(1, workload={"client": list(calls)}).calls("client")
+
+        # Skip the client's earlier operations, so that an equal call is not mistaken for one of these.
         position = len(_operations_of(self.cluster, client))
         if previous := self._latest_batches.get((client, self.pid(client))):  # it may still be queued
             position = max(position, previous.position + len(previous.calls))
@@ -164,10 +174,10 @@ class Run:
         for batch in batches:
             first_call = call_text(Operation(0, batch.client, None, *batch.calls[0]))
             requests = first_call if len(batch.calls) == 1 else f"{len(batch.calls)} requests"
-            await self._finish(batch, f"the client {batch.client} to complete {requests}", timeout_s)
+            await self._wait_for_batch(batch, f"the client {batch.client} to complete {requests}", timeout_s)
         return [operation for batch in batches for operation in batch.operations]
 
-    async def _finish(self, batch: Batch, what: str, timeout_s: float) -> None:
+    async def _wait_for_batch(self, batch: Batch, what: str, timeout_s: float) -> None:
         await self.until(lambda: batch.is_done, what, timeout_s=timeout_s)
 
     async def call(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> Operation:

@@ -1,4 +1,7 @@
-"""The declaration of a tour and its steps."""
+"""The declaration of a tour: a narrated run of the learner's program on real processes, in a few steps.
+
+Labs use the subclass ``Tour`` (start.py), which can also start the tour.
+"""
 
 from __future__ import annotations
 
@@ -39,19 +42,24 @@ class Script:
     introduction: str
     system: System
     _: KW_ONLY
-    needs: Sequence[str] = ()
+    needs: Sequence[str] = ()  # the ids of the exercises that the system runs
+
+    # Passed on to the cluster.
     link: Link = field(default_factory=Link)
     time_scale: float = 1.0
     seed: int = 0
     derive: Sequence[Derive] = ()
-    shown: Sequence[NodeId] = ()
-    display: Callable[[NodeId, State, Show], None] | None = None
-    monitor: Callable[[Any], Mapping[NodeId, State]] | None = None
-    example: Call | None = None
+
+    # The panel's contents.
+    shown: Sequence[NodeId] = ()  # the nodes and clients to draw
+    display: Callable[[NodeId, State, Show], None] | None = None  # chooses a node's fields to show
+    monitor: Callable[[Any], Mapping[NodeId, State]] | None = None  # derives state from a cluster's messages
+    example: Call | None = None  # fills in the request form
     heading: str = "Replicas"
-    monitor_reads_disks: bool = False
-    explain: Callable[[Run, Violation], StepFailed | None] | None = None
-    shows_flaw: bool = False
+    monitor_reads_disks: bool = False  # the monitor's state of a crashed node is labelled "on disk"
+
+    explain: Callable[[Run, Violation], StepFailed | None] | None = None  # rewords a violation
+    shows_flaw: bool = False  # the protocol is wrong on purpose
     steps: list[Step] = field(default_factory=list, init=False)
 
     def step(

@@ -55,7 +55,7 @@ class Tour(Script):
         lab = load_lab(current_lab_id())
         if recorded or not has_processes():
             return self.recorded(lab, "" if recorded else NO_PROCESSES)
-        if reason := self._unsolved(lab):
+        if reason := self._missing_code_notice(lab):
             return self.recorded(lab, reason)
 
         from labkit.notebook.tour.live import LiveTour
@@ -66,7 +66,7 @@ class Tour(Script):
             tour = LiveTour(self, lambda: current_program(lab).bundle(), warn, was_edited)
 
         is_recording = os.environ.get("LABKIT_RECORD") == "1"
-        if is_strict() or is_recording:
+        if is_strict() or is_recording:  # an automated run, in which nobody clicks
             await tour.play()
         if is_recording:
             save_tour(tour, self.path_in(lab))
@@ -76,12 +76,12 @@ class Tour(Script):
         """Return the recording of the reference solution's run. `reason` says why it is shown."""
         return load_tour(self, self.path_in(lab), reason)
 
-    def _unsolved(self, lab: Lab) -> str:
+    def _missing_code_notice(self, lab: Lab) -> str:
         """Return a sentence about the code that is still missing, or ""."""
         program = current_program(lab)
         if program.code and program.code.unwritten:
             return "Once you have written and run your program, run this cell again to watch it instead."
-        written = set(_written(program.bundle()))
+        written = set(_answered_exercises(program.bundle()))
         missing = [exercise for exercise in self.needs if exercise not in written]
         if not missing:
             return ""
@@ -95,9 +95,9 @@ class Tour(Script):
         return f"Once you have solved {names}, run this cell again to watch your own code."
 
 
-def _written(bundle: Bundle) -> Iterator[str]:
+def _answered_exercises(bundle: Bundle) -> Iterator[str]:
     """Yield the exercises that have an answer in the program, or in the earlier labs that it builds on."""
     for section in bundle.sections:
         yield from written_in(Cell(section.name, section.source))
     for _, base in bundle.bases:
-        yield from _written(base)
+        yield from _answered_exercises(base)

@@ -1,0 +1,103 @@
+"""``TourPanel``: a cluster panel that shows the nodes in the way that a tour's script asks for.
+
+The plain ``Panel`` shows each node's own attributes. A script (the declaration of a tour) can change that:
+
+- Its ``monitor`` derives each node's state from the messages, for example that n1 leads because it sends
+  heartbeats. A project needs this, since the learner chooses the attributes' names.
+- Its ``display`` chooses the fields to show.
+
+The subclass ``LiveTour`` adds the steps. A ``Replica`` is a copy of one node's state.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import asdict
+from typing import Any
+
+from labkit.cluster import Cluster
+from labkit.figures.panel import Panel
+from labkit.figures.panel_nodes import state_tables
+from labkit.figures.replicas import Element
+from labkit.nodes import stops
+from labkit.nodes.message import NodeId
+from labkit.notebook.tour.run import State
+from labkit.notebook.tour.script import Script
+from labkit.notebook.tour.tables import displayed, labelled_as_disk, marked_cells, monitored
+from labkit.state.conflicts import Conflict, Mark
+from labkit.state.replicas import Replica
+
+
+class TourPanel(Panel):
+    """A panel of `cluster`, with the tables that `script` asks for."""
+
+    def __init__(self, cluster: Cluster, script: Script) -> None:
+        super().__init__(cluster, shown=script.shown, example=script.example)
+        self._script = script
+        self.clear_failures()
+
+    def clear_failures(self) -> None:
+        """Undo all calls of ``show_failure``."""
+        self._has_failed_step = False
+        self._marked_cells: list[Conflict] = []
+
+    def show_failure(self, marks: Iterable[Mark]) -> None:
+        """Note that a step has failed, and highlight the wrong values, which `marks` name."""
+        self._has_failed_step = True
+        self._marked_cells += marked_cells(marks, self._replicas())
+
+    def states(self, ids: Iterable[NodeId] = ()) -> dict[NodeId, State]:
+        """Return the state of the members that are up, from the monitor if there is one."""
+        up = [node_id for node_id in ids or self.nodes if self.cluster.is_up(node_id)]
+        monitor = self._script.monitor
+        observed = monitor(self.cluster) if monitor else self.cluster.observations(*up)
+        return {node_id: observed[node_id] for node_id in up if observed.get(node_id)}
+
+    def slider_values(self) -> dict[str, float]:
+        """Return the current delay and loss rate of the links. Steps change them too, not only sliders."""
+        link = asdict(self._script.link)
+        for method, endpoints, settings in self.cluster.link_changes:
+            if method == "set_link" and not all(endpoints):  # with both endpoints, it sets just one link
+                link |= settings
+        return {"delay_ms": sum(link["delay_ms"]) / 2, "loss": link["loss"]}
+
+    def snapshot(self) -> dict[str, Any]:
+        """Return the panel's state for a recording, without the event log and the animations.
+
+        With a monitor, the nodes' own attributes are left out, as they could reveal a project's solution.
+        """
+        with stops.ignored():  # the tour itself reports an unwritten exercise
+            state = self._next_state(self._shown_replicas(with_own_state=self._script.monitor is None))
+        return state | {"lines": [], "flights": [], "actions": [], "link": {**self.link}, "isOver": False}
+
+    def _shown_replicas(self, with_own_state: bool) -> dict[str, Replica]:
+        self._read_trace()
+        script = self._script
+        empty = {node_id: Replica({}, status=self.status[node_id]) for node_id in self.nodes}
+        replicas = super()._replicas() if with_own_state else empty
+        if script.monitor:
+            derived = script.monitor(self.cluster)
+            replicas = {
+                node_id: monitored(replica, derived.get(node_id, {})) for node_id, replica in replicas.items()
+            }
+        if script.display:
+            replicas = {
+                node_id: displayed(node_id, replica, script.display) for node_id, replica in replicas.items()
+            }
+        return replicas
+
+    # -- overrides of Panel ---------------------------------------------------------------------
+
+    def _replicas(self) -> dict[str, Replica]:
+        return self._shown_replicas(with_own_state=True)
+
+    def _tables(self, replicas: dict[str, Replica]) -> Element | None:
+        if self._script.monitor_reads_disks:
+            replicas = {node_id: labelled_as_disk(replica) for node_id, replica in replicas.items()}
+        return state_tables(replicas, self.members, self._script.heading, self._marked_cells)
+
+    def _next_state(self, replicas: dict[str, Replica]) -> dict[str, Any]:
+        state = super()._next_state(replicas)
+        if self._has_failed_step:
+            state["violation"] = ""  # the narration already says what went wrong
+        return state

@@ -1,0 +1,188 @@
+"""Run the steps of a tour on one cluster, and narrate their outcomes. ``LiveTour`` says when to run each.
+
+A step is an ``async`` function that acts on the cluster through a ``Run``. It returns its narration, such as
+"n2 is the new leader.", or raises ``StepFailed``. Either text goes to the *guide*, the panel's bar with the
+narration and the button. A step may also *reveal* the outcome of a question that the learner has predicted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import Any
+
+from labkit.cluster import ClusterError
+from labkit.figures.guide import Guide, Narration, listed
+from labkit.nodes.facts import RAISED, STORM, UNWRITTEN
+from labkit.nodes.message import NodeId
+from labkit.notebook.tour.failure import StepFailed, Stopped, advice, raised, violated
+from labkit.notebook.tour.faults import ScriptedFaults
+from labkit.notebook.tour.panel import TourPanel
+from labkit.notebook.tour.recording import revealed
+from labkit.notebook.tour.run import Run, State
+from labkit.notebook.tour.script import Script, Step
+
+LONG_WAIT_S = 2
+"""A step that has waited this long says what it is waiting for."""
+FATAL_RULES = (RAISED, STORM, UNWRITTEN)
+"""The violations that end any tour: an exception in a handler, a message storm, or an unwritten exercise."""
+STOPPED_EARLY = "The processes were stopped before this step ended."
+
+Reveals = list[tuple[str, Any]]
+"""The (prediction key, outcome) pairs that a step has revealed."""
+
+
+class StepRunner:
+    """One pass through the steps of `script`, on the cluster that `panel` shows.
+
+    For each step, call ``begin_step``, ``run_step`` and ``record_step``, in that order.
+    """
+
+    def __init__(self, script: Script, panel: TourPanel, guide: Guide) -> None:
+        self._script = script
+        self._panel = panel
+        self.guide = guide
+        self._run = Run(panel.cluster, self)
+        self._faults = ScriptedFaults(panel.cluster, script.link)
+        self._first_failure: StepFailed | None = None
+        self._expects_violation = False
+        self._panel_actions_seen = 0
+        self._learner_interfered = False
+        self.step_began_ms = 0.0
+        """When the latest step began, on the cluster's clock."""
+
+    def begin_step(self) -> Step:
+        """Announce the next step in the guide, and return it."""
+        step = self._script.steps[len(self.guide.steps)]
+        self.guide.begin()
+        self._expects_violation |= step.expects_violation
+        self.step_began_ms = self._panel.cluster.now_ms
+        return step
+
+    async def run_step(self, step: Step) -> Reveals:
+        """Undo the faults that the learner has injected, run `step`, and narrate its outcome."""
+        notes: list[str] = []
+        reveals: Reveals = []
+        try:
+            if undone := self._faults.undo_learner_changes():
+                notes.append(f"Before this step, the tour {listed(undone)}.")
+            reveals = self._run.begin_step()  # the step appends to this list
+            with self._faults.recording_link_changes():
+                self.require_healthy()
+                text = await step.action(self._run)
+                self.require_healthy()
+            self._narrate_success(text, notes + revealed(reveals))
+        except Exception as error:  # after a click, no cell is running that could show the exception
+            with suppress(ValueError):  # a wrong program's outcome may be none of the question's options
+                notes += revealed(reveals)
+            self._narrate_failure(step, self._as_failure(error), notes)
+        except BaseException:
+            self.guide.abandon(Narration(self.guide.shown.title, "This step was interrupted.", "notice"))
+            raise
+        return reveals
+
+    def record_step(self, reveals: Reveals) -> dict[str, Any]:
+        """Remember how the step left the cluster, and return a snapshot of that for the recording."""
+        self._faults.accept_current()
+        self._panel_actions_seen = len(self._panel.actions)
+        narration = self.guide.shown
+        return {
+            "panel": self._panel.snapshot(),
+            "text": narration.text,
+            "tone": narration.tone,
+            "reveals": reveals,
+        }
+
+    # -- narration ------------------------------------------------------------------------------
+
+    def _narrate_success(self, text: str, notes: list[str]) -> None:
+        is_last = len(self.guide.steps) + 1 == len(self._script.steps)
+        if not is_last:
+            self.guide.finish(text, "", notes)
+        elif self._first_failure:
+            earlier = _with_advice(self._first_failure)
+            self.guide.finish(
+                f"This step found no further harm, but an earlier one failed. {earlier}", "failed", notes
+            )
+        else:
+            self.guide.finish(text, "passed", notes)
+
+    def _narrate_failure(self, step: Step, failure: StepFailed, notes: list[str]) -> None:
+        if isinstance(failure, Stopped):  # the learner's program is not to blame
+            self.guide.finish(str(failure), "failed", notes)
+            return
+        failure.checks = failure.checks or step.checks or self._script.exercises
+        self._first_failure = self._first_failure or failure
+        self._expects_violation = True  # any later steps are there to show the bug's consequences
+        self._panel.show_failure(failure.marks)
+        if self._learner_interfered:
+            notes.append("Your own faults may have caused this. Restart the tour to run it without them.")
+        self.guide.finish(_with_advice(failure), "failed", notes, continues=failure.continues)
+
+    def _as_failure(self, error: Exception) -> StepFailed:
+        """Explain an exception from a step by its most basic cause."""
+        if self._panel.is_over:
+            return Stopped(STOPPED_EARLY)
+        if self._panel.known_violation and self._panel.known_violation.rule in FATAL_RULES:
+            return violated(self._panel.known_violation)
+        if exceptions := self._run.events("error"):
+            return raised(exceptions[0].data)
+        if isinstance(error, StepFailed):
+            return error
+        if isinstance(error, ClusterError):
+            return Stopped(str(error))
+        return StepFailed(f"The tour cannot continue from this state ({type(error).__name__}: {error}).")
+
+    def narrate_free_play(self) -> None:
+        """If the learner has acted on the cluster since the last step, describe that in place of the step."""
+        title = "Free play"
+        changes = self._faults.learner_changes()
+        has_used_panel = len(self._panel.actions) != self._panel_actions_seen
+        is_in_free_play = self.guide.shown.title == title
+        if changes or has_used_panel or is_in_free_play:
+            self._learner_interfered = True
+            self.guide.shown = Narration(title, self._free_play_text(changes))
+
+    def _free_play_text(self, changes: list[str]) -> str:
+        if not changes:
+            return "The panel shows the effect of your actions."
+        since = "last step" if self.guide.steps else "start"
+        text = f"Since the {since}, {listed(changes)}."
+        if self.guide.has_next:
+            text += " The next step first undoes your faults."
+        return text
+
+    # -- called by the Run, during a step -------------------------------------------------------
+
+    def states(self, ids: Iterable[NodeId]) -> dict[NodeId, State]:
+        return self._panel.states(ids)
+
+    def leaders(self) -> list[NodeId]:
+        return self._panel.leaders()
+
+    def require_healthy(self) -> None:
+        """Raise StepFailed if the processes have stopped, or the program has violated an invariant."""
+        if self._panel.is_over:
+            raise Stopped(STOPPED_EARLY)
+        violation = self._panel.poll_violation()
+        if not violation:
+            return
+        if violation.rule in FATAL_RULES:
+            raise violated(violation)
+        if not self._expects_violation:
+            explain = self._script.explain
+            explanation = explain(self._run, violation) if explain else None
+            raise explanation or violated(violation)
+
+    def report_wait(self, what: str, waited_s: float) -> None:
+        """Keep the panel current while a step waits, and say what a long wait is for."""
+        self._panel.refresh_soon()
+        if waited_s > LONG_WAIT_S:
+            self.guide.begin(f"Waiting for {what}…")
+
+
+def _with_advice(failure: StepFailed) -> str:
+    """Return a failure's message, followed by the checks that may find the bug."""
+    if not failure.checks:
+        return str(failure)
+    return f"{failure}\n{advice(failure.checks)}"
