@@ -1,11 +1,14 @@
-"""Fault localization: find the exercise that makes another exercise's check, or a part, fail.
+"""Find the exercise whose wrong answer makes another check fail, so that the report can name it.
 
-A check runs on all answers together, so one wrong answer can fail the checks of several exercises. An
-exercise is *at fault* if it still fails when the other suspects are replaced by stubs. An answer may also
-pass its checks and still break a part. Such an answer is found by replacing it with its reference solution.
+A check runs on all of the learner's answers together. Suppose that the answer to 9.2 calls a wrong answer to
+9.3, so the checks of both fail. To tell which is *at fault*, each is checked again with the other replaced by
+a *stub*, which only raises NotImplementedError:
 
-A *part*, such as "9.E", is a group of checks on the system that several answers form together. A *stub* is a
-function that only raises NotImplementedError. A check that reaches one gets the status "waits".
+- 9.2 reaches the stub, so its check gets the status "waits" instead of "failed".
+- 9.3 still fails, so it is at fault.
+
+Each such experiment is a changed copy of the ``Job``, which holds the program's source (one section per cell)
+and selects the checks. A *part*, such as "9.E", is a group of checks on the system that the answers form.
 """
 
 from __future__ import annotations
@@ -27,19 +30,26 @@ UNSUCCESSFUL = ("failed", "not exercised", "unknown")
 
 
 def advice_for_part(job: Job, failure: Verdict) -> str:
-    """Return advice that names the exercise behind a part's `failure`, or "" if none can be identified."""
-    part = replace(job, names=(failure.check.name,))
+    """Return advice that names the exercise behind a part's `failure`, or "" if none can be identified.
+
+    A *suspect* is an exercise that the failed check uses, and that fails its own checks. The advice names:
+
+    1. the first suspect that still fails with stubs for the earlier suspects and all later exercises, or else
+    2. an exercise whose reference solution makes the check pass, or else
+    3. the first suspect.
+    """
+    failed_check = replace(job, names=(failure.check.name,))
     suspects: list[str] = []
     for exercise in _written_exercises(job):
-        is_suspect = _fails(job, exercise) and _needs(part, exercise)
+        is_suspect = _fails_own_checks(job, exercise) and _uses_answer(failed_check, exercise)
         if not is_suspect:
             continue
         isolated = _with_stubs(job, [*suspects, *_written_after(job, exercise)])
-        if _fails(isolated, exercise):
+        if _fails_own_checks(isolated, exercise):
             return fix_first(exercise)
         suspects.append(exercise)
 
-    if exercise := _fixed_by_reference(part):
+    if exercise := _fixed_by_reference(failed_check):
         return f"exercise {exercise}: this check passes when the reference solution replaces yours"
     return fix_first(suspects[0]) if suspects else ""
 
@@ -47,17 +57,18 @@ def advice_for_part(job: Job, failure: Verdict) -> str:
 def advice_for_exercise(job: Job) -> str:
     """Return advice that names a later exercise, if only that one is at fault. Otherwise, return ""."""
     later = _written_after(job, job.exercise)
-    if not later or _fails(_with_stubs(job, later), job.exercise):
+    if not later or _fails_own_checks(_with_stubs(job, later), job.exercise):
         return ""
     for exercise in later:
         isolated = _with_stubs(job, [job.exercise, *_written_after(job, exercise)])
-        if _fails(isolated, exercise) and _fails(job, exercise):
+        if _fails_own_checks(isolated, exercise) and _fails_own_checks(job, exercise):
             return fix_first(exercise)
     return ""
 
 
 def failing_prerequisites(job: Job, verdicts: Sequence[Verdict]) -> list[str]:
     """Return the earlier exercises that the failed checks use, and that do not pass their own checks."""
+    # Begin with the unwritten exercises that stopped a check.
     failing = {verdict.awaits for verdict in verdicts if verdict.awaits}
     failed_names = tuple(verdict.check.name for verdict in verdicts if verdict.status in UNSUCCESSFUL)
     if failed_names:
@@ -71,9 +82,9 @@ def failing_prerequisites(job: Job, verdicts: Sequence[Verdict]) -> list[str]:
 def _is_failing_prerequisite(job: Job, exercise: str) -> bool:
     """Whether `exercise` precedes the job's exercise, fails its own checks, and is used by the job's."""
     is_earlier = is_part(job.exercise) or _number(exercise) < _number(job.exercise)
-    if not (is_earlier and _fails(job, exercise)):
+    if not (is_earlier and _fails_own_checks(job, exercise)):
         return False
-    return _has_status(_with_stubs(job, [exercise]), "waits")
+    return _rerun_gives(_with_stubs(job, [exercise]), "waits")
 
 
 def _written_exercises(job: Job) -> list[str]:
@@ -113,15 +124,17 @@ def _with_sections(job: Job, sections: list[Section]) -> Job:
     return replace(job, bundle=replace(job.bundle, sections=tuple(sections)))
 
 
-def _needs(part: Job, exercise: str) -> bool:
-    """Whether the part's check uses the answer to `exercise` before it fails. It always uses a node class."""
-    stubbed = _with_stubs(part, [exercise])
-    return stubbed == part or not _has_status(stubbed, "failed")
+def _uses_answer(failed_check: Job, exercise: str) -> bool:
+    """Whether the check calls the answer to `exercise` before it fails."""
+    stubbed = _with_stubs(failed_check, [exercise])
+    if stubbed == failed_check:  # only functions are stubbed, so this is a class, which counts as used
+        return True
+    return not _rerun_gives(stubbed, "failed")  # a check that reaches the stub waits instead
 
 
-def _fails(job: Job, exercise: str) -> bool:
+def _fails_own_checks(job: Job, exercise: str) -> bool:
     """Whether the job's program fails any of the checks of `exercise`."""
-    return _has_status(replace(job, exercise=exercise, names=()), "failed")
+    return _rerun_gives(replace(job, exercise=exercise, names=()), "failed")
 
 
 def _fixed_by_reference(part: Job) -> str:
@@ -131,13 +144,13 @@ def _fixed_by_reference(part: Job) -> str:
             if reference := course_answer(part.lab, exercise):
                 sections = list(part.bundle.sections)
                 sections[index] = replace(section, source=reference)
-                if _has_status(_with_sections(part, sections), "passed"):
+                if _rerun_gives(_with_sections(part, sections), "passed"):
                     return exercise
     return ""
 
 
-def _has_status(job: Job, status: str) -> bool:
-    """Whether one of the job's checks gets this status. What the program prints is discarded."""
+def _rerun_gives(job: Job, status: str) -> bool:
+    """Run the job's simulated checks, without output, and return whether any of them gets this status."""
     suite = Suite(job)
 
     def status_of(check: Check) -> str:

@@ -1,8 +1,10 @@
 """``check`` and ``replay``: run an exercise's checks on the learner's program, and report the result.
 
-``check`` resolves the program, passes it to the runner (``runner.run_job``), and then records the result.
-A *bundle* is the source code of that program. A *part*, such as "9.E", is a group of checks on the system
-that several answers form together. A *milestone* is a graded stage of a project lab.
+A learner calls ``check("9.1")`` in a notebook. It collects the program's source code (the *bundle*) from the
+cells that were run, passes it to ``runner.run_job``, saves the learner's progress, and returns the report.
+
+Besides an exercise, the id may name a *part* ("9.E"), which checks several answers together, or a
+*milestone*, a graded stage of a project lab.
 
 Errors in the learner's code are reported, never raised, and nothing is written to stderr. In strict mode
 (LABKIT_STRICT=1, nbval or nbgrader), a check that does not pass shows its report and raises CheckFailed.
@@ -46,7 +48,7 @@ from labkit.notebook.program.portability import portability_warnings
 from labkit.notebook.study.help import advice_when_stuck, hint
 from labkit.notebook.study.home_page import note_check
 
-STUCK_AFTER = 3
+STUCK_AFTER_ATTEMPTS = 3
 """From this attempt on, a failing report suggests where to get help."""
 USES_FAILING = "labkit.uses_failing"
 """The key in a report's output metadata that lists the failing exercises that the check uses, for nbval."""
@@ -77,30 +79,33 @@ def check(
     strict = is_strict()
 
     program = current_program(lab)
-    unusable_report = program.cannot_run(exercise)
-    if unusable_report and exercise in lab.questions():
-        answers.count(lab, "attempts", exercise)
+    unusable_report = program.cannot_run(exercise)  # None, unless a project's program is missing or unusable
+    if unusable_report and exercise in lab.questions():  # for an unknown id, the runner raises below
+        _record_attempt(lab, exercise)
         note_check(lab, exercise)
         if strict:
             _fail(unusable_report)
         return unusable_report
 
     job = Job(lab, program.bundle(), exercise, budget or os.environ.get("LABKIT_BUDGET", "public"))
-    attempt = answers.count(lab, "attempts", exercise)
+    attempt = _record_attempt(lab, exercise)
     executor = on_ray(address) if on == "ray" else _local_executor(program, exercise, strict=strict)
     breakpoint_policy = breakpoints.ignored() if strict else nullcontext()
     with breakpoint_policy, Ticker(exercise) as ticker:
         runner_report = run_job(job, executor, ticker)
 
+    # An exercise may seem unwritten only because its cell has not been run. If so, the verdicts must say so.
     report = mark_not_run(runner_report, lab, job.bundle)
+    has_unrun_cell = report.verdicts != runner_report.verdicts
+
     as_expected = report.passed == (should == "pass")
-    counterexample_path = _record(job, report, as_expected=as_expected)
+    _save_progress(job, report, as_expected=as_expected)
+    counterexample_path = failures.note_latest(lab, exercise, report.verdicts)
     if strict and not as_expected:
         _fail(report, _failing_exercises_used(program, job, report))
 
     report = _with_program_warnings(report, program, job)
-    has_unrun_cell = report.verdicts != runner_report.verdicts
-    if attempt >= STUCK_AFTER and not as_expected and not has_unrun_cell:
+    if attempt >= STUCK_AFTER_ATTEMPTS and not as_expected and not has_unrun_cell:
         report = _with_hint_advice(report, job)
 
     _define_suggested_functions()
@@ -109,14 +114,19 @@ def check(
     return report
 
 
+def _record_attempt(lab: Lab, exercise: str) -> int:
+    """Increment the saved number of attempts at an exercise, and return it."""
+    return answers.count(lab, "attempts", exercise)
+
+
 def _local_executor(program: CurrentProgram, exercise: str, *, strict: bool) -> Executor:
     """Choose workers for the slow checks of a part or milestone, unless a grader needs every verdict."""
     is_slow = is_part(exercise) or program.project is not None
     return in_workers if is_slow and not strict else in_process
 
 
-def _record(job: Job, report: Report, *, as_expected: bool) -> Path | None:
-    """Save the learner's progress and passing answers. Return the path of the first counterexample."""
+def _save_progress(job: Job, report: Report, *, as_expected: bool) -> None:
+    """Save the result and any passing answers, and update the learner's home page."""
     if as_expected:
         answers.remember(job.lab, "passed", job.exercise, job.bundle.digest)
     if report.passed:
@@ -125,7 +135,6 @@ def _record(job: Job, report: Report, *, as_expected: bool) -> Path | None:
     elif report.has_failed:
         check_history.record_failure(job.lab, job.exercise)
     note_check(job.lab, job.exercise)
-    return failures.note_latest(job.lab, job.exercise, report.verdicts)
 
 
 def _failing_exercises_used(program: CurrentProgram, job: Job, report: Report) -> list[str]:
@@ -142,7 +151,7 @@ def _with_program_warnings(report: Report, program: CurrentProgram, job: Job) ->
     warnings += program.warnings()
     warnings += portability_warnings(job.bundle, job.lab.root)
     if program.code and not report.passed:
-        warnings += program.code.omissions
+        warnings += program.code.omissions  # statements of a project's cells that were left out
     return replace(report, warnings=tuple(warnings))
 
 
@@ -177,7 +186,7 @@ def _with_debugger(report: Report, lab: Lab, bundle: Bundle, path: Path) -> Debu
     return DebuggableReport(**vars(report), open_debugger=open_debugger)
 
 
-@breakpoints.managed()  # the ticker holds back output, but a debugger must be seen at once
+@breakpoints.managed()  # the progress display holds back output, but a debugger must be seen at once
 def replay(exercise: str, name: str = "", *, file: str | Path | None = None) -> DebuggableReport:
     """Replay a counterexample on your current code, and show its steps with their printed output.
 
@@ -205,18 +214,3 @@ def show(report: Report, metadata: dict[str, list[str]] | None = None) -> None:
         from IPython.display import display
 
         display(report, metadata=metadata)
-
-
-# Released names, which existing notebooks and scripts may still call.
-
-
-def check_part(lab: Lab, bundle: Bundle, exercise: str, budget: str, ticker: Ticker | None = None) -> Report:
-    """Call ``run_job`` with the executor ``in_workers``."""
-    return run_job(Job(lab, bundle, exercise, budget), in_workers, ticker)
-
-
-def check_in_shares(
-    lab: Lab, bundle: Bundle, exercise: str, budget: str, address: str | None = None
-) -> Report:
-    """Call ``run_job`` with the executor ``on_ray``."""
-    return run_job(Job(lab, bundle, exercise, budget), on_ray(address))

@@ -1,14 +1,19 @@
 """``debug(...)``: open the debugger on a failed check, a simulated run or a real cluster's trace.
 
-A failure is saved as a *counterexample*. Repeating it on the learner's current code gives a *timeline*, the
-recorded steps that the debugger shows. The debugger's ``rerun()`` gets edited code from a ``reload``
-function, which returns a new ``Setup`` and a status note. A *hidden* check is one that only the grader has:
-its run can be repeated here, but not judged.
+For example, after ``check("9.1")`` has failed, ``debug("9.1")`` does the following:
+
+1. It reads the counterexample that the check saved.
+2. It repeats that run on the learner's current source code, the *bundle*.
+3. It records the steps as a *timeline*, and opens the debugger at the failing one.
+
+A counterexample in the grader's feedback may be from a *hidden* check, which only the grader has. Its run
+can be repeated here, but its verdict is None.
+
+The learner's code runs under ``watched()``, a watchdog for infinite loops.
 """
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -25,22 +30,25 @@ from labkit.judging.verdict import Verdict
 from labkit.judging.watchdog import watched
 from labkit.loading.bundle import Bundle
 from labkit.nodes.counterexample import Counterexample
-from labkit.nodes.node import Client, Node
+from labkit.nodes.node import Node
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking import failures, saved_tests
+from labkit.notebook.checking.class_reload import reload_classes
 from labkit.notebook.checking.project_module import latest_bundle
 from labkit.notebook.course.lab import CourseError, Lab, lab_of
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
 from labkit.state.text import cut_message
 
-WHAT_MAX = 400
+DESCRIPTION_CHARS_MAX = 400
 """The maximum length of a failure's description in a note."""
 
-HIDDEN = "This run is from a hidden check, so only your nodes' own invariants are checked here."
-OWN_TEST = "This run is from your own test; run the test again to see whether it passes."
-MINIMIZED = "This run has been minimized, so it differs from the one in the original report."
-UNCHECKED = "That does not mean that it passes: the tests in the check's scenario are not applied to it."
+HIDDEN_CHECK_NOTE = "This run is from a hidden check, so only your nodes' own invariants are checked here."
+OWN_TEST_NOTE = "This run is from your own test; run the test again to see whether it passes."
+MINIMIZED_NOTE = "This run has been minimized, so it differs from the one in the original report."
+UNCHECKED_WARNING = (
+    "That does not mean that it passes: the tests in the check's scenario are not applied to it."
+)
 
 
 def debug(source: Any = None, name: str = "", *, file: str | Path | None = None) -> Debugger:
@@ -64,30 +72,31 @@ def debug(source: Any = None, name: str = "", *, file: str | Path | None = None)
     with watched():
         timeline = record(source)
     call = f"debug({_variable_name(source)})"
-    return Debugger(timeline, opened_by=call, reload=_with_classes, guard=watched)
+    return Debugger(timeline, opened_by=call, reload=reload_classes, guard=watched)
 
 
 def debug_failure(lab: Lab, bundle: Bundle, exercise: str, path: Path) -> Debugger:
     """Replay the counterexample in `path` on the program in `bundle`, and return a debugger for the run."""
 
     def reload(setup: Setup, classes: tuple[type[Node], ...]) -> tuple[Setup, str]:
+        """Load the edited code for the debugger's ``rerun()``. Return the new setup and a status note."""
         if classes:
             raise DebuggerError("a check runs your exercise cells; edit and run them, then call rerun()")
-        rerun, _ = _reproduced(lab, latest_bundle(lab), exercise, path)
+        rerun, _ = _reproduce_saved(lab, latest_bundle(lab), exercise, path)
         if rerun.run is None or rerun.experiment is None:
             raise DebuggerError("the check no longer runs this scenario on your code; run the check again")
         setup = replace(
             setup, program=rerun.run.program, derive=rerun.run.derive, judge=rerun.experiment.judge
         )
-        return setup, _outcome(rerun.verdict)
+        return setup, _describe_verdict(rerun.verdict)
 
-    failing, example = _reproduced(lab, bundle, exercise, path)
+    failing, example = _reproduce_saved(lab, bundle, exercise, path)
     timeline = _record_timeline(failing)
-    _note_verdict(timeline, failing.verdict, example)
+    _add_verdict_notes(timeline, failing.verdict, example)
 
     arguments = _call_arguments(lab, exercise, path)
     if _was_minimized(example, failing.verdict):
-        timeline.note += f" {MINIMIZED} Its step numbers are those of replay({arguments})."
+        timeline.note += f" {MINIMIZED_NOTE} Its step numbers are those of replay({arguments})."
 
     position = timeline.index_of_event(failing.focus)
     return Debugger(timeline, position, opened_by=f"debug({arguments})", reload=reload, guard=watched)
@@ -100,17 +109,21 @@ def _record_timeline(failing: FailingRun) -> Timeline:
         return record(failing.run, failing.experiment.judge, failing.violation)
 
 
-def _note_verdict(timeline: Timeline, verdict: Verdict | None, example: Counterexample) -> None:
+def _add_verdict_notes(timeline: Timeline, verdict: Verdict | None, example: Counterexample) -> None:
     """Say in the timeline if the check no longer fails, or cannot be applied. A hidden one has no verdict."""
     is_hidden = verdict is None
-    lacks_tests = is_hidden or failures.is_timed(example.setup)
-    if timeline.setup and timeline.failed_at is None and lacks_tests:
-        timeline.setup = replace(timeline.setup, unchecked=UNCHECKED, is_hidden=is_hidden)
+    # The debugger cannot evaluate the assertions of a hidden check, or those in a simulation's scenario.
+    lacks_assertions = is_hidden or failures.is_timed(example.setup)
+    seems_to_pass = timeline.failed_at is None
+    if timeline.setup and seems_to_pass and lacks_assertions:
+        timeline.setup = replace(timeline.setup, unchecked=UNCHECKED_WARNING, is_hidden=is_hidden)
 
     if verdict is None:
-        timeline.note += f" {HIDDEN} The original failure: {cut_message(example.what, WHAT_MAX)}"
+        timeline.note += (
+            f" {HIDDEN_CHECK_NOTE} The original failure: {cut_message(example.what, DESCRIPTION_CHARS_MAX)}"
+        )
     elif verdict.status != "failed":
-        timeline.note += f" {_outcome(verdict)}"
+        timeline.note += f" {_describe_verdict(verdict)}"
 
 
 def _call_arguments(lab: Lab, exercise: str, path: Path) -> str:
@@ -131,37 +144,42 @@ def _debug_test(path: Path) -> Debugger:
     """Repeat the saved run of a learner's own test on the current code, and return a debugger for it."""
     example, program = saved_tests.load(path)
     try:
-        failing = reproduce(None, program, example)
+        failing = reproduce(check=None, program=program, example=example)
     except NotReproducible as reason:
         raise CourseError(f"there is no run to debug: {reason}") from None
     with watched():
         timeline = record(failing.run, None, failing.violation)
     if timeline.failed_at is None:
         if timeline.setup:
-            timeline.setup = replace(timeline.setup, unchecked=UNCHECKED, is_hidden=True)
-        timeline.note += f" {OWN_TEST} The original failure: {cut_message(example.what, WHAT_MAX)}"
+            timeline.setup = replace(timeline.setup, unchecked=UNCHECKED_WARNING, is_hidden=True)
+        timeline.note += (
+            f" {OWN_TEST_NOTE} The original failure: {cut_message(example.what, DESCRIPTION_CHARS_MAX)}"
+        )
 
     position = timeline.index_of_event(failing.focus)
     call = f"debug(file={str(path)!r})"
-    return Debugger(timeline, position, opened_by=call, reload=_with_classes, guard=watched)
+    return Debugger(timeline, position, opened_by=call, reload=reload_classes, guard=watched)
 
 
-def _outcome(verdict: Verdict | None) -> str:
+def _describe_verdict(verdict: Verdict | None) -> str:
     """Describe the check's verdict on this scenario with the current code."""
     if verdict is None:
-        return HIDDEN
+        return HIDDEN_CHECK_NOTE
     if verdict.passed:
         return "With your current code, the check passes this scenario. Run the check to try all the others."
     result = "fails" if verdict.status == "failed" else "gives no verdict on"
-    return f"With your current code, the check {result} this scenario: {cut_message(verdict.what, WHAT_MAX)}"
+    description = cut_message(verdict.what, DESCRIPTION_CHARS_MAX)
+    return f"With your current code, the check {result} this scenario: {description}"
 
 
-def _reproduced(lab: Lab, bundle: Bundle, exercise: str, path: Path) -> tuple[FailingRun, Counterexample]:
+def _reproduce_saved(
+    lab: Lab, bundle: Bundle, exercise: str, path: Path
+) -> tuple[FailingRun, Counterexample]:
     """Repeat the counterexample in `path` on `bundle`. Return the new run and the saved counterexample."""
     loaded = bundle.load()
     program = LocalProgram(loaded.namespace)
     example = failures.read_counterexample(path, program)
-    check = failures.check_behind(failures.checks_of(lab, loaded, exercise), program, example)
+    check = failures.originating_check(failures.checks_of(lab, loaded, exercise), program, example)
     if check is not None and check.runtime != "simulation":
         raise CourseError("this check runs real processes, so its run cannot be repeated in the debugger")
     try:
@@ -177,62 +195,6 @@ def _variable_name(value: Any) -> str:
             if candidate is value and not name.startswith("_"):
                 return str(name)
     return "run"
-
-
-def _with_classes(setup: Setup, classes: tuple[type[Node], ...]) -> tuple[Setup, str]:
-    """Replace the node classes in `setup` for ``rerun``. Return the new setup and an empty status note.
-
-    Each class is updated to its current definition. Then each of `classes` replaces one of them. A *role* is
-    the name by which the system refers to a node class.
-    """
-    program = setup.program
-    if not isinstance(program, LocalProgram):
-        raise DebuggerError(f"cannot replace the classes in a {type(program).__name__}; simulate it again")
-
-    roles = _current_definitions({name: program.role(name) for _, name in setup.system.members})
-    for new_class in classes:
-        if not _is_node_class(new_class):
-            raise TypeError(f"rerun takes node classes, but got {new_class!r}")
-        roles[_role_to_replace(new_class, roles, program)] = new_class
-
-    namespace = {**program.namespace, **LocalProgram.of(*roles.values()).namespace, **roles}
-    return replace(setup, program=LocalProgram(namespace)), ""
-
-
-def _current_definitions(roles: dict[str, type[Node]]) -> dict[str, type[Node]]:
-    """Look up each role's class again, in the reloaded project or the notebook. Keep it if it is gone."""
-    shell = notebook_shell()
-    notebook_namespace = shell.user_ns if shell else {}
-    project_namespace: dict[str, Any] = {}
-
-    current = {}
-    for name, old_class in roles.items():
-        module = sys.modules.get(old_class.__module__)
-        reload_project = getattr(module, "__reload__", None)  # set by load_project
-        if reload_project and not project_namespace:
-            project_namespace = vars(reload_project())
-        namespace = project_namespace if reload_project else notebook_namespace
-        definition: Any = namespace.get(old_class.__name__)
-        current[name] = definition if _is_node_class(definition) else old_class
-    return current
-
-
-def _role_to_replace(new_class: type[Node], roles: dict[str, type[Node]], original: LocalProgram) -> str:
-    """Choose the role with the class's name, or else its base class, or else its kind (client or server)."""
-    if new_class.__name__ in roles:
-        return new_class.__name__
-
-    candidates = [name for name in roles if issubclass(new_class, original.role(name))]
-    if not candidates:
-        is_client = issubclass(new_class, Client)
-        candidates = [name for name in roles if issubclass(roles[name], Client) == is_client]
-    if len(candidates) != 1:
-        raise DebuggerError(f"{new_class.__name__} must be named after, or extend, one of {', '.join(roles)}")
-    return candidates[0]
-
-
-def _is_node_class(value: Any) -> bool:
-    return isinstance(value, type) and issubclass(value, Node)
 
 
 @dataclass(frozen=True, repr=False)
@@ -252,6 +214,7 @@ class DebuggableReport(Report):
         return getattr(self.debugger, name)
 
     def _button(self) -> str:
+        """Return the HTML of the button that opens the debugger. The base class puts it in the report."""
         if notebook_shell() is None or self.example is None:
             return ""
         from labkit.debugger.view import button_html  # imported late: it loads the figures package

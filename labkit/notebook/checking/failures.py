@@ -1,5 +1,11 @@
 """Save, find and load counterexamples, and identify the check that produced each one.
 
+When ``check("9.1")`` fails, it writes these files in the learner's ``.labkit`` folder, where
+``replay("9.1")`` and ``debug("9.1")`` find them::
+
+    counterexamples/NAME.json    the failing run; its key "check" has the exercise id, "9.1"
+    latest_failures/9.1.txt      NAME
+
 Learners have only the *public* checks. A counterexample in the grader's feedback may come from a *hidden*
 check, which only the grader has.
 """
@@ -97,7 +103,7 @@ def _newest(lab: Lab, exercise: str) -> Path:
     raise CourseError(f'no failure of {exercise} has been saved; run check("{exercise}") first')
 
 
-def check_behind(checks: list[Check], program: LocalProgram, example: Counterexample) -> Check | None:
+def originating_check(checks: list[Check], program: LocalProgram, example: Counterexample) -> Check | None:
     """Return the check that produced `example`. Return None for a hidden check, which is not in `checks`."""
     name = example.setup.get("name") or _infer_check_name(checks, program, example)
     return next((check for check in checks if check.name == name), None)
@@ -109,7 +115,7 @@ def _infer_check_name(checks: list[Check], program: LocalProgram, example: Count
     Older releases did not save the name. Among the checks that explore the same system, prefer the first that
     still fails on the saved schedule.
     """
-    if example.seed != model_checking.SEED:
+    if example.seed != model_checking.SEED:  # model checking gives all its counterexamples this seed
         return ""
 
     first_passing = ""
@@ -148,7 +154,7 @@ def read_counterexample(path: Path, program: LocalProgram) -> Counterexample:
 
 
 def is_timed(setup: object) -> bool:
-    """Whether a counterexample's `setup` describes a timed simulation, as opposed to a list of steps."""
+    """Whether a counterexample's `setup` describes a simulation in virtual time, and not a list of steps."""
     return isinstance(setup, dict) and setup.get("kind") == "run"
 
 

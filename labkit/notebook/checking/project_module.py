@@ -1,7 +1,10 @@
 """Load a project's program as a module, for the learner's own experiments and tests.
 
-A *project* is a lab in which the learner writes one whole program, in a file or in a notebook. A *bundle* is
-that program's source code. *Given* code is the code that the lab provides, in ``given*.py``.
+A *project* is a lab in which the learner writes one whole program. ``load_project()`` calls
+``project_module``, so that a learner can write ``simulate(load_project().Raft, 3)``.
+
+In a notebook, the program's source code (its *bundle*) comes from the running kernel. In a script, it comes
+from the saved file or notebook. It is loaded on top of the *given* code, which the lab has in ``given*.py``.
 """
 
 from __future__ import annotations
@@ -25,7 +28,7 @@ from labkit.notebook.program.exercise import current_bundle, recorder
 from labkit.notebook.program.project import Code, Project, ProjectError, project_of
 from labkit.notebook.program.project_file import saved_code
 
-LAB = "__lab__"
+LAB_ATTRIBUTE = "__lab__"
 """The name under which a loaded program keeps its ``Lab``."""
 
 
@@ -51,9 +54,9 @@ def project_module(lab: Lab) -> types.ModuleType:
     if project is None:
         raise CourseError(f"{lab.folder} is not the folder of a project lab")
 
-    given = _given_module(lab)
+    given = _import_given(lab)
     bundle = current_bundle(lab) if is_in_notebook() else _saved_bundle(lab, project, given)
-    loaded = Bundle().load_given(given=given)
+    loaded = Bundle().load_given(given=given)  # an empty program on top of the imported given code
     with located_in(lab.folder):
         loaded.add(bundle.sections, modules=bundle.modules)
 
@@ -63,7 +66,7 @@ def project_module(lab: Lab) -> types.ModuleType:
     for warning in (*loaded.omissions, *loaded.problems):
         print(f"! {warning}")
 
-    loaded.namespace[LAB] = lab
+    loaded.namespace[LAB_ATTRIBUTE] = lab
     reload = partial(project_module, lab)  # the debugger's rerun() calls this to load edited code
     for namespace in namespaces_of(loaded.namespace):
         module = import_module(namespace["__name__"])
@@ -80,7 +83,7 @@ def latest_bundle(lab: Lab) -> Bundle:
     return _saved_bundle(lab, project, given)
 
 
-def _given_module(lab: Lab) -> types.ModuleType:
+def _import_given(lab: Lab) -> types.ModuleType:
     """Import the lab's given files as the learner's own code does, and merge them into one module."""
     if "given" not in sys.modules and str(lab.folder) not in sys.path:
         sys.path.insert(0, str(lab.folder))
@@ -105,7 +108,7 @@ def _saved_bundle(lab: Lab, project: Project, given: types.ModuleType) -> Bundle
             f"no folder of lab {lab.id} was found. Start Python in the one that has your work."
         )
     code = _saved_code(lab, project)
-    if code.unwritten:
+    if code.unwritten:  # a message that the learner has not started
         print(f"! {project.file}: {code.unwritten}")
     ordered_cells = code.ordered(vars(given))
     return replace(code, cells=ordered_cells).bundle(lab.given_source)

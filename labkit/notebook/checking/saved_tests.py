@@ -1,7 +1,12 @@
 """Save the failing run of a learner's own test, and load its program again for the debugger.
 
-The file is a counterexample that belongs to no exercise. Like one from the grader's hidden checks, it repeats
-the run without the test's code. It also lists the program's *sources*: where to import each class or module.
+When ``verify(test, Server)`` fails, it calls ``save``. Later, perhaps in another process, ``debug(file=...)``
+calls ``load``. The file is a counterexample that repeats the run without the test's code.
+
+The *parts* of the program are the classes and modules that were passed to ``verify``. Their code is not
+saved, because the debugger should run the current version. The file only says where to import each part::
+
+    "sources": [["Server", "store", "/home/ada/store.py"]]
 """
 
 from __future__ import annotations
@@ -24,7 +29,7 @@ from labkit.nodes.plain import NotPlainData
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.project_module import (
-    LAB,
+    LAB_ATTRIBUTE,
     calling_files,
     is_in_notebook,
     project_module,
@@ -32,16 +37,16 @@ from labkit.notebook.checking.project_module import (
 from labkit.notebook.course.lab import CourseError, lab_around
 from labkit.runs.scripted import ScriptedSimulation
 
-Part = type[Node] | ModuleType
+ClassOrModule = type[Node] | ModuleType
 """A node class, or a module that defines node classes."""
 
-SOURCES = "sources"
+SOURCES_KEY = "sources"
 """The key of the sources in ``Counterexample.setup``."""
-PROJECT = "<project>"
+PROJECT_MODULE = "<project>"
 """The module name that stands for a program from ``load_project()``."""
 
 
-class _PartSource(NamedTuple):
+class _ImportSource(NamedTuple):
     """Where a part of the program comes from. It is saved as a list."""
 
     class_name: str
@@ -55,7 +60,7 @@ class NotSaved(Exception):
     """Raised if a failing run cannot be saved. The message gives the reason."""
 
 
-def program_of(parts: Sequence[Part]) -> LocalProgram:
+def program_of(parts: Sequence[ClassOrModule]) -> LocalProgram:
     """Build a program from modules and classes. A class replaces a module's class of the same name."""
     namespace: dict[str, Any] = {}
     for part in parts:
@@ -66,21 +71,23 @@ def program_of(parts: Sequence[Part]) -> LocalProgram:
     return LocalProgram({**LocalProgram.of(*classes).namespace, **namespace, **classes_by_name})
 
 
-def save(example: Counterexample, check: Check, parts: Sequence[Part]) -> Path:
+def save(example: Counterexample, check: Check, parts: Sequence[ClassOrModule]) -> Path:
     """Save a counterexample that `check` found in the program made of `parts`, and return its path."""
-    if example.setup.get("kind") == "by hand":
+    is_single_node_test = example.setup.get("kind") == "by hand"
+    if is_single_node_test:
         raise NotSaved("a test of a single node has only the steps above")
-    setup = {**example.setup, SOURCES: [list(_source_of(part)) for part in parts]}
-    if setup["kind"] == "run" and "script" not in setup:  # a check omits the script of a very long run
-        setup["script"] = _script(example, check, program_of(parts))
+    setup = {**example.setup, SOURCES_KEY: [list(_source_of(part)) for part in parts]}
+    is_simulation = setup["kind"] == "run"
+    if is_simulation and "script" not in setup:  # a check omits the script of a very long run
+        setup["script"] = _record_script(example, check, program_of(parts))
     try:
         return replace(example, setup=setup).save(_folder())
     except OSError as error:
         raise NotSaved(f"it cannot be written: {error}") from error
 
 
-def _script(example: Counterexample, check: Check, program: LocalProgram) -> dict[str, Any]:
-    """Repeat a timed run, and return its script, which can replay it without the test's code."""
+def _record_script(example: Counterexample, check: Check, program: LocalProgram) -> dict[str, Any]:
+    """Repeat a simulation, and return its *script*: the data that replays it without the test's code."""
     try:
         rerun = reproduce(check, program, example).rerun
         run = rerun(program) if rerun else None
@@ -99,31 +106,34 @@ def _folder() -> Path:
     return failures.folder(lab) if lab else test_folder / ".labkit" / "counterexamples"
 
 
-def _source_of(part: Part) -> _PartSource:
-    name = part.__name__ if isinstance(part, type) else ""
+def _source_of(part: ClassOrModule) -> _ImportSource:
+    """Return where `part` can be imported from. Raise NotSaved if it cannot, as for a local class."""
+    class_name = part.__name__ if isinstance(part, type) else ""
     for project in _loaded_projects():
-        if project is part or vars(project).get(name) is part:
-            lab = vars(project)[LAB]
-            return _PartSource(name, PROJECT, str(lab.folder.resolve()))
+        if project is part or vars(project).get(class_name) is part:
+            lab = vars(project)[LAB_ATTRIBUTE]
+            return _ImportSource(class_name, PROJECT_MODULE, str(lab.folder.resolve()))
 
     module = sys.modules.get(part.__module__) if isinstance(part, type) else part
-    if module is None or (name and vars(module).get(name) is not part):
-        raise NotSaved(f"the debugger can only load classes from the top level of a file; move {name} there")
-    return _PartSource(name, module.__name__, _file_of(module))
+    if module is None or (class_name and vars(module).get(class_name) is not part):
+        raise NotSaved(
+            f"the debugger can only load classes from the top level of a file; move {class_name} there"
+        )
+    return _ImportSource(class_name, module.__name__, _file_of(module))
 
 
 def _loaded_projects() -> list[ModuleType]:
     """Return the modules that ``load_project()`` has created."""
     programs = [module for name, module in list(sys.modules.items()) if name.startswith("labkit_program_")]
-    return [module for module in programs if LAB in vars(module)]
+    return [module for module in programs if LAB_ATTRIBUTE in vars(module)]
 
 
 def load(path: Path) -> tuple[Counterexample, LocalProgram]:
     """Read a file that ``save`` wrote, and load the current code of its program."""
-    module_at = cache(_module_at)  # so that a project is loaded only once for all of its classes
-    parts: list[Part] = []
+    import_once = cache(_import_from)  # so that a project is loaded only once for all of its classes
+    parts: list[ClassOrModule] = []
     for source in _read_sources(path):
-        module = module_at(source.module_name, source.location)
+        module = import_once(source.module_name, source.location)
         if not source.class_name:
             parts.append(module)
         elif source.class_name in vars(module):
@@ -136,10 +146,10 @@ def load(path: Path) -> tuple[Counterexample, LocalProgram]:
     return failures.read_counterexample(path, program), program
 
 
-def _read_sources(path: Path) -> list[_PartSource]:
+def _read_sources(path: Path) -> list[_ImportSource]:
     try:
-        sources = json.loads(path.read_text(encoding="utf-8"))["setup"][SOURCES]
-        return [_PartSource(str(name), str(module), str(location)) for name, module, location in sources]
+        sources = json.loads(path.read_text(encoding="utf-8"))["setup"][SOURCES_KEY]
+        return [_ImportSource(str(name), str(module), str(location)) for name, module, location in sources]
     except OSError as error:
         raise CourseError(f"{path} cannot be read: {error.strerror}; run the test again") from None
     except (ValueError, KeyError, TypeError):
@@ -149,12 +159,12 @@ def _read_sources(path: Path) -> list[_PartSource]:
         ) from None
 
 
-def _module_at(name: str, location: str) -> ModuleType:
+def _import_from(name: str, location: str) -> ModuleType:
     """Import the module `name`, whose file was `location` when the test ran. A notebook has no file."""
     path = Path(location)
     if not path.exists():
         raise CourseError(f"{location} no longer exists; run the test again")
-    if name == PROJECT:
+    if name == PROJECT_MODULE:
         lab = lab_around(path)
         if lab is None:
             raise CourseError(f"{location} is no longer the folder of a lab; run the test again")
@@ -163,8 +173,13 @@ def _module_at(name: str, location: str) -> ModuleType:
         return sys.modules[name]
     if not location:
         raise CourseError("the classes of this run were defined in a notebook; open it there")
+    return _import_file(name, location)
 
-    if name == "__main__":
+
+def _import_file(name: str, location: str) -> ModuleType:
+    """Import the module `name`, and make sure that it comes from the file at `location`."""
+    path = Path(location)
+    if name == "__main__":  # the test ran as a script
         name = path.stem
     _make_importable(name, path)
     try:

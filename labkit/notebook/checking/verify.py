@@ -1,7 +1,11 @@
-"""``verify(...)``: run a check on your own node classes, outside any lab.
+"""``verify(...)``: run a check on your own node classes, outside any lab. For example, in a pytest file::
 
-The learner's function runs like a lab's check, and its verdict becomes a return value or an exception that
-suits pytest. While it runs, ``trial()`` returns the record of what it has explored so far.
+    def test_store():
+        verify(lambda program: drive(program, system, scenario), Server, StoreClient)
+
+The first argument is the *check*, a function of the program. This one runs a *scenario*, a function that
+controls one simulation through a driver. The check runs like one of a lab's checks, and its verdict becomes
+a return value or an exception. While it runs, ``trial()`` returns the record of what it has explored so far.
 """
 
 from __future__ import annotations
@@ -21,7 +25,7 @@ from labkit.nodes.program import Program, Unwritten
 from labkit.notebook.checking import saved_tests
 from labkit.notebook.checking.project_module import is_in_notebook
 
-NOT_A_SCENARIO = (
+SCENARIO_MIXUP_ADVICE = (
     "A check receives the program. If this function is a scenario for the driver, "
     "write verify(lambda program: drive(program, system, scenario), ...)."
 )
@@ -58,9 +62,10 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
             require_executed("check", check(program))
         except Exception as error:
             raised.append(error)
-            if isinstance(error, AttributeError) and error.obj is program:
-                error.add_note(NOT_A_SCENARIO)
-            if type(error) is AssertionError and trial().taken:  # show the steps of ``node_harness``
+            if isinstance(error, AttributeError) and error.obj is program:  # it was used like a driver
+                error.add_note(SCENARIO_MIXUP_ADVICE)
+            harness_steps = trial().taken  # the handler calls made through ``node_harness``
+            if type(error) is AssertionError and harness_steps:  # report the failure with those steps
                 raise CheckViolation(assertion_text(error)) from None
             raise
         _require_exploration()
@@ -83,9 +88,11 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
     if raised and isinstance(raised[0], Unwritten):
         raise _NotWritten(f"the test needs code that is not written yet ({raised[0]})")
 
-    lines = _report(verdict, wrapped_check, classes)
-    if Cause.MISSING_FUNCTION in verdict.causes:  # a program has a method ``call``, as a driver does
-        lines.append(NOT_A_SCENARIO)
+    lines = _save_and_describe(verdict, wrapped_check, classes)
+    # If a scenario was passed as the check, its ``driver.call(...)`` went to ``program.call``, which looked
+    # for a function of the program.
+    if Cause.MISSING_FUNCTION in verdict.causes:
+        lines.append(SCENARIO_MIXUP_ADVICE)
     raise AssertionError("\n".join(lines))
 
 
@@ -93,7 +100,9 @@ def _is_node_class_or_module(part: object) -> bool:
     return isinstance(part, ModuleType) or (isinstance(part, type) and issubclass(part, Node))
 
 
-def _report(verdict: Verdict, check: Check, parts: Sequence[saved_tests.Part]) -> list[str]:
+def _save_and_describe(
+    verdict: Verdict, check: Check, parts: Sequence[saved_tests.ClassOrModule]
+) -> list[str]:
     """Return the lines that describe a failure, and save its run for the debugger."""
     example = verdict.counterexample
     if example is None:
@@ -115,7 +124,8 @@ def _without_kit_frames(error: Exception) -> Exception:
         traceback = traceback.tb_next
 
     is_from_kit = entries[-1].tb_frame.f_code.co_filename.startswith(KIT)
-    if is_from_kit and not isinstance(error, TypeError | ValueError):
+    is_bad_argument = isinstance(error, TypeError | ValueError)
+    if is_from_kit and not is_bad_argument:
         return error
 
     shortened = None

@@ -37,10 +37,11 @@ if TYPE_CHECKING:
     from subprocess import Popen
 
 PROCESSES = 2
-PROGRAM = "from labkit.notebook.checking import workers; workers.serve()"
-ENDED = {
+WORKER_CODE = "from labkit.notebook.checking import workers; workers.serve()"
+DEATH_MESSAGE = "the process running this check died: your code made it exit, or used too much memory"
+_DEATH_VERDICT = {
     "status": "failed",
-    "what": "the process running this check died: your code made it exit, or used too much memory",
+    "what": DEATH_MESSAGE,
     "evidence": "",
     "counterexample": None,
     "printed": "",
@@ -70,8 +71,8 @@ def verdicts(
     failed: list[Verdict] = []
     with ExitStack() as stack:
         pool = _WorkerPool(suite.job, requests, stack, processes)
-        for index, (check, seed) in enumerate(tasks):
-            result = pool.result(index)
+        for task_index, (check, seed) in enumerate(tasks):
+            result = pool.wait_for(task_index)
             if result is None:  # there are no workers
                 verdict, printed = with_output(partial(suite.run, check, seed))
             else:
@@ -93,7 +94,11 @@ def with_output(run: Callable[[], Verdict]) -> tuple[Verdict, str]:
 
 
 class _WorkerPool:
-    """A pool of worker processes that run checks. Closing `stack` kills all workers, even busy ones."""
+    """A pool of worker processes that run checks. Closing `stack` kills all workers, even busy ones.
+
+    `requests` has the message for each task: the index of its check in the suite, and its seed. A task is
+    identified by its own index in `requests`.
+    """
 
     def __init__(
         self, job: Job, requests: Sequence[tuple[int, str]], stack: ExitStack, processes: int
@@ -107,14 +112,14 @@ class _WorkerPool:
             stack.callback(process.kill)
             assert process.stdout is not None
             self._selector.register(process.stdout, EVENT_READ, data=process)
-            self._send(process, index=None, value=[sys.path, job.encoded()])
+            self._send(process, task_index=None, message=[sys.path, job.encoded()])
 
-    def result(self, index: int) -> dict[str, Any] | None:
-        """Wait for task number `index` and return its encoded verdict, or None if no workers remain."""
-        while index not in self._results and self._busy:
+    def wait_for(self, task_index: int) -> dict[str, Any] | None:
+        """Wait for a task and return its encoded verdict, or None if no workers remain."""
+        while task_index not in self._results and self._busy:
             for key, _ in self._selector.select():
-                self._receive(key.data, index)
-        return self._results.pop(index, None)
+                self._receive(key.data, task_index)
+        return self._results.pop(task_index, None)
 
     def _receive(self, process: Popen[str], awaited: int) -> None:
         """Handle one line from a worker: a progress update, "ready", a verdict or EOF.
@@ -123,19 +128,20 @@ class _WorkerPool:
         where ``select`` would not see it. Progress is shown only for the task with the index `awaited`.
         """
         assert process.stdout is not None
-        index = self._busy.pop(process)
+        task_index = self._busy.pop(process)
         line = process.stdout.readline()
 
-        if line.strip().isdigit():
+        is_progress_update = line.strip().isdigit()
+        if is_progress_update:
             report_progress = minimize.progress.get()
-            if index == awaited and report_progress:
+            if task_index == awaited and report_progress:
                 report_progress(int(line))
-            self._send(process, index, value=None)
+            self._send(process, task_index, message=None)  # the acknowledgement
             return
 
         has_exited = not line
-        if index is not None:
-            self._results[index] = ENDED if has_exited else json.loads(line)
+        if task_index is not None:  # otherwise the worker was loading, and the line is "ready" or EOF
+            self._results[task_index] = _DEATH_VERDICT if has_exited else json.loads(line)
 
         if has_exited:
             self._selector.unregister(process.stdout)
@@ -143,12 +149,12 @@ class _WorkerPool:
             next_index, request = self._unassigned.popleft()
             self._send(process, next_index, request)
 
-    def _send(self, process: Popen[str], index: int | None, value: object) -> None:
-        """Send `value` to a worker, and mark the worker as busy with the task at index `index`."""
+    def _send(self, process: Popen[str], task_index: int | None, message: object) -> None:
+        """Send a line of JSON to a worker, and mark the worker as busy with the task."""
         assert process.stdin is not None
-        self._busy[process] = index
+        self._busy[process] = task_index
         with suppress(BrokenPipeError):  # the worker has exited; _receive will read its EOF
-            process.stdin.write(json.dumps(value) + "\n")
+            process.stdin.write(json.dumps(message) + "\n")
             process.stdin.flush()
 
 
@@ -159,7 +165,7 @@ def _started() -> Popen[str]:
     labkit_parent = Path(__file__).parents[3]
     path = os.pathsep.join([str(labkit_parent), os.environ.get("PYTHONPATH", "")])
     return subprocess.Popen(
-        [sys.executable, "-P", "-c", PROGRAM],  # -P: a file in the lab's folder must not replace a module
+        [sys.executable, "-P", "-c", WORKER_CODE],  # -P: a file in the lab's folder must not replace a module
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.DEVNULL,
@@ -192,8 +198,8 @@ def serve() -> None:
     minimize.progress.set(report_progress)
     print("ready", file=responses, flush=True)
     while True:
-        index, seed = requests.get()
-        verdict, printed = with_output(partial(suite.run, suite.checks[index], seed))
+        check_index, seed = requests.get()
+        verdict, printed = with_output(partial(suite.run, suite.checks[check_index], seed))
         print(json.dumps({**encoded(verdict), "printed": printed}), file=responses, flush=True)
 
 

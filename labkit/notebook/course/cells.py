@@ -34,11 +34,11 @@ RELEASED_ID = re.compile(
 )
 OUTCOME_SUFFIX = "_outcome"
 """A cell that reveals an experiment's outcome has the id of the experiment's cell, plus this suffix."""
-ANSWER = re.compile(
+EXERCISE_DECORATOR = re.compile(
     r"""^[ \t]*(?:>>> |In \[\d+\]: )?@exercise\(\s*["'](\d{1,2}\.\d{1,2})["']""", re.MULTILINE
 )
 """Matches ``@exercise("1.3"``, even after a pasted prompt, and captures the exercise id."""
-QUESTION = re.compile(r"""^[ \t]*(?:@exercise|check)\(\s*["'](\d{1,2})\.\w+["']""", re.MULTILINE)
+LAB_REFERENCE = re.compile(r"""^[ \t]*(?:@exercise|check)\(\s*["'](\d{1,2})\.\w+["']""", re.MULTILINE)
 """Matches ``@exercise("1.3"`` or ``check("1.3"``, and captures the lab's number."""
 NOTEBOOK_BYTES_MAX = 20_000_000
 HOW_TO_SHRINK = (
@@ -93,7 +93,7 @@ def answered_in(source: str) -> list[str]:
     >>> answered_in('@exercise("1.3", into=Echo)\\ndef on_echo(self): ...'), answered_in("x = 1")
     (['1.3'], [])
     """
-    return ANSWER.findall(source)
+    return EXERCISE_DECORATOR.findall(source)
 
 
 def written_in(cell: Cell) -> set[str]:
@@ -146,16 +146,19 @@ def lab_in(cells: Iterable[Cell]) -> str | None:
         if match := RELEASED_ID.fullmatch(cell.id):
             votes[match["lab"]] += 1
         else:
-            votes.update(number.zfill(2) for number in QUESTION.findall(cell.source))
+            votes.update(number.zfill(2) for number in LAB_REFERENCE.findall(cell.source))
     return max(votes, key=lambda lab_id: votes[lab_id], default=None)
 
 
 def program_cells(cells: Iterable[Cell], released: Mapping[str, str] | None = None) -> list[Section]:
-    """Return the program's cells as bundle sections, in order.
+    """Return the program's cells in order, each as a ``Section``: its source, and a name for tracebacks.
 
-    `released` maps cell ids to their source as handed out. If this mapping is passed, it overrides the source
-    of the notebook's setup and given cells. Any cell that is missing from the mapping then counts as added by
-    the learner.
+    >>> cells = [Cell("ex-01-3", "x = 1"), Cell("check-01-3", 'check("1.3")'), Cell("4b1f0a77", "y = 2")]
+    >>> [section.name for section in program_cells(cells)]
+    ['exercise 1.3', 'cell 3']
+
+    To ignore a learner's edits of the setup and given cells, pass `released`, which maps cell ids to their
+    source as handed out. Any cell that is missing from it then counts as added by the learner.
     """
     sections: list[Section] = []
     names: set[str] = set()
@@ -210,7 +213,7 @@ def cells_in(data: bytes, path: Path) -> list[Cell]:
         raise NotANotebook(f"{path.name} has no cells.", "Hand in the notebook that you worked in.")
 
     with_ids = zip(raw_cells, _cell_ids(raw_cells), strict=True)
-    return [_cell(raw, cell_id, number, path) for number, (raw, cell_id) in enumerate(with_ids, 1)]
+    return [_parse_cell(raw, cell_id, number, path) for number, (raw, cell_id) in enumerate(with_ids, 1)]
 
 
 def _cell_ids(raw_cells: list[Any]) -> list[str]:
@@ -254,7 +257,7 @@ def _parse(data: bytes, path: Path) -> Any:
         raise NotANotebook(f"{path.name} is not a notebook: {reason}.") from error
 
 
-def _cell(raw: Any, cell_id: str, number: int, path: Path) -> Cell:
+def _parse_cell(raw: Any, cell_id: str, number: int, path: Path) -> Cell:
     source = raw.get("source") if isinstance(raw, dict) else None
     if isinstance(source, list) and all(isinstance(line, str) for line in source):
         source = "".join(source)

@@ -15,8 +15,10 @@ from labkit.loading.statements import IMPORTS
 from labkit.notebook.course.folder import released_files
 from labkit.notebook.course.lab import Lab, installed_course
 
-STRAY = "{} did not come with the lab, so checks ignore it, as the grader does. Rename or delete it."
-EDITED = (
+STRAY_FILE_WARNING = (
+    "{} did not come with the lab, so checks ignore it, as the grader does. Rename or delete it."
+)
+EDITED_FILE_WARNING = (
     "{} differs from the original. It is not handed in, and the grader uses its own copy. "
     "Move any code or imports of yours out of it, then delete it and {}."
 )
@@ -25,10 +27,10 @@ EDITED = (
 def given_warnings(lab: Lab) -> Iterator[str]:
     """Yield a warning for each file of given code that the grader would see differently."""
     for path in lab.stray_given_files():
-        yield STRAY.format(path.name)
+        yield STRAY_FILE_WARNING.format(path.name)
     for path in lab.files("given"):
         if _is_edited(lab, path):
-            yield EDITED.format(path.name, lab.remedy)
+            yield EDITED_FILE_WARNING.format(path.name, lab.remedy)
 
 
 def clone_warnings(lab: Lab) -> Iterator[str]:
@@ -43,7 +45,7 @@ def clone_warnings(lab: Lab) -> Iterator[str]:
     for path in lab.files("given"):
         original = _git(lab.folder, "cat-file", "blob", f"{commit}:./{path.name}")
         if original and _normalized(original) != _normalized(path.read_bytes()):
-            yield EDITED.format(path.name, lab.remedy)
+            yield EDITED_FILE_WARNING.format(path.name, lab.remedy)
 
 
 def _git(folder: Path, *arguments: str) -> bytes:
@@ -63,9 +65,12 @@ def _is_edited(lab: Lab, path: Path) -> bool:
     if lab.is_standalone:  # outside a course folder, there is nothing else to compare it with
         return bool(originals)
 
+    # The course folder may be from another release than the installed package. So also compare the file with
+    # the SHA-256 prefixes that ``labkit lab`` recorded when it copied the course.
     digests = tuple(released_files(lab.folder).get(path.name, ()))
     if not digests:
-        # As in a Git clone. Only changed imports count, as other differences may come from another release.
+        # There is no record, as in a Git clone, so a difference may be due to another release. Report an
+        # edit only if the file matches the original in everything but its imports.
         return _matches_any(source, originals, with_imports=False)
 
     line_ending_variants = (source, path.read_bytes())

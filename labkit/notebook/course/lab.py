@@ -1,12 +1,19 @@
 """Locate the course and its labs on disk, and load a lab's provided code, checks and hints.
 
-The code that a lab provides to learners is called *given* code, after its file ``given.py``. Files are loaded
-by path under unique module names. In a lab's checks, ``from given import ...`` resolves to the same module
-object that the program under test uses. The checks are either the package ``checks/`` or, in a *flat* lab,
-the files ``checks.py`` and ``checks_*.py``.
+For example, ``load_lab("09")`` and ``lab_of("9.1")`` both return the ``Lab`` for this folder::
 
-A lab's folder is normally in a course, as ``labs/NN_name``. A *standalone* one has been copied out of the
-course and may have any name, as when a team keeps a project in a repository.
+    distributed-systems/     the course's root
+        .labkit/             the learner's saved answers and counterexamples
+        labs/09_raft/        the lab's folder
+            given.py         the *given* code, which the lab provides to learners
+            checks*.py       the public checks; some labs have a package ``checks/`` instead
+            hints.json
+
+A learner normally works in a copy of the course that the ``labkit lab`` command made, or in a Git clone.
+A lab can also be in two other places:
+
+- A *standalone* lab has been copied out of the course under any name, as into a team's repository.
+- A *packaged* lab is inside the installed labkit package (the *kit*). It is used if no course is found.
 """
 
 from __future__ import annotations
@@ -69,7 +76,7 @@ class Lab:
 
         This is ``given.py``, followed by the files of later notebooks, such as ``given_b_log.py``.
         """
-        self._require_kit()
+        self._require_recent_kit()
         texts = {path.name: path.read_text(encoding="utf-8") for path in self.files("given")}
         for name, text in texts.items():
             if first_marker(text):
@@ -107,6 +114,8 @@ class Lab:
         A read-only course, such as a shared copy, uses a folder in ``~/.labkit`` named after the course's
         path. The course bundled with labkit also uses ``~/.labkit``, because upgrading labkit replaces the
         bundled files. A standalone lab that is in no course has its own ``.labkit``.
+
+        Reading this property creates ``.labkit``, in order to test whether it is writable.
         """
         if self.is_packaged:
             return folder_in_home()
@@ -114,18 +123,21 @@ class Lab:
         root = self.root
         if self.is_standalone:
             root = course_around(self.folder) or self.folder
-        if not _can_write(root / ".labkit" / "answers"):
-            return folder_in_home("-".join(root.resolve().parts[1:]))
-        if root == self.folder:
+        if not _ensure_writable(root / ".labkit" / "answers"):
+            name = "-".join(root.resolve().parts[1:])  # "srv-course" for /srv/course
+            return folder_in_home(name)
+        if root == self.folder:  # a standalone lab in no course
             _hide_from_git(root / ".labkit")
         return root / ".labkit"
 
     @property
     def remedy(self) -> str:
-        """How the learner gets back a missing file of the lab. Only a course folder is updated."""
+        """Advice for an error message on how to restore a file of the lab, such as "run labkit lab"."""
         if self.is_in_clone:
             return "check out the original with git"
-        if os.path.exists(self.root / HANDOUT) and not os.environ.get("LABKIT_SOURCE"):
+        # A handout is an instructor's edition of the course. LABKIT_SOURCE is the default for --from.
+        is_from_handout = os.path.exists(self.root / HANDOUT)
+        if is_from_handout and not os.environ.get("LABKIT_SOURCE"):
             return "run labkit lab --from HANDOUT"
         return "copy the original from a course folder" if self.is_standalone else "run labkit lab"
 
@@ -135,13 +147,13 @@ class Lab:
 
     def load_checks_modules(self, given: types.ModuleType | None) -> dict[str, types.ModuleType]:
         """Load the modules that define the public checks, and return them by name."""
-        self._require_kit()
-        with _reading_checks(self.folder, self.remedy):
+        self._require_recent_kit()
+        with _reporting_damaged_checks(self.folder, self.remedy):
             return load_modules(self.files(CHECKS), given, moved=moved_modules(self.folder))
 
-    def _require_kit(self) -> None:
+    def _require_recent_kit(self) -> None:
         """Raise CourseError if the lab needs a newer kit."""
-        with suppress(ValueError):  # ``labkit lab`` reports a damaged declaration; the checks may still work
+        with suppress(ValueError):  # ``labkit lab`` reports a damaged version file; the checks may still work
             if problem := too_old(self.root, self.id):
                 raise CourseError(problem)
 
@@ -185,19 +197,19 @@ class Lab:
         """Return the ids that have public checks, such as "9.1" and "9.E", by parsing the check files."""
         ids: list[str] = []
         for path in self.files(CHECKS):
-            with _reading_checks(path, self.remedy):
+            with _reporting_damaged_checks(path, self.remedy):
                 ids += checked_ids(path.read_bytes())
         return list(dict.fromkeys(ids))
 
     def hints(self) -> Mapping[str, tuple[str, ...]]:
         """Map each exercise id to its hints. Withheld hints are replaced by placeholder text."""
-        return {name: texts for name, texts in self._hints_file().items() if name != WITHHELD_KEY}
+        return {name: texts for name, texts in self._read_hints_file().items() if name != WITHHELD_KEY}
 
     def withheld_hints(self) -> list[int]:
         """The numbers of the hints that an instructor has withheld from each exercise of this lab."""
-        return list(self._hints_file().get(WITHHELD_KEY, ()))
+        return list(self._read_hints_file().get(WITHHELD_KEY, ()))
 
-    def _hints_file(self) -> dict[str, Any]:
+    def _read_hints_file(self) -> dict[str, Any]:
         return _read_exercise_table(self.folder / HINTS_FILE, list, f"delete it, then {self.remedy}")
 
     def released_answers(self) -> Mapping[str, str]:
@@ -206,8 +218,39 @@ class Lab:
         return _read_exercise_table(self.folder / "answers.json", str, remedy)
 
 
+# -- reading and writing a lab's files -------------------------------------------------------------
+
+
+def load_modules(
+    paths: Iterable[Path],
+    given: types.ModuleType | None,
+    known: Mapping[str, types.ModuleType] | None = None,
+    moved: Mapping[str, str] | None = None,
+) -> dict[str, types.ModuleType]:
+    """Load these files as modules, and return them by name.
+
+    Each file can import `given`, the `known` modules and the other files. `moved` maps the former names of
+    these modules to their current ones.
+    """
+    importable = dict(known or {})
+    if given is not None:
+        importable["given"] = given
+    files = {module_name(path): path for path in paths}
+    return Importer(files, importable, moved or {}).load()
+
+
+def checks_in(modules: Iterable[types.ModuleType]) -> list[Check]:
+    """Return the checks that these modules define, in order, excluding imported ones."""
+    checks = []
+    for module in modules:
+        for value in vars(module).values():
+            if isinstance(value, Check) and value.function.__module__ == module.__name__:
+                checks.append(value)
+    return checks
+
+
 @contextmanager
-def _reading_checks(place: Path, remedy: str) -> Iterator[None]:
+def _reporting_damaged_checks(place: Path, remedy: str) -> Iterator[None]:
     """Turn a syntax error in a file of checks, at or under `place`, into CourseError."""
     try:
         yield
@@ -232,9 +275,35 @@ def _read_exercise_table(path: Path, kind: type, remedy: str) -> dict[str, Any]:
     return table
 
 
+def _ensure_writable(folder: Path) -> bool:
+    """Create `folder` if necessary, and return whether the learner has permission to write in it.
+
+    This writes a file, since mode bits are unreliable on network file systems. A full disk does not count as
+    a lack of permission.
+    """
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        with TemporaryFile(dir=folder):
+            return True
+    except OSError as error:
+        return error.errno not in (errno.EACCES, errno.EPERM, errno.EROFS)
+
+
+def _hide_from_git(folder: Path) -> None:
+    """Keep `folder` out of a team's repository, where its files would conflict in every merge."""
+    with suppress(OSError), (folder / ".gitignore").open("x", encoding="utf-8") as file:
+        file.write("*\n")
+
+
+# -- detecting a grading tool ----------------------------------------------------------------------
+
+
 def is_under_nbgrader() -> bool:
     """Whether nbgrader is grading ("marking") or validating this notebook. See the nbgrader FAQ."""
     return "NBGRADER_EXECUTION" in os.environ
+
+
+is_marked = is_under_nbgrader  # its name in earlier releases
 
 
 def is_strict() -> bool:
@@ -248,6 +317,9 @@ def is_strict() -> bool:
     # Detect nbval from pytest's test name, which works even if labkit's pytest plugin is not loaded.
     under_nbval = re.search(r"::Cell \d+ \(", os.environ.get("PYTEST_CURRENT_TEST", ""))
     return is_under_nbgrader() or bool(under_nbval)
+
+
+# -- finding a lab ---------------------------------------------------------------------------------
 
 
 def load_lab(id: str | int, root: Path | None = None) -> Lab:
@@ -270,7 +342,7 @@ def load_lab(id: str | int, root: Path | None = None) -> Lab:
         raise CourseError(f"there is no lab {id!r} under {root / 'labs'}; available labs: {available}")
     if len(folders) == 1:
         return Lab(number, folders[0])
-    return Lab(number, max(folders, key=_originality))
+    return Lab(number, max(folders, key=_rank_as_original))
 
 
 def _load_nearby_lab(lab_id: str | int) -> Lab:
@@ -289,8 +361,11 @@ def _two_digits(lab_id: str | int) -> str:
     return f"{int(lab_id):02d}" if str(lab_id).isdecimal() else str(lab_id)
 
 
-def _originality(folder: Path) -> tuple[bool, bool]:
-    """Rank the folders that have a lab's number, since a learner may have added ``labs/01_backup``."""
+def _rank_as_original(folder: Path) -> tuple[bool, bool]:
+    """Return a sort key that ranks ``labs/09_raft`` above a learner's ``labs/09_backup``.
+
+    The original has the lab's code, and a name that the course's file list, grader or installed copy knows.
+    """
     root = folder.parent.parent
     installed = installed_course()
     namesakes = [root / "grading" / folder.name]
@@ -303,7 +378,7 @@ def _originality(folder: Path) -> tuple[bool, bool]:
 def lab_at(folder: Path) -> Lab | None:
     """Return the lab whose given code and checks are in `folder`, whatever its name, or None."""
     lab = Lab(folder.name[:2], folder)
-    if not lab.id.isdecimal() or lab.is_standalone:
+    if not lab.id.isdecimal() or lab.is_standalone:  # the path is not of the form labs/NN_name
         return _standalone_lab_at(folder)
     return lab if uses_labkit(folder) or released_files(folder) else None
 
@@ -334,11 +409,15 @@ def lab_around(path: Path) -> Lab | None:
 
 
 def lab_containing(id: str, path: Path) -> Lab | None:
-    """Return lab `id` if `path` is in a folder of it. LABKIT_ROOT overrides any but a standalone folder."""
+    """Return lab `id` if `path` is in its folder, or else None.
+
+    If LABKIT_ROOT is set, it selects the course instead of `path`, so only a standalone lab is returned.
+    """
     lab = lab_around(path)
     if lab is None or lab.id != id:
         return None
-    return lab if lab.is_standalone or "LABKIT_ROOT" not in os.environ else None
+    is_overridden = "LABKIT_ROOT" in os.environ and not lab.is_standalone
+    return None if is_overridden else lab
 
 
 def current_lab_id() -> str:
@@ -355,6 +434,9 @@ def lab_of(exercise: str, root: Path | None = None) -> Lab:
     if not match:
         raise CourseError(f'{exercise!r} is not an exercise number; pass a string such as "1.3"')
     return load_lab(match[1], root)
+
+
+# -- finding the course ----------------------------------------------------------------------------
 
 
 def course_root(*places: Path) -> Path:
@@ -414,53 +496,3 @@ def renamed_course(parent: Path) -> Path | None:
             "Change into the one that you want to use, then run the command again."
         )
     return copies[0] if copies else None
-
-
-def _can_write(folder: Path) -> bool:
-    """Test for write permission by writing, since mode bits are unreliable on network file systems.
-
-    A full disk does not count as a lack of permission.
-    """
-    try:
-        folder.mkdir(parents=True, exist_ok=True)
-        with TemporaryFile(dir=folder):
-            return True
-    except OSError as error:
-        return error.errno not in (errno.EACCES, errno.EPERM, errno.EROFS)
-
-
-def _hide_from_git(folder: Path) -> None:
-    """Keep `folder` out of a team's repository, where its files would conflict in every merge."""
-    with suppress(OSError), (folder / ".gitignore").open("x", encoding="utf-8") as file:
-        file.write("*\n")
-
-
-def load_modules(
-    paths: Iterable[Path],
-    given: types.ModuleType | None,
-    known: Mapping[str, types.ModuleType] | None = None,
-    moved: Mapping[str, str] | None = None,
-) -> dict[str, types.ModuleType]:
-    """Load these files as modules, and return them by name.
-
-    Each file can import `given`, the `known` modules and the other files. `moved` maps the former names of
-    these modules to their current ones.
-    """
-    importable = dict(known or {})
-    if given is not None:
-        importable["given"] = given
-    files = {module_name(path): path for path in paths}
-    return Importer(files, importable, moved or {}).load()
-
-
-def checks_in(modules: Iterable[types.ModuleType]) -> list[Check]:
-    """Return the checks that these modules define, in order, excluding imported ones."""
-    checks = []
-    for module in modules:
-        for value in vars(module).values():
-            if isinstance(value, Check) and value.function.__module__ == module.__name__:
-                checks.append(value)
-    return checks
-
-
-is_marked = is_under_nbgrader  # the released name

@@ -15,7 +15,7 @@ from pathlib import Path
 from labkit.nodes.handle import is_given
 
 CHECKS = "checks"
-OTHER_WORD = re.compile(r"checks[^\W\d_]")
+UNRELATED_TO_CHECKS = re.compile(r"checks[^\W\d_]")
 """Matches a name such as ``checksum``, in which a letter follows "checks"."""
 DECLARATION = re.compile(rb"(?m)^[ \t]*@checks\(")
 _DUPLICATE_NAME = re.compile(r"(?P<original>\w+)(?: \(.*\)| \d+| copy(?: \d+)?| - .+|-Copy\d+)")
@@ -53,7 +53,7 @@ def _flat_files(folder: Path, name: str) -> list[Path]:
     if name == "given":
         return [path for path in paths if is_given(path.stem)]
     if name == CHECKS:
-        return [path for path in paths if not OTHER_WORD.match(path.stem) or _declares_checks(path)]
+        return [path for path in paths if not UNRELATED_TO_CHECKS.match(path.stem) or _declares_checks(path)]
     return paths
 
 

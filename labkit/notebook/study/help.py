@@ -1,4 +1,4 @@
-"""Help for learners: progressive hints, a progress overview and reference solutions.
+"""``hint("1.3")`` and ``solution("1.3")``: the help that a learner can ask for in a notebook.
 
 In *strict* mode, when a grading tool runs the notebook, the output is plain text and reveals no hints.
 """
@@ -13,17 +13,15 @@ from textwrap import fill, indent
 from typing import NamedTuple
 
 from labkit.nodes.plain import counted
-from labkit.notebook.course.lab import CourseError, Lab, course_root, is_strict, lab_around, lab_of
-from labkit.notebook.course.places import running_notebook
+from labkit.notebook.course.lab import CourseError, Lab, is_strict, lab_of
 from labkit.notebook.program import answers
 from labkit.notebook.program.project import project_of
-from labkit.notebook.study.overview import Overview, labs_in, read_overview
-from labkit.notebook.study.overview_html import OverviewHtml
 from labkit.notebook.study.predictions import Text, predict
+from labkit.notebook.study.progress_report import progress
 
 __all__ = ["hint", "predict", "progress", "solution"]
 
-STEPS = ("where to look", "the idea", "almost the solution")
+HINT_SUBTITLES = ("where to look", "the idea", "almost the solution")
 """The subtitles of an exercise's three hints. The hints of a project lab have none."""
 _HINT_COLUMNS = 74
 
@@ -53,7 +51,7 @@ def hint(exercise: str, number: int | None = None) -> Text:
         return Text(notice)
     labelled = _with_labels(lab, hints)
     if number is None:
-        return _Collapsed(exercise, labelled, notice)
+        return _CollapsedHints(exercise, labelled, notice)
 
     lines = []
     for label, text in labelled[:number]:
@@ -72,7 +70,7 @@ def _with_labels(lab: Lab, hints: list[str]) -> list[_LabelledHint]:
     for index, text in enumerate(hints):
         label = f"Hint {index + 1}"
         if not is_project:
-            label += f": {STEPS[index]}"
+            label += f": {HINT_SUBTITLES[index]}"
         labelled.append(_LabelledHint(label, text))
     return labelled
 
@@ -101,7 +99,7 @@ def _available_hints(lab: Lab, exercise: str) -> tuple[list[str], str]:
     return hints, f"Your instructor has withheld {which_hints} for {exercise}."
 
 
-class _Collapsed(Text):
+class _CollapsedHints(Text):
     """Hints as nested ``<details>`` elements, which need no widgets, scripts or kernel."""
 
     def __init__(self, exercise: str, hints: list[_LabelledHint], notice: str) -> None:
@@ -112,6 +110,7 @@ class _Collapsed(Text):
         self._notice = notice
 
     def _repr_html_(self) -> str:
+        # Build from the last hint outwards, so that opening one hint uncovers the next one's label.
         html = ""
         for label, text in reversed(self._hints):
             body = re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(text))
@@ -134,58 +133,3 @@ def solution(exercise: str) -> Text:
     if source is None:
         raise CourseError(f"lab {lab.id} has no exercise {exercise!r}")
     return Text(source)
-
-
-def progress() -> Text:
-    """Show the exercises that you have passed, and suggest a next step based on the labs' prerequisites."""
-    labs = _labs_here()
-    if not labs:
-        return Text("No labs found.")
-    overview = read_overview(labs)
-    text = _as_text(overview)
-    if labs[0].is_packaged:
-        notice = f"No course folder was found in {Path.cwd()}. Change to yours to see your progress."
-        return Text(f"{notice}\n\n{text}")
-    return Text(text) if is_strict() else _Progress(text, overview)
-
-
-class _Progress(Text):
-    """Text that a notebook displays like the home page."""
-
-    def __init__(self, text: str, overview: Overview) -> None:
-        super().__init__(text)
-        self._overview = overview
-
-    def _repr_html_(self) -> str:
-        notebook = running_notebook()
-        base = notebook.parent.resolve() if notebook else Path.cwd()
-        return OverviewHtml(self._overview, base, is_page=False).render()
-
-
-def _as_text(overview: Overview) -> str:
-    if overview.suggested:
-        first = overview.suggested[0]
-        lines = [f"Next: {first.progress.next_question}, in {first.entry.name}", ""]
-    else:
-        lines = ["You have finished your labs.", ""]
-
-    if overview.settings.title:
-        lines.append(overview.settings.title)
-    for lab in overview.labs:
-        bar = "".join("●" if has_passed else "○" for has_passed in lab.results)
-        lines.append(f"{lab.lab.folder.name:<32} {bar} {sum(lab.results)} of {len(bar)}")
-    lines += overview.grading_notes
-
-    if others := overview.suggested[1:]:
-        lines.append("\nOther labs that you are ready for:")
-        lines += [f"  {lab.lab.id} {lab.progress.listing.title}" for lab in others]
-    lines.append("\nTo submit a lab, save its notebooks and run: from labkit import hand_in; hand_in()")
-    return "\n".join(lines)
-
-
-def _labs_here() -> list[Lab]:
-    """Return the standalone lab that contains the working directory, or else the labs of the course."""
-    lab = lab_around(Path.cwd())
-    if lab and lab.is_standalone:
-        return [lab]
-    return labs_in(course_root())

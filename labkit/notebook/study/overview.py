@@ -1,7 +1,14 @@
 """Collect what the home page and ``progress()`` show: the learner's labs, progress and next step.
 
-A *question* is anything that ``check`` takes, such as the exercise "9.1". A lab's *record* is the content of
-its progress file: a JSON object with sections such as "passed" and "attempts", mostly keyed by question.
+For example, ``read_overview(labs_in(root)).suggested[0].entry`` is the notebook to open next.
+
+A *question* is anything that ``check`` takes, such as the exercise "9.1". A lab's *record* is the JSON object
+in its progress file. These sections of it, all keyed by question, are read here:
+
+- "attempts": how often the question was checked.
+- "passed": its check has ended as expected in a notebook. A few examples are expected to fail.
+- "passed_code" and "answers": the learner's code has really passed its check.
+- "latest_failed": whether its latest check failed.
 """
 
 from __future__ import annotations
@@ -16,16 +23,17 @@ from typing import Any, NamedTuple
 from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.lab import Lab, load_lab
 from labkit.notebook.course.lab_files import notebooks_of
-from labkit.notebook.course.next_step import LabProgress, suggested_labs
+from labkit.notebook.course.lab_progress import LabProgress
+from labkit.notebook.course.next_step import suggested_labs
 from labkit.notebook.course.places import Place, places_of, running_notebook
 from labkit.notebook.course.prerequisites import Listing, read_listings
 from labkit.notebook.course.settings import CourseSettings, read_course_settings
 from labkit.notebook.program import answers
 from labkit.notebook.program.check_history import LATEST_FAILED, PASSED_CODE
 
-POSITION = "position"
+POSITION_SECTION = "position"
 """The section of the progress file that has the latest check. The files of older releases lack it."""
-RELEASED_NAME = re.compile(r"(?P<lab>\d\d)(?P<letter>[a-z]?)_(?P<topic>\w+)")
+ORIGINAL_NAME = re.compile(r"(?P<lab>\d\d)(?P<letter>[a-z]?)_(?P<topic>\w+)")
 """Matches the name of a notebook as the course supplies it, such as ``09b_log``."""
 
 
@@ -44,17 +52,26 @@ class LabOverview:
     lab: Lab
     progress: LabProgress
     places: Mapping[str, Place]
+    """The notebook of each question's check cell. The path is the lab's folder if no notebook has it."""
+
+    @property
+    def has_run_check(self) -> bool:
+        return bool(self.progress.last_checked)
+
+    @property
+    def is_finished(self) -> bool:
+        return self.progress.is_started and all(self.results) and not self.progress.open_graded
 
     @property
     def results(self) -> list[bool]:
         """Whether each graded question has passed. A lab without any counts its optional questions."""
-        questions = self.progress.required or self.progress.questions
+        questions = self.progress.graded or self.progress.questions
         return [question in self.progress.passed for question in questions]
 
     @property
     def entry(self) -> Path:
         """The notebook to continue with, or the first one if nothing is left."""
-        if self.progress.ahead or self.progress.missing:
+        if self.progress.suggestions or self.progress.open_graded:
             return self.places[self.progress.next_question].path
         return next(iter(self.notebooks), self.lab.folder)
 
@@ -65,7 +82,7 @@ class LabOverview:
         for path in notebooks_of(self.lab.id, self.lab.folder):
             prefix = path.name[:3]  # the lab's number and the notebook's letter, such as "09b"
             is_copy = any(other.name.startswith(prefix) for other in paths)
-            if RELEASED_NAME.fullmatch(path.stem) and not is_copy:
+            if ORIGINAL_NAME.fullmatch(path.stem) and not is_copy:
                 paths.append(path)
         return [path for path in paths if path != self.lab.folder]
 
@@ -74,7 +91,7 @@ class LabOverview:
 
     def topic_of(self, notebook: Path) -> str:
         """Return a notebook's label in the course map, or else its name."""
-        name = RELEASED_NAME.fullmatch(notebook.stem)
+        name = ORIGINAL_NAME.fullmatch(notebook.stem)
         if name is None:
             return notebook.stem
         labels = self.progress.listing.notebooks
@@ -136,7 +153,7 @@ def record_position(lab: Lab, question: str) -> None:
     """Remember that the learner is working on `question` now."""
     notebook = running_notebook()
     latest = LatestCheck(question, time.time(), notebook.name if notebook else "")
-    answers.remember(lab, POSITION, "latest", latest._asdict())
+    answers.remember(lab, POSITION_SECTION, "latest", latest._asdict())
 
 
 def _read_lab(lab: Lab, listing: Listing, ungraded: Collection[str]) -> LabOverview:
@@ -145,19 +162,19 @@ def _read_lab(lab: Lab, listing: Listing, ungraded: Collection[str]) -> LabOverv
     places = places_of(lab, latest.notebook)
     questions = list(places)
 
-    latest_question = latest.question if latest.question in places else _furthest(questions, record)
-    in_notebook = []
+    latest_question = latest.question if latest.question in places else _furthest_attempted(questions, record)
+    notebook_questions = []
     if latest_question:
         notebook = places[latest_question].path
-        in_notebook = [question for question in questions if places[question].path == notebook]
+        notebook_questions = [question for question in questions if places[question].path == notebook]
 
     progress = LabProgress(
         listing=listing,
         questions=questions,
         passed=_passed(record),
         saved_at=latest.time,
-        latest=latest_question,
-        in_notebook=in_notebook,
+        last_checked=latest_question,
+        notebook_questions=notebook_questions,
         failing=_failing(record),
         ungraded=ungraded,
     )
@@ -165,13 +182,13 @@ def _read_lab(lab: Lab, listing: Listing, ungraded: Collection[str]) -> LabOverv
 
 
 def _latest_check(lab: Lab, record: Mapping[str, Any]) -> LatestCheck:
-    match _section(record, POSITION).get("latest"):
+    match _section(record, POSITION_SECTION).get("latest"):
         case {"question": str(question), "time": float(seconds), "notebook": str(notebook)}:
             return LatestCheck(question, seconds, notebook)
-    return LatestCheck("", answers.saved_at(lab))
+    return LatestCheck(question="", time=answers.saved_at(lab))
 
 
-def _furthest(questions: Sequence[str], record: Mapping[str, Any]) -> str:
+def _furthest_attempted(questions: Sequence[str], record: Mapping[str, Any]) -> str:
     """Estimate the latest check in a progress file that does not record it."""
     reached = _passed(record) | _failing(record) | _section(record, "attempts").keys()
     return next((question for question in reversed(questions) if question in reached), "")
@@ -186,8 +203,9 @@ def _failing(record: Mapping[str, Any]) -> set[str]:
     """Return the questions whose latest check failed, unless it was meant to."""
     failed = {question for question, has_failed in _section(record, LATEST_FAILED).items() if has_failed}
     # An example that is wrong on purpose counts as passed, although no code has ever passed its check.
-    on_purpose = _passed(record) - {*_section(record, PASSED_CODE), *_section(record, "answers")}
-    return failed - on_purpose
+    really_passed = {*_section(record, PASSED_CODE), *_section(record, "answers")}
+    expected_to_fail = _passed(record) - really_passed
+    return failed - expected_to_fail
 
 
 def _section(record: Mapping[str, Any], name: str) -> Mapping[str, Any]:

@@ -1,6 +1,7 @@
-"""Show a student new practice questions, check the answers, and explain the solutions.
+"""``practice("09")``: show a student a new practice question, check the answers, and explain the solution.
 
-The questions are precomputed and stored in each core lab's ``practice.json``.
+The questions are precomputed and stored in each core lab's ``practice.json``. Each has parts (a), (b) and so
+on. In *strict* mode, when a grading tool runs the notebook, there is no widget and no saved history.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from typing import Any
 from labkit.notebook.course.lab import CourseError, Lab, is_strict, load_lab
 from labkit.notebook.study.practice_display import Mark, as_html, as_text, widget_state
 from labkit.notebook.study.practice_history import QuestionSequence
-from labkit.notebook.study.practice_puzzles import FOR_PROJECTS, SchedulePractice, has_puzzles
+from labkit.notebook.study.practice_puzzles import ADVICE_FOR_PROJECTS, SchedulePractice, has_puzzles
 from labkit.notebook.study.question_format import (
     PRACTICE_FILE,
     Part,
@@ -81,7 +82,8 @@ class Practice(QuestionSequence):
 
     def last_shown(self) -> int:
         """The number of the question that was shown last, in any notebook."""
-        turns = [seen.turn for seen in self._history()]
+        # A question's turn is a sequence number for the last time that it was seen.
+        turns = [seen.turn for seen in self._load_history()]
         latest_turn = max(turns)  # 0 if no question has been shown
         if not latest_turn and not is_strict():
             raise CourseError(
@@ -101,10 +103,13 @@ class Practice(QuestionSequence):
                 self.problems[index] = str(error) if text.strip() else _unanswered_message(part)
         self.marks = [] if self.problems else marks
         if self.marks:
-            self._record(answered=True)
+            self._record_seen(answered=True)
 
     def apply(self, command: Mapping[str, Any]) -> None:
-        """Handle a click in the widget. A late click on a question that has been replaced is ignored."""
+        """Handle a click in the widget. A late click on a question that has been replaced is ignored.
+
+        ``{"number": 3, "answers": ["S1", "4"]}`` answers question 3, and ``{"number": 3}`` asks for the next.
+        """
         if command["number"] != self.number:
             return
         if "answers" in command:
@@ -134,7 +139,7 @@ def _read_questions(lab: Lab) -> list[Question]:
     except FileNotFoundError:
         raise CourseError(
             f"lab {lab.id} has no practice questions. Labs 01 to 13 and 27 have them, in {PRACTICE_FILE}; "
-            f"if that file is missing, run labkit lab to update the course. {FOR_PROJECTS}"
+            f"if that file is missing, run labkit lab to update the course. {ADVICE_FOR_PROJECTS}"
         ) from None
     except OSError as error:
         raise CourseError(f"{error.filename} cannot be read: {error.strerror}") from None

@@ -1,4 +1,8 @@
-"""Render a practice question and its result as plain text, static HTML or widget state."""
+"""Render a practice question and its result as plain text, static HTML or widget state.
+
+``practice.Practice`` calls these functions with itself as the state. A question has a body, which describes a
+scenario, and parts (a), (b) and so on, which each ask for one answer.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,7 @@ from typing import Any, NamedTuple, Protocol
 from labkit.notebook.course.lab import Lab
 from labkit.notebook.study.question_format import Block, Figure, Listing, Question, Table
 
-WRAPPED = "white-space: pre-wrap; overflow-wrap: anywhere; margin: 0.6em 0"
+WRAP_STYLE = "white-space: pre-wrap; overflow-wrap: anywhere; margin: 0.6em 0"
 
 
 class Mark(NamedTuple):
@@ -20,7 +24,7 @@ class Mark(NamedTuple):
     is_correct: bool
 
 
-class Shown(Protocol):
+class PracticeState(Protocol):
     """A practice cell's display state. Submitting answers sets `marks`, or `problems` for invalid input."""
 
     lab: Lab
@@ -39,86 +43,86 @@ class Shown(Protocol):
     def question(self) -> Question: ...
 
 
-def as_text(shown: Shown) -> str:
+def as_text(state: PracticeState) -> str:
     """Render the question as plain text. Each figure is replaced by its description."""
-    body = map(block_text, shown.question.body)
-    return "\n\n".join(filter(None, [shown.notice, _heading(shown), *body, *_paragraphs(shown)]))
+    body = map(block_text, state.question.body)
+    return "\n\n".join(filter(None, [state.notice, _heading(state), *body, *_paragraphs(state)]))
 
 
-def as_html(shown: Shown) -> str:
+def as_html(state: PracticeState) -> str:
     """Render the question as static HTML, for a notebook without widgets or without a kernel."""
-    notice = f"<p>{escape(shown.notice)}</p>" if shown.notice else ""
-    parts = "".join(f'<p style="{WRAPPED}">{escape(text)}</p>' for text in _paragraphs(shown))
-    content = f"{notice}<p><b>{escape(_heading(shown))}</b></p>{shown.question.body_html()}{parts}"
+    notice = f"<p>{escape(state.notice)}</p>" if state.notice else ""
+    parts = "".join(f'<p style="{WRAP_STYLE}">{escape(text)}</p>' for text in _paragraphs(state))
+    content = f"{notice}<p><b>{escape(_heading(state))}</b></p>{state.question.body_html()}{parts}"
     return f'<div class="tex2jax_ignore mathjax_ignore">{content}</div>'
 
 
-def widget_state(shown: Shown) -> dict[str, Any]:
+def widget_state(state: PracticeState) -> dict[str, Any]:
     """The state for js/practice.js. It omits the solutions until the student's answers are graded."""
     parts = [
-        {"prompt": _prompt(shown, index), "type": part.type, "options": list(part.options)}
-        for index, part in enumerate(shown.question.parts)
+        {"prompt": _prompt(state, index), "type": part.type, "options": list(part.options)}
+        for index, part in enumerate(state.question.parts)
     ]
     return {
-        "number": shown.number,
-        "heading": _heading(shown),
-        "notice": shown.notice,
-        "body": shown.question.body_html(),
+        "number": state.number,
+        "heading": _heading(state),
+        "notice": state.notice,
+        "body": state.question.body_html(),
         "parts": parts,
-        "feedback": [_feedback(shown, index) for index in range(len(parts))],
-        "summary": _summary(shown),
-        "marked": bool(shown.marks),
-        "footer": _footer(shown),
+        "feedback": [_feedback(state, index) for index in range(len(parts))],
+        "summary": _summary(state),
+        "marked": bool(state.marks),
+        "footer": _footer(state),
     }
 
 
-def _heading(shown: Shown) -> str:
-    return f"Lab {shown.lab.id}, question {shown.number} of {len(shown.questions)}: {shown.question.title}"
+def _heading(state: PracticeState) -> str:
+    return f"Lab {state.lab.id}, question {state.number} of {len(state.questions)}: {state.question.title}"
 
 
-def _prompt(shown: Shown, index: int) -> str:
-    part = shown.question.parts[index]
+def _prompt(state: PracticeState, index: int) -> str:
+    part = state.question.parts[index]
     return f"({ascii_lowercase[index]}) {part.prompt} {part.instruction}"
 
 
-def _feedback(shown: Shown, index: int) -> str:
-    if not shown.marks:
-        return shown.problems.get(index, "")
-    part = shown.question.parts[index]
-    mark = shown.marks[index]
+def _feedback(state: PracticeState, index: int) -> str:
+    if not state.marks:
+        return state.problems.get(index, "")
+    part = state.question.parts[index]
+    mark = state.marks[index]
     if mark.is_correct:
         return f"✓ Correct: {part.answer_text}\n{part.explanation}"
     return f"✗ You answered: {mark.typed}\nThe correct answer is: {part.answer_text}\n{part.explanation}"
 
 
-def _summary(shown: Shown) -> str:
-    if shown.marks:
-        correct = sum(mark.is_correct for mark in shown.marks)
-        return f"{correct} of {len(shown.marks)} parts correct."
-    if shown.problems:
-        letters = ", ".join(f"({ascii_lowercase[index]})" for index in shown.problems)
+def _summary(state: PracticeState) -> str:
+    if state.marks:
+        correct = sum(mark.is_correct for mark in state.marks)
+        return f"{correct} of {len(state.marks)} parts correct."
+    if state.problems:
+        letters = ", ".join(f"({ascii_lowercase[index]})" for index in state.problems)
         return f"Nothing was checked yet. Complete or retype {letters}, then try again."
     return ""
 
 
-def _footer(shown: Shown) -> str:
-    if not shown.has_schedules:
+def _footer(state: PracticeState) -> str:
+    if not state.has_schedules:
         return ""
-    call = f'practice("{shown.lab.id}", schedules=True)'
+    call = f'practice("{state.lab.id}", schedules=True)'
     return f"To look for failing schedules in a changed protocol, run {call}."
 
 
-def _paragraphs(shown: Shown) -> Iterator[str]:
+def _paragraphs(state: PracticeState) -> Iterator[str]:
     """Yield a paragraph for each question part and its feedback, then the command to run next."""
-    for index, part in enumerate(shown.question.parts):
+    for index, part in enumerate(state.question.parts):
         options = f"Options: {', '.join(part.options)}" if part.options else ""
-        yield "\n".join(filter(None, [_prompt(shown, index), options, _feedback(shown, index)]))
-    if shown.marks:
-        step = f'For another question, run practice("{shown.lab.id}").'
+        yield "\n".join(filter(None, [_prompt(state, index), options, _feedback(state, index)]))
+    if state.marks:
+        step = f'For another question, run practice("{state.lab.id}").'
     else:
-        blanks = ", ".join('"..."' for _ in shown.question.parts)
-        step = f'To answer, run practice("{shown.lab.id}", {shown.number}, answer=[{blanks}]).'
-    yield f"{_summary(shown)} {step} {_footer(shown)}".strip()
+        blanks = ", ".join('"..."' for _ in state.question.parts)
+        step = f'To answer, run practice("{state.lab.id}", {state.number}, answer=[{blanks}]).'
+    yield f"{_summary(state)} {step} {_footer(state)}".strip()
 
 
 def block_text(block: Block) -> str:

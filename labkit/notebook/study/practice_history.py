@@ -1,6 +1,7 @@
 """Remember which practice questions a student has seen, and choose the next one.
 
-The history identifies questions by fingerprint, so it stays valid when a course update changes the questions.
+The history identifies questions by *fingerprint*, a hash of their content, so it stays valid when a course
+update adds or reorders questions.
 """
 
 from __future__ import annotations
@@ -38,11 +39,11 @@ class QuestionSequence:
         """Switch to a question, and record that the student has seen it."""
         self.number = number
         self.notice = notice
-        self._record(answered=False)
+        self._record_seen(answered=False)
 
     def show_next(self) -> None:
         """Switch to the first unseen question. If all have been seen, repeat a question with a notice."""
-        history = self._history()
+        history = self._load_history()
         chosen = min(history)
         notice = ""
         if chosen.turn:
@@ -50,7 +51,7 @@ class QuestionSequence:
             notice = f"You have seen all {len(history)} questions for lab {self.lab.id}. Here is {repeated}."
         self.show(history.index(chosen) + 1, notice)
 
-    def _history(self) -> list[_Seen]:
+    def _load_history(self) -> list[_Seen]:
         """Return each question's history. Automated runs ignore the saved history, to be reproducible."""
         saved = {} if is_strict() else answers.kept(self.lab).get("practice", {})
         for fingerprint in self._fingerprints:
@@ -59,9 +60,9 @@ class QuestionSequence:
                     self._seen[fingerprint] = _Seen(answered, turn)
         return [self._seen[fingerprint] for fingerprint in self._fingerprints]
 
-    def _record(self, *, answered: bool) -> None:
+    def _record_seen(self, *, answered: bool) -> None:
         """Make the current question the most recently seen one. Once answered, it stays answered."""
-        turn = max(seen.turn for seen in self._history()) + 1
+        turn = max(seen.turn for seen in self._load_history()) + 1
         fingerprint = self._fingerprints[self.number - 1]
         answered = answered or self._seen[fingerprint].answered
         self._seen[fingerprint] = _Seen(answered, turn)

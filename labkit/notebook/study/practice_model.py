@@ -1,8 +1,15 @@
 """Run the small protocol models of "find the failing schedule" questions, exactly as they are printed.
 
-A model's code is a list of handlers, such as ``server on Ping(n) if n > last:``, whose bodies are Python
-statements on the node's variables. ``Model.conventions`` defines the notation for students. This module
-contains no protocol.
+Such a practice question shows a protocol with one change, and asks for an order of events that breaks it. The
+protocol's code is a list of handlers, whose bodies are Python statements on the node's variables::
+
+    client on timeout:
+        send(servers, Ping(1))
+    server on Ping(n) if n > last:
+        last = n
+
+``client`` and ``server`` are *roles*. ``Ping`` is a message, and ``timeout`` is a *local event*, which needs
+none. The condition after ``if`` is the *guard*. ``Model`` parses this text, and ``ModelNode`` executes it.
 """
 
 from __future__ import annotations
@@ -66,17 +73,17 @@ def _compile_handler(match: re.Match[str]) -> Handler:
 
 @dataclass(frozen=True)
 class Model:
-    """A protocol after one change. `original` is the code before it, and has the same number of lines.
-
-    A row of `nodes` has a role, node ids and their initial assignments. A row of `properties` has a name, a
-    sentence, and the same invariant as a Python expression on the nodes.
-    """
+    """A protocol after one change. The fields are strings and lists, because models are stored as JSON."""
 
     summary: str
     nodes: list[list[str]]
+    """Rows of a role, its node ids and their initial variables: ``["server", "S1, S2", "last = 0"]``."""
     original: str
+    """The handlers before the change."""
     code: str
+    """The handlers after the change, with the same number of lines."""
     properties: list[list[str]]
+    """Rows of an invariant's name, a sentence and an expression, such as ``S1.last == S2.last``."""
 
     @cached_property
     def roles(self) -> dict[NodeId, str]:
@@ -178,7 +185,11 @@ class Model:
 
 
 class ModelNode(Node):
-    """A node whose attributes are a model's variables. Each enabled local event is a pending timer."""
+    """A node whose attributes are a model's variables.
+
+    Each local event whose guard holds is a pending timer, because the model checker and the debugger can
+    fire a timer at any step.
+    """
 
     model: ClassVar[Model]
 
@@ -200,7 +211,7 @@ class ModelNode(Node):
         """Run a handler if its guard holds, and copy the node's variables back from `scope`."""
         if eval(handler.guard, scope):
             exec(handler.body, scope)
-            vars(self).update({name: scope[name] for name in vars(self)})
+            vars(self).update({name: scope[name] for name in vars(self)})  # other names were temporary
             self._set_timers()
 
     def _set_timers(self) -> None:

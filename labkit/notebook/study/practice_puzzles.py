@@ -1,7 +1,14 @@
-"""Practice for "find the failing schedule" questions, in a widget or a terminal.
+"""Practice for "find the failing schedule" questions, or *puzzles*, in a widget or a terminal.
 
-A *puzzle* is one such question. The kit executes the student's steps, so any schedule that violates a
-property solves it. A lab's puzzles are precomputed, and stored in its ``practice_schedules.json``.
+A puzzle shows a small protocol with one change. The student looks for a *schedule*, an order of events, that
+violates one of its properties. With the puzzle's own names for nodes and events, a session looks like this::
+
+    q = practice("09", schedules=True)  # a SchedulePractice
+    q.fire("S1", "timeout").deliver(1)  # two steps, or *moves*
+    q.safe()                            # or answer that the change is harmless
+
+The steps are executed, so any schedule that violates a property solves the puzzle. A lab's puzzles are
+precomputed, and stored in its ``practice_schedules.json``.
 """
 
 from __future__ import annotations
@@ -15,21 +22,19 @@ from html import escape
 from typing import Any, Self
 
 from labkit.notebook.course.lab import CourseError, Lab, is_strict
-from labkit.notebook.study.practice_display import WRAPPED, block_text
+from labkit.notebook.study.practice_display import WRAP_STYLE, block_text
 from labkit.notebook.study.practice_history import QuestionSequence
 from labkit.notebook.study.practice_model import RESTART, Model
-from labkit.notebook.study.practice_schedule import Move, Schedule
+from labkit.notebook.study.practice_schedule import Schedule
+from labkit.notebook.study.puzzle_buttons import button_rows, call_source, offered_calls
 from labkit.notebook.study.question_format import Block, Table, blocks_html, pack_json, unpack_json
 from labkit.state.text import text
 
 PUZZLE_FILE = "practice_schedules.json"
-FOR_PROJECTS = "For project 24, practise labs 01 and 04; for project 25, lab 09; for project 26, lab 12."
+ADVICE_FOR_PROJECTS = (
+    "For project 24, practise labs 01 and 04; for project 25, lab 09; for project 26, lab 12."
+)
 TASK = "Build a schedule that violates a property, or decide that the changed protocol is still safe."
-
-Call = tuple[Any, ...]
-"""The name of a method of `SchedulePractice`, followed by its arguments."""
-Button = tuple[str, Call]
-"""A button's label, and the call that a click makes. The widget receives it as a JSON array."""
 
 
 @dataclass(frozen=True)
@@ -43,6 +48,7 @@ class Puzzle:
 
     @property
     def fingerprint(self) -> str:
+        """The puzzle's key in the student's history. Unlike its number, it survives a reordering."""
         return hashlib.sha256(self.model.code.encode()).hexdigest()[:16]
 
 
@@ -62,7 +68,8 @@ def read_puzzles(lab: Lab) -> list[Puzzle]:
     if not has_puzzles(lab):
         raise CourseError(
             f"lab {lab.id} has no schedule questions. Labs 01, 04, 05, 08, 09, 12 and 27 have them, in "
-            f"{PUZZLE_FILE}; if that file is missing, run labkit lab to update the course. {FOR_PROJECTS}"
+            f"{PUZZLE_FILE}; if that file is missing, run labkit lab to update the course. "
+            f"{ADVICE_FOR_PROJECTS}"
         )
     try:
         packed = json.loads(path.read_bytes())["puzzles"]
@@ -85,7 +92,9 @@ class SchedulePractice(QuestionSequence):
         self.questions = read_puzzles(lab)
         super().__init__(lab, [puzzle.fingerprint for puzzle in self.questions])
         self._serial = 0  # counts the states sent to the widget, to recognize a click on an old one
-        self.reset()
+        self.schedule = Schedule(self.question.model)
+        self.feedback = ""
+        """The response to the student's latest answer, or ""."""
 
     @property
     def question(self) -> Puzzle:
@@ -99,15 +108,15 @@ class SchedulePractice(QuestionSequence):
 
     def fire(self, node: str, event: str) -> Self:
         """Let `node` run the handler of an event that needs no message, such as "timeout"."""
-        return self._take("fire", node, event)
+        return self._take_step("fire", node, event)
 
     def deliver(self, message: int) -> Self:
         """Deliver the message with this number. A second delivery is a duplicate."""
-        return self._take("deliver", message)
+        return self._take_step("deliver", message)
 
     def drop(self, message: int) -> Self:
         """Lose the message with this number."""
-        return self._take("drop", message)
+        return self._take_step("drop", message)
 
     def crash(self, node: str) -> Self:
         """Crash `node` and restart it."""
@@ -130,18 +139,20 @@ class SchedulePractice(QuestionSequence):
         if self.question.solution:
             self.feedback = "✗ Some schedule violates a property. Keep looking, or see the solution."
         else:
-            self._conclude("✓ Correct: the change is harmless. Compare your argument with this one.")
+            self._reveal_explanation(
+                "✓ Correct: the change is harmless. Compare your argument with this one."
+            )
         return self
 
     def solution(self) -> Self:
         """Show a shortest failing schedule in place of yours, or else the reason why none exists."""
         if not self.question.solution:
-            self._conclude("The change is harmless.")
+            self._reveal_explanation("The change is harmless.")
             return self
         self.reset()
         for move in self.question.solution:
             self.schedule.take(*move)
-        self._conclude(f"This is a shortest schedule that violates {self._violated_names()}.")
+        self._reveal_explanation(f"This is a shortest schedule that violates {self._violated_names()}.")
         return self
 
     def next(self) -> Self:
@@ -149,7 +160,7 @@ class SchedulePractice(QuestionSequence):
         self.show_next()
         return self
 
-    def _take(self, *move: Any) -> Self:
+    def _take_step(self, *move: Any) -> Self:
         if self.schedule.violated:
             raise ValueError("the schedule has already violated a property; undo a step to try another")
         try:
@@ -159,15 +170,15 @@ class SchedulePractice(QuestionSequence):
         self.feedback = ""
         if self.schedule.violated:
             steps = f"The shortest violation takes {len(self.question.solution)} steps."
-            self._conclude(f"✓ Correct: your schedule violates {self._violated_names()}. {steps}")
+            self._reveal_explanation(f"✓ Correct: your schedule violates {self._violated_names()}. {steps}")
         return self
 
     def _violated_names(self) -> str:
         return " and ".join(f"“{name}”" for name in self.schedule.violated)
 
-    def _conclude(self, verdict: str) -> None:
+    def _reveal_explanation(self, verdict: str) -> None:
         self.feedback = f"{verdict}\n{self.question.explanation}"
-        self._record(answered=True)
+        self._record_seen(answered=True)
 
     # -- display --------------------------------------------------------------------------------
 
@@ -182,41 +193,11 @@ class SchedulePractice(QuestionSequence):
             rows.append((node_id, variables))
         return [*self.schedule.lines(), Table(("Node", "Current variables"), tuple(rows))]
 
-    def _button_rows(self) -> dict[str, list[Button]]:
-        """Return the buttons, grouped by the node or message that they act on. The rest are under ""."""
-        rows: dict[str, list[Button]] = {}
-        if not self.schedule.violated:
-            for move, subject in self.schedule.options().items():
-                rows.setdefault(subject, []).append(self._move_button(move))
-        rows[""] = self._control_buttons()
-        return rows
-
-    def _move_button(self, move: Move) -> Button:
-        method, *arguments = move
-        if method == "fire":
-            node, event = arguments
-            if event == RESTART:
-                return "Crash and restart", ("crash", node)
-            return event, move
-
-        label = method.capitalize()
-        if move in self.schedule.moves:
-            label += " again"
-        return label, move
-
-    def _control_buttons(self) -> list[Button]:
-        methods = {}
-        if self.schedule.moves:
-            methods["Undo"] = "undo"
-            methods["Start over"] = "reset"
-        if not self.schedule.violated:
-            methods["It is safe"] = "safe"
-        methods["Show the solution"] = "solution"
-        methods["Next question"] = "next"
-        return [(label, (method,)) for label, method in methods.items()]
-
     def look(self) -> dict[str, Any]:
-        """The state for js/practice.js. It omits the solution until the student has answered or asked."""
+        """Return the next state for the widget (js/practice.js) to draw, under a new serial number.
+
+        It omits the solution until the student has answered or asked.
+        """
         self._serial += 1
         return {
             "number": self.number,
@@ -225,25 +206,25 @@ class SchedulePractice(QuestionSequence):
             "notice": self.notice,
             "body": blocks_html([*self.question.model.statement(), TASK]),
             "progress": blocks_html(self._progress()),
-            "rows": list(self._button_rows().items()),
+            "rows": list(button_rows(self.schedule).items()),
             "summary": self.feedback,
         }
 
     def apply(self, command: Mapping[str, Any]) -> None:
-        """Handle a click in the widget. A click on a button that is no longer current is ignored."""
+        """Handle a click in the widget, such as ``{"call": ["deliver", 3], "serial": 7}``.
+
+        The click is ignored unless it is on a button of the latest state that ``look`` returned.
+        """
         call = tuple(command["call"])
         method, *arguments = call
-        offered: list[Call] = []
-        for buttons in self._button_rows().values():
-            offered += [button_call for _label, button_call in buttons]
-        if command["serial"] == self._serial and call in offered:
+        if command["serial"] == self._serial and call in offered_calls(self.schedule):
             getattr(self, method)(*arguments)
 
     def _usage(self) -> str:
         """List the possible calls for a student without widgets."""
         lines = [f'With q = practice("{self.lab.id}", {self.number}, schedules=True), you can now call:']
-        for subject, buttons in self._button_rows().items():
-            calls = "  ".join(_call_source(call) for _label, call in buttons)
+        for subject, buttons in button_rows(self.schedule).items():
+            calls = "  ".join(call_source(call) for _label, call in buttons)
             is_message = subject.startswith("#")
             remark = subject if is_message else ""
             lines.append(f"  {calls:<28} {remark}".rstrip())
@@ -252,14 +233,14 @@ class SchedulePractice(QuestionSequence):
     def __repr__(self) -> str:
         model = self.question.model
         statement: list[Block] = [*model.statement(), TASK]
-        if self.schedule.moves or self.feedback:
+        if self.schedule.moves or self.feedback:  # the student has begun, so repeat only the essentials
             statement = [model.listing(), model.property_table()]
         progress = "\n".join(map(block_text, self._progress()))
         parts = [self.notice, self._heading(), *map(block_text, statement), progress, self.feedback]
         return "\n\n".join(filter(None, [*parts, self._usage()]))
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, Any]:
-        style = f"{WRAPPED}; font-size: 90%"
+        style = f"{WRAP_STYLE}; font-size: 90%"
         page = f'<pre class="tex2jax_ignore mathjax_ignore" style="{style}">{escape(repr(self))}</pre>'
         static = {"text/plain": repr(self), "text/html": page}
         if is_strict():
@@ -267,10 +248,3 @@ class SchedulePractice(QuestionSequence):
         from labkit.figures.widgets import practice_view  # imported late: only a notebook needs widgets
 
         return practice_view(self, static)
-
-
-def _call_source(call: Call) -> str:
-    """Return a call as the student would type it, such as ``q.deliver(3)``."""
-    method, *arguments = call
-    argument_list = ", ".join(map(repr, arguments))
-    return f"q.{method}({argument_list})"

@@ -27,6 +27,7 @@ class Schedule:
     def __init__(self, model: Model) -> None:
         self.model = model
         self.moves: list[Move] = []
+        # The debugger's session executes and records the steps. Its position is the current step's index.
         self._session = Session(record(model.experiment().world()))
         self._start = self._session.position
 

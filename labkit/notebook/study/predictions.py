@@ -1,6 +1,11 @@
 """Predictions: ask for a guess before a run, save it, and show it next to the run's outcome.
 
-Questions and options have stable keys. A guess is saved as question key -> option key, so authors can reword
+A lab's notebook makes one call above the run, and one below it::
+
+    predict("7.1", "Can a read be stale?", {"yes": "Yes, it can", "no": "Never"}, key="stale_read")
+    reveal("stale_read", "yes" if stale_reads else "no")
+
+A click on "Never" is saved as ``{"stale_read": "no"}``. Since only keys are saved, authors can reword
 questions and options without losing guesses. A question without a key is saved under its text, as in earlier
 releases; a lab's ``reworded_predictions.json`` maps those old texts to keys.
 """
@@ -123,9 +128,8 @@ def reveal(key: str, outcome: Any, detail: str = "") -> Any:
         guess_text += " (correct)" if guess == outcome else " (the run disagrees)"
 
     lines = [question.text, f"Your guess: {guess_text}", f"Outcome:    {question.label(outcome)}", detail]
-    shown = _Outcome("\n".join(filter(None, lines)))
-    shown.paragraph = f"{question.text} Your guess: {guess_text}. Outcome: {question.label(outcome)} {detail}"
-    return shown
+    paragraph = f"{question.text} Your guess: {guess_text}. Outcome: {question.label(outcome)} {detail}"
+    return _Outcome("\n".join(filter(None, lines)), paragraph)
 
 
 def saved_guess(lab: str, key: str) -> Any:
@@ -136,7 +140,9 @@ def saved_guess(lab: str, key: str) -> Any:
 def reworded(lab: Lab) -> dict[str, Any]:
     """Load the migration table for guesses that earlier releases saved under the question's text.
 
-    It maps each old text to the question's key and option keys, or to None if the question was removed.
+    It maps each old text to the question's key and option keys, or to None if the question was removed::
+
+        {"7.1 Can a read be stale?": {"key": "stale_read", "options": {"Never": "no"}}}
     """
     path = lab.folder / REWORDED_FILE
     try:
@@ -175,8 +181,10 @@ class Text:
 class _Outcome(Text):
     """Text that wraps at word boundaries. By default, JupyterLab may break lines in the middle of a word."""
 
-    paragraph = ""
-    """The same content as running text, for a tour."""
+    def __init__(self, text: str, paragraph: str) -> None:
+        super().__init__(text)
+        self.paragraph = paragraph
+        """The same content as running text, for the narration of a guided tour (``notebook.tour``)."""
 
     def _repr_html_(self) -> str:
         style = "white-space: pre-wrap; word-break: normal; overflow-wrap: anywhere; margin: 0"
@@ -184,7 +192,10 @@ class _Outcome(Text):
 
 
 class _Prediction(Text):
-    """Displays a question, with buttons for its options if widgets are available and otherwise as text."""
+    """Displays a question, with buttons for its options if widgets are available and otherwise as text.
+
+    The widget, ``figures.predict_view``, reads `question`, `options` and `before`, and calls ``keep``.
+    """
 
     def __init__(self, asked: Question) -> None:
         guess = asked.guess()

@@ -1,6 +1,11 @@
 """Data structures, file format and answer checking for practice and exam questions.
 
-The question generators are part of the grader. Students receive only precomputed questions.
+The grader's generators build each ``Question``, and ``practice()`` reads them from a lab's file. A question
+has a body that describes a scenario, and parts that each ask for one answer:
+
+>>> part = Part("Who can win?", "subset", answer=("S1", "S3"), explanation="", options=("S1", "S2", "S3"))
+>>> is_correct(part, "s3 and s1"), is_correct(part, "none")
+(True, False)
 """
 
 from __future__ import annotations
@@ -8,7 +13,6 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
-import re
 import unicodedata
 import zlib
 from collections.abc import Iterable
@@ -17,20 +21,12 @@ from html import escape
 from pathlib import Path
 from typing import Any, Literal
 
+from labkit.notebook.study.answer_parsing import parse_integers, parse_options
+
 PRACTICE_FILE = "practice.json"
 FORMAT = 1
 """The version of the practice file's format."""
 MAX_ANSWER_LENGTH = 500
-NEGATIVE_OPTIONS = frozenset({"nobody", "no anomaly", "none of these"})
-"""Multiple-choice options for which the student may also type "none"."""
-
-_EMPTY_SETS = ("{}", "[]", "()", "∅")
-_TOKEN = re.compile(
-    r"[^\W\d_]+"  # letters
-    r"|\d+"  # digits
-    r"|[^\s,;()\[\]{}'\"‘’“”]"  # any other character, except separators, brackets and quotes
-)
-
 Answer = str | int | tuple[str, ...] | tuple[int, ...]
 """A choice or a text, an integer, a subset of the options, or a vector."""
 
@@ -160,7 +156,7 @@ class Question:
     @property
     def fingerprint(self) -> str:
         """A key for detecting duplicate questions: `instance`, or else a hash of the displayed content."""
-        shown = [_stored_body(self), [(part.prompt, part.options) for part in self.parts]]
+        shown = [_encode_body(self), [(part.prompt, part.options) for part in self.parts]]
         return self.instance or hashlib.sha256(json.dumps(shown).encode()).hexdigest()[:16]
 
     def body_html(self) -> str:
@@ -181,61 +177,18 @@ def is_correct(part: Part, typed: str) -> bool:
 
     if part.type in ("integer", "vector"):
         expected = part.answer if isinstance(part.answer, tuple) else (part.answer,)
-        numbers = _parse_integers(text)
+        numbers = parse_integers(text)
         if numbers is None or len(numbers) != len(expected):
             raise UnreadableAnswer(f"Could not read {typed!r}. {part.instruction}")
         return numbers == expected
 
-    chosen = _named_options(part, text)
+    chosen = parse_options(text, part.options, allow_empty=part.type == "subset")
     if part.type == "subset" and chosen is not None and isinstance(part.answer, tuple):
         return chosen == set(part.answer)
     if chosen is not None and len(chosen) == 1:
         return chosen == {part.answer}
     listed = ", ".join(part.options)
     raise UnreadableAnswer(f"Could not read {typed!r}. {part.instruction} The options are: {listed}.")
-
-
-def _parse_integers(text: str) -> tuple[int, ...] | None:
-    """Parse a list such as "(1, 2)", "<1 2>" or "1 and 2". Return None if an item is not an integer."""
-    unbracketed = re.sub(r"^[<⟨〈{](.*)[>⟩〉}]$", r"\1", text.removesuffix("."))
-    items = re.findall(r"[^\s,;()\[\]'\"]+", unbracketed.replace(" and ", " "))
-    if not all(re.fullmatch(r"[+-]?\d+", item) for item in items):
-        return None
-    return tuple(map(int, items))
-
-
-def _words(text: str) -> list[str]:
-    """Tokenize an answer, so that "S1" and "s 1" give the same tokens, but "1 2" and "12" do not."""
-    return _TOKEN.findall(text.casefold().removesuffix("."))
-
-
-def _named_options(part: Part, text: str) -> set[str] | None:
-    """Return the options named in `text`, or None if `text` is not a list of options."""
-    words = _words(re.sub("-+>|→", " to ", text))
-    says_none = words == ["none"]
-    if part.type == "subset" and (says_none or text.replace(" ", "") in _EMPTY_SETS):
-        return set()
-    negative_options = NEGATIVE_OPTIONS.intersection(part.options)
-    if says_none and negative_options:
-        return set(negative_options)
-    return _match_options(words, part.options)
-
-
-def _match_options(words: list[str], options: Iterable[str]) -> set[str] | None:
-    """Read `words` as one or more options, always taking the longest that fits. Return None on failure."""
-    spellings = {option: _words(option) for option in options}
-    chosen = set()
-    while words:
-        fitting = [option for option, spelling in spellings.items() if words[: len(spelling)] == spelling]
-        if fitting:
-            longest = max(fitting, key=lambda option: len(spellings[option]))
-            chosen.add(longest)
-            words = words[len(spellings[longest]) :]
-        elif words[0] == "and":
-            words = words[1:]
-        else:
-            return None
-    return chosen or None
 
 
 # -- the practice file ---------------------------------------------------------------------------
@@ -252,22 +205,22 @@ def unpack_json(packed: str) -> Any:
     return json.loads(zlib.decompress(base64.b64decode(packed)))
 
 
-def _stored_question(question: Question) -> dict[str, Any]:
+def _encode_question(question: Question) -> dict[str, Any]:
     return {
         "kind": question.kind,
         "title": question.title,
         "minutes": question.minutes,
         "instance": question.instance,
-        "body": _stored_body(question),
-        "parts": [_stored_part(part) for part in question.parts],
+        "body": _encode_body(question),
+        "parts": [_encode_part(part) for part in question.parts],
     }
 
 
-def _stored_body(question: Question) -> list[Any]:
+def _encode_body(question: Question) -> list[Any]:
     return [item if isinstance(item, str) else asdict(item) for item in question.body]
 
 
-def _stored_part(part: Part) -> dict[str, Any]:
+def _encode_part(part: Part) -> dict[str, Any]:
     """Omit empty criteria, so that a kit that does not know this field can still read the file."""
     stored = asdict(part)
     if not part.criteria:
@@ -277,7 +230,7 @@ def _stored_part(part: Part) -> dict[str, Any]:
 
 def practice_text(lab: str, questions: Iterable[Question]) -> str:
     """Serialize questions for a practice file. Compression saves space and prevents accidental spoilers."""
-    packed = pack_json([_stored_question(question) for question in questions])
+    packed = pack_json([_encode_question(question) for question in questions])
     return json.dumps({"format": FORMAT, "lab": lab, "questions": packed}, indent=1) + "\n"
 
 

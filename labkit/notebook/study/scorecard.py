@@ -66,5 +66,6 @@ def measuring(run: Simulation) -> Iterator[None]:
         except CheckViolation:
             if run.violation is None:
                 raise
+            # Otherwise the run's own violation, such as a broken invariant, is reported below instead.
         if run.violation is not None:
             raise CheckViolation(run.violation.what)

@@ -14,8 +14,9 @@ from labkit.judging.parallel import SHARES, in_shares
 from labkit.judging.randomized_testing import scenarios
 from labkit.judging.verdict import Check, expect, run_check
 from labkit.nodes.program import ProgramError
-from labkit.notebook.checking.check import check_bundle, check_in_shares
+from labkit.notebook.checking.check import check_bundle
 from tests.labkit.judging.doubling import PROGRAM, ROWS, SETTINGS
+from tests.labkit.notebook.parallel_checks import check_in_shares
 
 WRONG = "one client at a time"
 NAMED = {f"{p.name} {p.bugs[0]}": p for p in bank.PROTOCOLS}

@@ -17,13 +17,14 @@ import pytest
 from nbclient import NotebookClient
 
 from labkit.judging import parallel
-from labkit.notebook.checking.check import check_bundle, check_in_shares, check_part
+from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.checking.runner import in_process, in_workers, run_job
 from labkit.notebook.checking.suite import Job
 from labkit.notebook.course.changes import changes_text
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program.project import program_bundle, project_of
 from tests.labkit.notebook.first_lab import bundle_with
+from tests.labkit.notebook.parallel_checks import check_in_shares, check_part
 
 ROOT = Path(__file__).resolve().parents[3]
 WRONG = "one client at a time", "AtMostOnceServer"

@@ -10,10 +10,11 @@ import pytest
 from labkit import Node, System, message
 from labkit.judging import minimize
 from labkit.nodes.handle import capture_print
-from labkit.notebook.checking.check import check_bundle, check_part
+from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.course.lab import Lab
 from labkit.runs.nemesis import busiest
 from labkit.runs.simulation import Simulation
+from tests.labkit.notebook.parallel_checks import check_part
 from tests.support.museum import COUNT, REPLY, SAVE, make_lab, program, reword
 
 PRINT = 'print("count <", self.guests, ">")'

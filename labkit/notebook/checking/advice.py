@@ -1,0 +1,72 @@
+"""Point the verdicts of failed checks at the learner's likely mistake. ``runner.run_job`` calls this.
+
+For example, if the checks of exercise 9.2 fail only because they call a wrong answer to 9.3, their advice
+becomes "exercise 9.3, which fails its own checks: fix that first".
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from labkit.judging.evidence import Cause
+from labkit.judging.explanation import headline
+from labkit.judging.verdict import Verdict, main_cause
+from labkit.nodes.legacy_text import read_exception
+from labkit.notebook.checking import workers
+from labkit.notebook.checking.blame import advice_for_exercise, advice_for_part
+from labkit.notebook.checking.suite import Job, Suite
+from labkit.notebook.course.cells import is_part
+from labkit.notebook.program.project import project_of
+from labkit.notebook.program.warnings import unused_return_value
+
+
+def with_advice(suite: Suite, verdicts: tuple[Verdict, ...]) -> tuple[Verdict, ...]:
+    """Return the verdicts of the suite's checks, with more specific advice where any is found."""
+    verdicts = _with_return_value_advice(suite, verdicts)
+    verdicts = _with_cause_first(verdicts)
+    return _with_blame(suite.job, verdicts)
+
+
+def _with_return_value_advice(suite: Suite, verdicts: tuple[Verdict, ...]) -> tuple[Verdict, ...]:
+    """If the answer returns a message instead of sending it, make that the advice of every check."""
+    advice = unused_return_value(suite.job.bundle.sections, suite.job.exercise, suite.program.classes)
+    if not advice:
+        return verdicts
+    return tuple(replace(verdict, check=replace(verdict.check, look_at=advice)) for verdict in verdicts)
+
+
+def _with_cause_first(verdicts: Sequence[Verdict]) -> tuple[Verdict, ...]:
+    """Merge the failures that share a *main cause* into one. It comes first, with the cause as its title.
+
+    A main cause is a mistake outside the protocol, such as shared state or code that does not load.
+    """
+    for verdict in verdicts:
+        if cause := main_cause(verdict):
+            retitled = replace(verdict.check, title=headline(verdict.causes[cause]), source="")
+            unrelated = [other for other in verdicts if main_cause(other) is not cause]
+            return (replace(verdict, check=retitled), *unrelated)
+    return tuple(verdicts)
+
+
+def _with_blame(job: Job, verdicts: tuple[Verdict, ...]) -> tuple[Verdict, ...]:
+    """If another exercise causes the first failure, make that exercise the advice of every failure.
+
+    A project lab is one whole program, so it has no other exercise to blame.
+    """
+    first_failure = next((verdict for verdict in verdicts if verdict.status == "failed"), None)
+    if first_failure is None or project_of(job.lab) or not _should_search_for_blame(first_failure):
+        return verdicts
+    blame = advice_for_part(job, first_failure) if is_part(job.exercise) else advice_for_exercise(job)
+    return tuple(
+        replace(verdict, blame=blame) if verdict.status == "failed" else verdict for verdict in verdicts
+    )
+
+
+def _should_search_for_blame(failure: Verdict) -> bool:
+    """Whether the search, which runs the program again in this process, is both safe and needed."""
+    frames = read_exception(failure.what).frames
+    traceback_names_exercise = any(file.startswith("exercise ") for file, _ in frames)
+    is_explained = traceback_names_exercise or main_cause(failure) is not None
+    exits_or_hangs = failure.what == workers.DEATH_MESSAGE or Cause.NEVER_RETURNED in failure.causes
+    return failure.check.runtime == "simulation" and not exits_or_hangs and not is_explained

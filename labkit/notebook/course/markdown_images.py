@@ -1,0 +1,76 @@
+"""Find the images in Markdown text, for the ``document`` module.
+
+>>> list(images_in("See ![the log](log.png), but not `![this](code.png)`."))
+[MarkdownImage(start=4, end=23, target='log.png', description='the log')]
+
+The text is a student's and may be long. To limit backtracking, the patterns use possessive quantifiers
+(``*+`` and ``++``) and maximum lengths.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import NamedTuple
+
+CODE_BLOCK = r"""
+    ^[ \t]*+(?:(?:[-+*]|\d++[.)])[ \t]++)?  # a block may begin a list item
+    (?P<fence>`{3,}+(?![^\n]*`)|~{3,}+)     # the opening fence
+    (?s:.*?)
+    (?:^[ \t]*+(?P=fence)|\Z)               # the closing fence, or the end of the text
+"""
+_SKIPPED_INLINE = r"""
+      (?<!`)(?P<ticks>`++).{1,1000}?(?P=ticks)  # inline code
+    | <!--(?s:.{0,2000}?)-->                    # an HTML comment
+    | \\.                                       # an escaped character
+"""
+_MARKDOWN_IMAGE = r"""
+    !\[(?P<alt>(?:\\.|[^\\\[\]]|\[[^\[\]]*+\])*)\]  # ![alt], which may contain escapes and [brackets]
+    (?:
+        \((?P<target>(?:[^()]|\([^()]*+\))*)\)      # then (target), which may contain (parentheses)
+      | \[(?P<label>[^\[\]]*+)\]                    # or [label]
+    )?                                              # or neither, if the alt text is the label
+"""
+_IMG_TAG = r"""
+    <img\s
+    (?:(?:"[^"]*+"|'[^']*+'|[^<>"'])*?\s)?        # earlier attributes; a quoted one may contain < or >
+    src\s*=\s*(?P<src>"[^"]*+"|'[^']*+'|[^\s<>]++)  # the URL, with or without quotes
+    [^<>]*+>?                                     # the rest of the tag
+"""
+_SVG_TAG = r"(?P<svg><svg\b[^<>]*+>)"
+
+IMAGE_OR_SKIPPED = re.compile(
+    f"{CODE_BLOCK}|{_SKIPPED_INLINE}|{_MARKDOWN_IMAGE}|{_IMG_TAG}|{_SVG_TAG}",
+    re.VERBOSE | re.MULTILINE | re.IGNORECASE,
+)
+"""Matches an image. It also consumes code, comments and escapes, so that markup inside them is skipped."""
+LINK_DEFINITION = re.compile(r"^ {0,3}\[([^\[\]]+)\]:\s*(\S.{0,500})", re.MULTILINE)
+"""Matches ``[label]: target``."""
+LINK_TITLE = re.compile(r"""\s(?:"[^"]*"|'[^']*')$""")
+"""Matches the quoted title that may follow a link's target."""
+
+
+class MarkdownImage(NamedTuple):
+    """The markup of an image: its offsets in the cell's text, its URL and its alternative text."""
+
+    start: int
+    end: int
+    target: str
+    description: str
+
+
+def images_in(text: str) -> Iterator[MarkdownImage]:
+    """Yield the images in Markdown text, including those in HTML tags."""
+    targets_by_label = {label.casefold(): target for label, target in LINK_DEFINITION.findall(text)}
+    for match in IMAGE_OR_SKIPPED.finditer(text):
+        start, end = match.span()
+        if match["svg"]:  # inline SVG has no URL, so the target only names its format
+            yield MarkdownImage(start, end, target="data:image/svg+xml", description="<svg>")
+        elif match["src"]:
+            yield MarkdownImage(start, end, target=match["src"].strip("\"'"), description="")
+        elif match["alt"] is not None:
+            label = match["label"] or match["alt"]
+            link = match["target"] or targets_by_label.get(label.casefold())
+            if link:
+                target = LINK_TITLE.sub("", link.strip()).strip("<> ")
+                yield MarkdownImage(start, end, target, description=match["alt"])

@@ -1,0 +1,69 @@
+"""``progress()``: show a learner's passed exercises and next step, as HTML in a notebook or else as text.
+
+In *strict* mode, when a grading tool runs the notebook, the output is always text.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from labkit.notebook.course.lab import Lab, course_root, is_strict, lab_around
+from labkit.notebook.course.places import running_notebook
+from labkit.notebook.study.overview import Overview, labs_in, read_overview
+from labkit.notebook.study.overview_html import render_overview
+from labkit.notebook.study.predictions import Text
+
+
+def progress() -> Text:
+    """Show the exercises that you have passed, and suggest a next step based on the labs' prerequisites."""
+    labs = _labs_here()
+    if not labs:
+        return Text("No labs found.")
+    overview = read_overview(labs)
+    text = _as_text(overview)
+    if labs[0].is_packaged:  # the fallback: the labs inside the installed package
+        notice = f"No course folder was found in {Path.cwd()}. Change to yours to see your progress."
+        return Text(f"{notice}\n\n{text}")
+    return Text(text) if is_strict() else _Progress(text, overview)
+
+
+class _Progress(Text):
+    """Text that a notebook displays like the home page."""
+
+    def __init__(self, text: str, overview: Overview) -> None:
+        super().__init__(text)
+        self._overview = overview
+
+    def _repr_html_(self) -> str:
+        notebook = running_notebook()
+        base = notebook.parent.resolve() if notebook else Path.cwd()
+        return render_overview(self._overview, base, is_home_page=False)
+
+
+def _as_text(overview: Overview) -> str:
+    if overview.suggested:
+        first = overview.suggested[0]
+        lines = [f"Next: {first.progress.next_question}, in {first.entry.name}", ""]
+    else:
+        lines = ["You have finished your labs.", ""]
+
+    if overview.settings.title:
+        lines.append(overview.settings.title)
+    for lab in overview.labs:
+        bar = "".join("●" if has_passed else "○" for has_passed in lab.results)
+        lines.append(f"{lab.lab.folder.name:<32} {bar} {sum(lab.results)} of {len(bar)}")
+    lines += overview.grading_notes
+
+    if others := overview.suggested[1:]:
+        lines.append("\nOther labs that you are ready for:")
+        lines += [f"  {lab.lab.id} {lab.progress.listing.title}" for lab in others]
+    lines.append("\nTo submit a lab, save its notebooks and run: from labkit import hand_in; hand_in()")
+    return "\n".join(lines)
+
+
+def _labs_here() -> list[Lab]:
+    """Return the course's labs. Inside a lab's folder that was copied out of the course, return only it."""
+    lab = lab_around(Path.cwd())
+    if lab and lab.is_standalone:
+        return [lab]
+    return labs_in(course_root())
