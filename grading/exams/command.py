@@ -1,9 +1,12 @@
 """The ``exam`` command: validate its options, generate the questions, and write exams and answer keys.
 
-A *kind* is a question template, a *case* is a situation that it can present, and a *slot* is the kind and the
-case of one question. Each exam's folder records its *provenance*: how the exam was generated. A *reprint*
-runs the command again for the same name, and must give the same questions. A *resit* has another name but the
-same kinds as an existing exam, and should get other cases.
+    labkit-grader exam --labs 01-08 --minutes 90 --versions 2 --name midterm
+
+writes ``exam-A.html``, ``exam-B.html`` and their answer keys to ``exams/midterm``. Each question comes from a
+template, called its *kind*, and shows one of the template's situations, called its *case*.
+
+The folder also records how the exam was generated (its `Provenance`). Later runs read that record, because a
+*reprint* (a run with the same name) must give the same questions, and any other exam should get new ones.
 """
 
 from __future__ import annotations
@@ -63,18 +66,21 @@ class _QuestionOptions(NamedTuple):
             sorted(self.weights.items()),
             self.no_rules,
         ]
-        return json.dumps([options, Version("", self.own_questions).digest])
+        own_questions_hash = Version(letter="", questions=self.own_questions).digest
+        return json.dumps([options, own_questions_hash])
 
 
 class _KindSelection(NamedTuple):
     """The kinds of an exam's questions, and what the other exams have used."""
 
     allowed: list[Kind]
+    """The kinds that the labs and options permit."""
     chosen: list[Kind]
     """The kind of each question, in order."""
     used_kinds: list[str]
-    """The names of the kinds that gave way to unused ones."""
+    """The names of the kinds that were avoided where possible, because other exams have them."""
     used_slots: list[Slot]
+    """The (kind, case) of the other exams' questions. Those listed most often are avoided most."""
 
 
 def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
@@ -85,11 +91,11 @@ def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> Non
     add("--versions", type=int, default=1, metavar="N", help="the number of exam versions (default: 1)")
     add("--title", metavar="TEXT", help="the title on the first page")
     add("--minutes", "--duration", type=int, metavar="N", help="the duration; questions are chosen to fit it")
-    several = partial(add, nargs="+", action="extend", default=[])
-    several("--kinds", metavar="KIND", help='use only these kinds of question; "schedules" names a family')
-    several("--exclude", metavar="KIND", help="do not use these kinds of question")
-    several("--weights", metavar="KIND=N", help="multiply a kind's points by N instead of its usual weight")
-    several("--append", type=Path, metavar="FILE", help="add your own questions from these TOML files")
+    add_list = partial(add, nargs="+", action="extend", default=[])
+    add_list("--kinds", metavar="KIND", help='use only these kinds of question; "schedules" names a family')
+    add_list("--exclude", metavar="KIND", help="do not use these kinds of question")
+    add_list("--weights", metavar="KIND=N", help="multiply a kind's points by N instead of its usual weight")
+    add_list("--append", type=Path, metavar="FILE", help="add your own questions from these TOML files")
     add("--no-rules", action="store_true", help="omit the rules and definitions that students should know")
     add("--answer-sheet", action="store_true", help="also write a one-page sheet for the short answers")
     add("--name", help="identifies the exam: another name gives other questions (default: from the title)")
@@ -97,23 +103,23 @@ def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> Non
     add("--force", action="store_true", help="replace an exam that has the same name")
     add("--settings", type=Path, metavar="FILE", help="the course.toml to use")
     add("--seed-file", type=Path, metavar="F", help="a file with the secret from which seeds are derived")
-    parser.set_defaults(run=_exam)
+    parser.set_defaults(run=_run_exam_command)
 
 
-def _exam(args: argparse.Namespace) -> int:
+def _run_exam_command(args: argparse.Namespace) -> int:
     _require_range("--versions", args.versions, MAX_VERSIONS)
     _require_range("--minutes", args.minutes, MAX_MINUTES)
     labs = selected_labs(args.labs, all_labs(args.root))
-    title = DEFAULT_TITLE if args.title is None else _title(args.title)
-    name = _name(args.name, args.title, labs)
+    title = DEFAULT_TITLE if args.title is None else _validated_title(args.title)
+    name = _exam_name(args.name, args.title, labs)
     settings = _settings_with_secret(args)
     seed = partial(settings.seed, "exam", name, ",".join(labs))
 
     folder = args.out / name
     exam_folder.require_private(folder)
-    earlier = exam_folder.provenance_of(folder)
-    if earlier.generator != GENERATOR:
-        raise earlier.refusal(folder)
+    earlier = exam_folder.provenance_of(folder)  # has default values if the exam is new
+    if earlier.generator != GENERATOR:  # written by another version of the question generators
+        raise earlier.cannot_reprint_error(folder)
 
     # Plan and draw the questions.
     options = _question_options(args)
@@ -128,7 +134,7 @@ def _exam(args: argparse.Namespace) -> int:
         as_printed(version, selection.chosen, options.own_questions, rules=not options.no_rules)
         for version in drawn
     ]
-    if earlier.is_shuffled:
+    if earlier.is_shuffled:  # false only for an exam from a release that did not shuffle pages
         versions = [shuffled(version, seed) for version in versions]
     duration = options.minutes or duration_for(versions[0].minutes)
     html_pages = pages(versions, title, duration, answer_sheet=args.answer_sheet)
@@ -141,7 +147,7 @@ def _exam(args: argparse.Namespace) -> int:
         used_kinds=selection.used_kinds,
         is_shuffled=earlier.is_shuffled,
     )
-    provenance = _supersede(folder, earlier, provenance, force=args.force)
+    provenance = _reconcile_with_earlier(folder, earlier, provenance, force=args.force)
     written = exam_folder.write(
         folder, html_pages, _fingerprints(drawn), avoided, force=args.force, provenance=provenance
     )
@@ -151,7 +157,7 @@ def _exam(args: argparse.Namespace) -> int:
     else:
         print(f"{folder} already has this exam. Nothing changed.")
     print(f"The answer keys are in {folder / 'keys'}")
-    _summarize(versions[0], duration, selection.allowed)
+    _print_summary(versions[0], duration, selection.allowed)
     _warn_of_repeated_cases(slots, selection.used_slots, args.out)
     print(f'The name "{name}" determines the questions. For a resit or another exam, pass another --name.')
     return 0
@@ -170,9 +176,9 @@ def _settings_with_secret(args: argparse.Namespace) -> Settings:
 def _question_options(args: argparse.Namespace) -> _QuestionOptions:
     return _QuestionOptions(
         minutes=args.minutes,
-        only=_items(args.kinds),
-        excluded=_items(args.exclude),
-        weights=_weights(args.weights),
+        only=_split_at_commas(args.kinds),
+        excluded=_split_at_commas(args.exclude),
+        weights=_parse_weights(args.weights),
         no_rules=args.no_rules,
         own_questions=_own_questions(args.append),
     )
@@ -187,16 +193,22 @@ def _own_questions(paths: Sequence[Path]) -> tuple[Question, ...]:
 def _select_kinds(
     labs: Sequence[str], options: _QuestionOptions, folder: Path, earlier: Provenance
 ) -> _KindSelection:
-    """Choose the kinds for the exam in `folder`, given its `earlier` printing and the exams beside it."""
+    """Choose the kinds for the exam in `folder`, given its `earlier` printing and the exams beside it.
+
+    A new exam normally avoids the kinds of the others. But if its labs and options reproduce the kinds of
+    another exam, it is a *resit* of that *original*: it keeps the same kinds, and should get other cases.
+    """
     allowed = eligible(labs, options.only, options.excluded, options.weights)
     reserved_minutes = sum(question.minutes for question in options.own_questions)
-    plan = partial(choose_kinds, allowed, labs, options.minutes, reserved_minutes)
+
+    def plan(kinds_to_avoid: list[str]) -> list[Kind]:
+        return choose_kinds(allowed, labs, options.minutes, reserved_minutes, kinds_to_avoid)
 
     others = [exam_folder.provenance_of(other) for other in exam_folder.other_exams(folder)]
     originals = [other for other in others if _is_resit(other, plan)]
-    # The cases of the exam that this one repeats count twice, so that they are the last to return.
+    # List the originals' cases twice. If a case must be reused, one from an unrelated exam then comes first.
     used_slots = [slot for other in others + originals for slot in other.slots]
-    used_kinds = _used_kinds(earlier, originals, used_slots)
+    used_kinds = _kinds_to_avoid(earlier, originals, used_slots)
     return _KindSelection(allowed, plan(used_kinds), used_kinds, used_slots)
 
 
@@ -205,8 +217,11 @@ def _is_resit(exam: Provenance, plan: Callable[[list[str]], list[Kind]]) -> bool
     return [kind.name for kind in plan(exam.used_kinds)] == [slot.kind for slot in exam.slots]
 
 
-def _used_kinds(earlier: Provenance, originals: Sequence[Provenance], used: Sequence[Slot]) -> list[str]:
-    """Return the kinds that should give way to unused ones. A reprint or a resit takes those of its exam."""
+def _kinds_to_avoid(earlier: Provenance, originals: Sequence[Provenance], used: Sequence[Slot]) -> list[str]:
+    """Return the kinds that other exams have used.
+
+    A reprint or a resit must arrive at the same plan as before, so it takes the list that was recorded then.
+    """
     if earlier.slots:
         return earlier.used_kinds
     if originals:
@@ -218,27 +233,31 @@ def _fingerprints(versions: Sequence[Version]) -> list[str]:
     return [question.fingerprint for version in versions for question in version.questions]
 
 
-def _supersede(folder: Path, earlier: Provenance, new: Provenance, *, force: bool) -> Provenance:
-    """Return the provenance to record. Questions change only if the instructor has asked for others."""
+def _reconcile_with_earlier(folder: Path, earlier: Provenance, new: Provenance, *, force: bool) -> Provenance:
+    """Check that the new exam may overwrite the earlier one, and return the provenance to record.
+
+    If the questions differ, this requires `force`, and first makes a backup of the earlier exam.
+    """
     if not earlier.conflicts_with(new):
         return replace(new, digests=earlier.digests | new.digests)
     if earlier.request == new.request:
-        raise earlier.refusal(folder)
+        # The options and the secret are the same, so a change in the grader must have caused the difference.
+        raise earlier.cannot_reprint_error(folder)
     if not force:
         raise CourseError(
             f"{folder} already has an exam with other questions: the options, your own questions or the "
             "secret differ. Nothing was written. For a new exam, pass another --name. To replace this exam, "
             "pass --force."
         )
-    copy = exam_folder.keep_copy(folder)
+    backup = exam_folder.keep_copy(folder)
     print(
         "Warning: the questions have changed, because the options, your own questions or the secret differ. "
-        f"The previous exam and its keys are kept in {copy}. Any PDFs that you made are out of date."
+        f"The previous exam and its keys are kept in {backup}. Any PDFs that you made are out of date."
     )
     return new
 
 
-def _summarize(version: Version, duration: int, allowed: Sequence[Kind]) -> None:
+def _print_summary(version: Version, duration: int, allowed: Sequence[Kind]) -> None:
     for number, question in enumerate(version.questions, 1):
         print(f"{number:4}. {question.kind:24}{question.minutes:4} min{question.points:5} points")
     print(
@@ -260,19 +279,19 @@ def _warn_of_repeated_cases(slots: Sequence[Slot], used: Sequence[Slot], out: Pa
         )
 
 
-def _items(texts: Sequence[str]) -> list[str]:
+def _split_at_commas(texts: Sequence[str]) -> list[str]:
     """Split an option's values at commas.
 
-    >>> _items(["raft_commit, Hash-Ring,", "schedules"])
+    >>> _split_at_commas(["raft_commit, Hash-Ring,", "schedules"])
     ['raft_commit', 'hash_ring', 'schedules']
     """
     items = (item.strip() for text in texts for item in text.split(","))
     return [item.lower().replace("-", "_") for item in items if item]
 
 
-def _weights(texts: Sequence[str]) -> dict[str, int]:
+def _parse_weights(texts: Sequence[str]) -> dict[str, int]:
     weights = {}
-    for item in _items(texts):
+    for item in _split_at_commas(texts):
         match = re.fullmatch(r"(?P<kind>\w+)=(?P<weight>[1-9])", item)
         if not match:
             raise CourseError("--weights takes a kind and a number from 1 to 9, as in raft_commit=2.")
@@ -285,7 +304,7 @@ def _require_range(option: str, value: int | None, maximum: int) -> None:
         raise CourseError(f"{option} must be between 1 and {maximum}, but it is {value}.")
 
 
-def _title(text: str) -> str:
+def _validated_title(text: str) -> str:
     title = " ".join(text.split())
     if not 1 <= len(title) <= MAX_TITLE_LENGTH:
         raise CourseError(f"--title must have 1 to {MAX_TITLE_LENGTH} characters, but it has {len(title)}.")
@@ -294,11 +313,15 @@ def _title(text: str) -> str:
     return title
 
 
-def _name(name: str | None, title: str | None, labs: Sequence[str]) -> str:
+def _exam_name(name: str | None, title: str | None, labs: Sequence[str]) -> str:
     """Return the exam's name, in lower case because some file systems ignore case.
 
-    >>> _name("Resit", "Final", []), _name(None, "CS 425: Midterm 2", []), _name(None, None, ["01", "02"])
-    ('resit', 'cs-425-midterm-2', 'labs-01-02')
+    >>> _exam_name(name="Resit", title="Final", labs=[])
+    'resit'
+    >>> _exam_name(name=None, title="CS 425: Midterm 2", labs=[])
+    'cs-425-midterm-2'
+    >>> _exam_name(name=None, title=None, labs=["01", "02"])
+    'labs-01-02'
     """
     if name is None:
         words = re.findall(r"\w+", unicodedata.normalize("NFC", title or "").lower())

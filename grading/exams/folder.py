@@ -1,4 +1,11 @@
-"""Write an exam to a folder hidden from students and Git. An existing exam is never silently replaced."""
+"""Write an exam to a folder hidden from students and Git. An existing exam is never silently replaced.
+
+The ``exam`` command keeps each exam in its own folder, beside those of the course's other exams:
+
+    exams/midterm/exam-A.html           one HTML page for each version of the exam
+    exams/midterm/keys/key-A.html       its answer key
+    exams/midterm/used-questions.json   see `RECORD`
+"""
 
 from __future__ import annotations
 
@@ -32,7 +39,7 @@ GITIGNORE = "# Exams and answer keys must not be committed.\n*\n"
 
 def require_private(folder: Path) -> None:
     """Raise CourseError if students could obtain files in `folder`, or if the path has another use."""
-    if reason := _exposure(Path(os.path.realpath(folder))):
+    if reason := _why_exposed(Path(os.path.realpath(folder))):
         raise CourseError(
             f"Students could get an exam in {folder}, because {reason}. Nothing was written. "
             "Choose another folder with --out."
@@ -48,7 +55,9 @@ def require_private(folder: Path) -> None:
 
 def used_by_others(folder: Path) -> set[str]:
     """Return the question fingerprints of all other exams, which are stored in siblings of `folder`."""
-    return {fingerprint for other in other_exams(folder) for fingerprint in _recorded(other / RECORD)}
+    return {
+        fingerprint for other in other_exams(folder) for fingerprint in _read_fingerprints(other / RECORD)
+    }
 
 
 def other_exams(folder: Path) -> list[Path]:
@@ -67,7 +76,7 @@ def provenance_of(folder: Path) -> Provenance:
     try:
         return Provenance.from_record(json.loads(record.read_bytes()))
     except (AttributeError, KeyError, TypeError, ValueError):
-        raise _damaged(record) from None
+        raise _damaged_record_error(record) from None
 
 
 def keep_copy(folder: Path) -> Path:
@@ -91,7 +100,9 @@ def to_avoid(folder: Path) -> set[str]:
     others = used_by_others(folder)
     if not record.is_file():
         return others
-    return others.union(_recorded(record, "avoided")).difference(_recorded(record))
+    avoided_before = _read_fingerprints(record, "avoided")
+    in_this_exam = _read_fingerprints(record)
+    return others.union(avoided_before).difference(in_this_exam)
 
 
 def write(
@@ -104,6 +115,8 @@ def write(
     provenance: Provenance | None = None,
 ) -> int:
     """Write the pages that are new or have changed, and return the number of pages written.
+
+    `pages` maps relative paths to HTML. `fingerprints`, `avoided` and `provenance` go into the `RECORD` file.
 
     Changing an existing page requires `force`. With `force`, existing exam versions, answer sheets and keys
     are also deleted unless they are in `pages`.
@@ -119,7 +132,7 @@ def write(
 
     used = set(fingerprints)
     if (folder / RECORD).exists():
-        used.update(_recorded(folder / RECORD))
+        used.update(_read_fingerprints(folder / RECORD))
 
     folder.mkdir(parents=True, exist_ok=True)
     folder.chmod(0o700)
@@ -146,10 +159,10 @@ def _existing_pages(folder: Path) -> dict[str, bytes]:
     return {path.relative_to(folder).as_posix(): path.read_bytes() for path in sorted(paths)}
 
 
-def _exposure(folder: Path) -> str:
+def _why_exposed(folder: Path) -> str:
     """Return the reason why students could get files in `folder` (a resolved path), or "" if they cannot."""
     for ancestor in (folder, *folder.parents):
-        if os.path.exists(ancestor / HANDOUT):
+        if os.path.exists(ancestor / HANDOUT):  # this file marks a handout: the students' copy of a course
             return f"it is inside the handout {ancestor}"
         if ancestor in PACKAGES or (ancestor.name.lower() in PUBLISHED and is_course(ancestor.parent)):
             return f"{ancestor} is copied into handouts or packages"
@@ -165,7 +178,7 @@ def _is_tracked(folder: Path) -> bool:
     return bool(listing.stdout)
 
 
-def _recorded(path: Path, key: str = "fingerprints") -> list[str]:
+def _read_fingerprints(path: Path, key: str = "fingerprints") -> list[str]:
     """Return one list of fingerprints from a `RECORD` file."""
     try:
         content = json.loads(path.read_bytes())
@@ -176,10 +189,10 @@ def _recorded(path: Path, key: str = "fingerprints") -> list[str]:
             fingerprints = content.get(key, [])
             if isinstance(fingerprints, list) and all(isinstance(item, str) for item in fingerprints):
                 return fingerprints
-    raise _damaged(path)
+    raise _damaged_record_error(path)
 
 
-def _damaged(path: Path) -> CourseError:
+def _damaged_record_error(path: Path) -> CourseError:
     return CourseError(
         f"{path} is damaged or comes from a newer grader, so its questions cannot be avoided. "
         "Nothing was written. Restore the file, or move that exam's folder elsewhere."

@@ -1,7 +1,13 @@
-"""Decide what an exam asks: the kind and the case of each question, which all versions share.
+"""Decide what an exam asks, before any question is generated. The ``exam`` command takes three steps:
 
-A *kind* is a question template, and a *case* is one of the situations that it can present. A *short* kind
-asks for numbers or selections, and a *reasoning* kind for a written argument about a changed protocol.
+1. `eligible` lists the question templates, called *kinds*, for the exam's labs.
+2. `choose_kinds` fills the exam's duration with them.
+3. `choose_cases` picks the situation that each question shows, called its *case*.
+
+The result has a `Slot` for each question, such as ("raft_election", "a longer log loses to a later term").
+
+A *short* kind asks for numbers or selections. A *reasoning* kind shows a protocol with one change, and asks
+for a written argument about whether it is still safe.
 """
 
 from __future__ import annotations
@@ -98,7 +104,8 @@ def choose_kinds(
     else:
         try:
             chosen = _ExamPlanner(kinds, labs, duration, reserved, used).plan()
-        except CourseError:  # the unused kinds may take longer
+        except CourseError:
+            # The unused kinds may take too long. Try again without preferring them.
             chosen = _ExamPlanner(kinds, labs, duration, reserved, used=()).plan()
     return sorted(chosen, key=lambda kind: (kind.reasoning, kinds.index(kind)))
 
@@ -161,6 +168,7 @@ class _ExamPlanner:
         while fitting := self._fitting_kinds():
             preferred = [kind for kind in fitting if kind.reasoning == self._needs_reasoning()]
             candidates = preferred or fitting
+            # Take the kind that has been chosen least often, and among those the highest priority.
             best = max(candidates, key=lambda kind: (-self.chosen.count(kind), self._priority(kind)))
             self.chosen.append(self._prefer_unused(best, candidates))
 
@@ -189,7 +197,11 @@ class _ExamPlanner:
         return max(unused, key=self._priority, default=best)
 
     def _priority(self, kind: Kind) -> tuple[float, int, int, str]:
-        """Rank by the D'Hondt quotient, which gives each topic questions in proportion to its weight."""
+        """Return a sort key that is highest for the kind that most deserves the next question.
+
+        A kind's weight counts for less with each question that its lab already has: 3, then 3/2, then 3/3.
+        Labs thus get questions in proportion to their weights (the D'Hondt method). The rest breaks ties.
+        """
         questions_on_lab = sum(other.lab == kind.lab for other in self.chosen)
         quotient = kind.weight / (1 + questions_on_lab)
         labs_covered = len(kind.labs.intersection(self.labs))
@@ -199,7 +211,7 @@ class _ExamPlanner:
         """Whether one more reasoning question would bring their share closer to the target."""
         count = sum(kind.reasoning for kind in self.chosen)
         target = REASONING_SHARE * (len(self.chosen) + 1)
-        return count + 0.5 <= target
+        return count + 0.5 <= target  # the target is at least as near to count + 1 as to count
 
     def _minutes_planned(self) -> int:
         return self.reserved + sum(kind.minutes for kind in self.chosen)
@@ -227,13 +239,11 @@ def choose_cases(
         earlier_position = earlier.index(slot) if slot in earlier else len(earlier)
         is_first_of_kind = all(other.kind != kind for other in slots)
         should_be_harmless = len(slots) in harmless_positions
-        return (
-            slots.count(slot),
-            earlier_position,
-            uses_elsewhere[slot],
-            is_first_of_kind and not case.hard,
-            case.harmless != should_be_harmless,
-        )
+
+        uses_in_this_exam = slots.count(slot)
+        is_too_easy = is_first_of_kind and not case.hard
+        has_unwanted_answer = case.harmless != should_be_harmless
+        return uses_in_this_exam, earlier_position, uses_elsewhere[slot], is_too_easy, has_unwanted_answer
 
     for kind in kinds:
         best = min(draw.shuffled(KINDS[kind].cases), key=partial(penalties, kind))
@@ -244,7 +254,7 @@ def choose_cases(
 def _harmless_positions(kinds: Sequence[str], draw: Draw) -> list[int]:
     """Choose the reasoning questions whose change should leave the protocol safe.
 
-    They are about a third. The count varies, so that it gives no verdict away.
+    They are about a third. The count varies, so that students cannot infer one answer from the others.
     """
     positions = draw.shuffled(position for position, kind in enumerate(kinds) if KINDS[kind].reasoning)
     count = (len(positions) + draw.between(-1, 3)) // 3

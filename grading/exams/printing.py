@@ -89,8 +89,9 @@ def _is_short(question: Question) -> bool:
 def _layouts(questions: Sequence[Question]) -> list[str]:
     """Return the CSS class that places each question on its page.
 
-    A generated question takes half a page, or a whole one if it needs a written answer. The half pages are
-    paired from the end, so that an odd one out shares the cover. The instructor's questions follow freely.
+    A generated question (its kind is in `KINDS`) takes half a page, or a whole one if it needs a written
+    answer. The half pages come first, and are paired from the end, so that an odd one out shares the cover:
+    three of them get ["", "new-page", ""]. The instructor's own questions follow freely.
     """
     half_pages = sum(question.kind in KINDS and _is_short(question) for question in questions)
     layouts = []

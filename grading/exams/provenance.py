@@ -18,25 +18,24 @@ FIRST_RELEASE = "2026.12.27.1519 (commit 3aba0b96)"
 
 @dataclass(frozen=True)
 class Provenance:
-    """How an exam was generated.
-
-    `request` is a hash of the secret and of the options that determine the questions. `digests` maps the
-    letter of each version that has been printed to a hash of its questions and keys. `used_kinds` are the
-    kinds that gave way to others when the exam was planned. `is_shuffled` says whether the order of the
-    questions differs between versions. A reprint takes both from here.
-    """
+    """How an exam was generated. The ``exam`` command stores this, and reads it to print the exam again."""
 
     request: str = ""
+    """A hash of the course's secret and of the options that determine the questions."""
     slots: list[Slot] = field(default_factory=list)
+    """Each question's template (its kind), and the situation that it shows (its case)."""
     digests: dict[str, str] = field(default_factory=dict)
+    """For each version printed so far ("A", "B", ...), a hash of its questions and answer keys."""
     generator: int = GENERATOR
     release: str = field(default_factory=installed_version)
     used_kinds: list[str] = field(default_factory=list)
+    """The kinds that this exam avoided where possible, because other exams had used them."""
     is_shuffled: bool = True
+    """Whether the order of the questions differs between versions."""
 
     @classmethod
     def from_record(cls, record: dict[str, Any]) -> Provenance:
-        """Raise TypeError, KeyError or ValueError if the record is damaged."""
+        """Parse an exam's JSON record. Raise TypeError, KeyError or ValueError if it is damaged."""
         stored = record.get("provenance", {"generator": 1, "release": FIRST_RELEASE})
         if stored["generator"] != GENERATOR:
             return cls(generator=stored["generator"], release=stored["release"])
@@ -54,7 +53,7 @@ class Provenance:
         """Whether a version that both have differs in its questions or keys."""
         return any(other.digests.get(letter, digest) != digest for letter, digest in self.digests.items())
 
-    def refusal(self, folder: Path) -> CourseError:
+    def cannot_reprint_error(self, folder: Path) -> CourseError:
         """Return the error for an exam that this release cannot reproduce."""
         return CourseError(
             f"The exam in {folder} was written by release {self.release or 'unknown'} of the grader. This "

@@ -1,7 +1,13 @@
-"""The catalog of question kinds, and the function that generates a question from a kind and a seed.
+"""List all kinds of question, and generate questions from them for exams and practice files.
 
-A *kind* is a question template, and a *case* is a named situation that it can present (see ``kind.py``). A
-*scenario* is one random instance of a kind, and its *variants* differ from it only in names and values.
+A *kind* is a question template. A seed fills it with a random *scenario*, such as five servers' Raft logs:
+
+>>> question = generate("raft_election", seed=1)
+>>> question.title, len(question.parts)
+('Raft elections', 3)
+
+An exam also names a *case*, a situation that the scenario must show, such as "a longer log loses to a later
+term". Each version of the exam gets a *variant*: the same scenario with other names and values.
 """
 
 from __future__ import annotations
@@ -19,6 +25,7 @@ from grading.questions import (
     isolation,
     membership,
     paxos,
+    pbft,
     quorums,
     raft,
     retries,
@@ -35,6 +42,7 @@ _TOPICS = (
     clocks,
     membership,
     quorums,
+    pbft,
     crdts,
     histories,
     paxos,
@@ -45,8 +53,8 @@ _TOPICS = (
     storage,
     failing_schedules,
 )
-_LISTED = [kind for topic in _TOPICS for kind in topic.KINDS]
-KINDS: dict[str, Kind] = {kind.name: kind for kind in sorted(_LISTED, key=lambda kind: kind.lab)}
+_UNSORTED_KINDS = [kind for topic in _TOPICS for kind in topic.KINDS]
+KINDS: dict[str, Kind] = {kind.name: kind for kind in sorted(_UNSORTED_KINDS, key=lambda kind: kind.lab)}
 
 
 def kinds_of(lab: str) -> list[Kind]:
@@ -63,7 +71,7 @@ def generate(kind: str, seed: int | str, case: str = "") -> Question:
         raise ValueError(f"There is no kind of question named {kind!r}. The kinds are: {', '.join(KINDS)}.")
     if case:
         return next(variants(kind, seed, case))
-    question, _ = _scenario(KINDS[kind], Draw(f"{kind} {seed}"))
+    question, _ = _sample_until_accepted(KINDS[kind], Draw(f"{kind} {seed}"))
     return question
 
 
@@ -74,32 +82,37 @@ def variants(kind: str, seed: int | str, case: str) -> Iterator[Question]:
     if case not in cases:
         raise ValueError(f"{kind} has no case named {case!r}. Its cases are: {'; '.join(cases)}.")
 
-    def belongs(question: Question) -> bool:
+    def is_in_case(question: Question) -> bool:
+        """Whether it passes the case's test, and each typical mistake costs the specified points."""
         return cases[case].fits(question) and template.losses(question) == cases[case].losses
 
-    # Find a scenario that belongs to the case.
+    # A reasoning question is about a fixed protocol change, which the case names. Any seed gives a variant.
+    if template.reasoning:
+        for attempt in count():
+            question, _ = _sample_until_accepted(template, Draw(f"{kind} {seed} {attempt}", case))
+            yield question
+
+    # For any other kind, first find a scenario that belongs to the case.
     for attempt in count():
         draw = Draw(f"{kind} {seed} {attempt}", case)
-        question, state = _scenario(template, draw)
-        if template.reasoning:  # the case is the whole scenario, and the draws only rename it
-            yield question
-        elif belongs(question):
+        question, random_state = _sample_until_accepted(template, draw)
+        if is_in_case(question):
             break
 
-    # Replay its random draws with one variant after another.
+    # Then rewind the random generator to repeat that scenario. `draw.variant` seeds its names and values.
     for number in count():
         draw.variant = f"{kind} {seed} {number}"
-        draw.source.setstate(state)
+        draw.source.setstate(random_state)
         draft = template.sample(draw)
         if draft is None:
             continue
         question = _question(template, draft)
         # Other values can coincide by chance, and make a wrong method give the right answer.
-        if belongs(question):
+        if is_in_case(question):
             yield question
 
 
-def _scenario(kind: Kind, draw: Draw) -> tuple[Question, tuple[Any, ...]]:
+def _sample_until_accepted(kind: Kind, draw: Draw) -> tuple[Question, tuple[Any, ...]]:
     """Sample until the generator accepts an instance. Also return the random state that replays it."""
     while True:
         state = draw.source.getstate()

@@ -3,9 +3,14 @@
 See Lamport (1978) for scalar clocks, Fidge (1988) and Mattern (1989) for vector clocks, and Chandy and
 Lamport (1985) for snapshots.
 
-A generator draws a random scenario and returns its question, or None to reject the scenario and be called
-again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
-`draw.order` varies only the names and values between the versions of an exam.
+For exams and practice, ``catalog.py`` calls the generators `vector_clocks` and `consistent_cuts`. Each draws
+a random scenario, and returns a question with parts (a), (b), ... and their worked answers. If the scenario
+would make a poor question, it returns None and is called again. A `Rule` is a paragraph that an exam may
+omit.
+
+`draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
+values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
+generator uses its remainders to decide beforehand which sort of answer it wants.
 """
 
 from __future__ import annotations
@@ -26,7 +31,7 @@ _TOP, _MIDDLE, _BOTTOM = range(3)
 """The indexes of the processes, which are the rows of the diagram."""
 
 Cut = tuple[int, ...]
-"""The number of events that a cut includes from each process."""
+"""The number of events that a cut includes from each process: (2, 1, 3) has P1's first two, and so on."""
 
 
 @dataclass
@@ -65,39 +70,46 @@ class Execution:
         events = next(events for events in self.processes.values() if event in events)
         return events[: events.index(event) + 1]
 
-    def cut(self, counts: Cut) -> list[str]:
+    def events_in(self, cut: Cut) -> list[str]:
         """Return the events inside a cut."""
         inside = []
-        for events, count in zip(self.processes.values(), counts, strict=True):
+        for events, count in zip(self.processes.values(), cut, strict=True):
             inside += events[:count]
         return inside
 
-    def frontier(self, counts: Cut) -> list[str]:
+    def frontier(self, cut: Cut) -> list[str]:
         """Return each process's last event inside a cut."""
-        return [events[count - 1] for events, count in zip(self.processes.values(), counts, strict=True)]
+        return [events[count - 1] for events, count in zip(self.processes.values(), cut, strict=True)]
 
     def shortest_prefixes(self, included: list[str]) -> Cut:
         """Return the smallest cut that includes these events. It need not be consistent."""
-        counts = []
+        cut = []
         for events in self.processes.values():
             positions = [position for position, event in enumerate(events, 1) if event in included]
-            counts.append(max(positions, default=0))
-        return tuple(counts)
+            cut.append(max(positions, default=0))
+        return tuple(cut)
 
     def past(self, event: str) -> list[str]:
         """Return the event's causal past: the event itself and all events that happen before it."""
-        return self.cut(self.vectors[event])
+        return self.events_in(self.vectors[event])
 
-    def crossing(self, counts: Cut, *, backward: bool) -> list[int]:
-        """Return the indexes of the messages that cross a cut.
+    def in_flight(self, cut: Cut) -> list[int]:
+        """Return the indexes of the messages that are sent inside a cut and received outside it."""
+        inside = self.events_in(cut)
+        return [
+            index
+            for index, (send, receive) in enumerate(self.messages)
+            if send in inside and receive not in inside
+        ]
 
-        If `backward` is false, select the messages sent inside the cut and received outside it. Otherwise,
-        select the messages sent outside the cut and received inside it.
-        """
-        inside = self.cut(counts)
-        ends = [(send in inside, receive in inside) for send, receive in self.messages]
-        wanted = (False, True) if backward else (True, False)
-        return [index for index, pair in enumerate(ends) if pair == wanted]
+    def orphans(self, cut: Cut) -> list[int]:
+        """Return the indexes of the messages that make a cut inconsistent: received in it, but not sent."""
+        inside = self.events_in(cut)
+        return [
+            index
+            for index, (send, receive) in enumerate(self.messages)
+            if receive in inside and send not in inside
+        ]
 
     def body(self) -> list[str | Figure]:
         sent = (f"m{i} from {send} to {receive}" for i, (send, receive) in enumerate(self.messages, 1))
@@ -111,30 +123,31 @@ class Execution:
         return {"processes": self.processes, "order": self.order, "messages": self.messages}
 
 
-def _execution(draw: Draw) -> Execution | None:
+def _draw_execution(draw: Draw) -> Execution | None:
     """Draw an execution. Each event takes one column of the diagram, and each process gets three or four."""
     columns = range(len(EVENTS))
     owners = draw.shuffled([_TOP, _MIDDLE, _BOTTOM] * 3 + draw.sample(range(3), 2))
 
     # Name the events process by process, so that the names do not reveal their order.
-    names = draw.order(EVENTS)
+    names = draw.variant_order(EVENTS)
     by_process = sorted(columns, key=lambda column: owners[column])
     order = [names[by_process.index(column)] for column in columns]
 
-    rows = draw.order(range(3))
+    # Each exam version assigns the processes to the diagram's rows in its own order.
+    rows = draw.variant_order(range(3))
     owners = [rows[owner] for owner in owners]
-    arrows = _arrows(draw, owners)
+    arrows = _draw_arrows(draw, owners)
     if arrows is None:
         return None
 
     processes: dict[str, list[str]] = {"P1": [], "P2": [], "P3": []}
     for event, owner in zip(order, owners, strict=True):
         processes[f"P{owner + 1}"].append(event)
-    messages = [[order[send], order[receive]] for send, receive in draw.order(sorted(arrows))]
+    messages = [[order[send], order[receive]] for send, receive in draw.variant_order(sorted(arrows))]
     return Execution(processes, order, messages)
 
 
-def _arrows(draw: Draw, owners: list[int]) -> list[tuple[int, int]] | None:
+def _draw_arrows(draw: Draw, owners: list[int]) -> list[tuple[int, int]] | None:
     """Draw the (send, receive) columns of each message. `owners` gives the process of each column's event."""
     free = list(range(len(owners)))
     arrows = []
@@ -154,14 +167,15 @@ def _arrows(draw: Draw, owners: list[int]) -> list[tuple[int, int]] | None:
 
 def vector_clocks(draw: Draw) -> Draft | None:
     """Ask for a Lamport timestamp, a vector timestamp, and the events concurrent with a third event."""
-    run = _execution(draw)
+    run = _draw_execution(draw)
     if run is None:
         return None
 
     lamport_of, vector_of, concurrent_with = draw.sample(run.order[3:], 3)
     if run.lamport[lamport_of] <= len(run.local_past(lamport_of)):
         return None  # no message affects the Lamport timestamp
-    if 0 in run.vectors[vector_of] or not 2 <= len(_concurrent(run, concurrent_with)) <= 5:
+    depends_on_all_processes = 0 not in run.vectors[vector_of]
+    if not depends_on_all_processes or not 2 <= len(_concurrent(run, concurrent_with)) <= 5:
         return None
 
     return Draft(
@@ -223,11 +237,13 @@ def _concurrency_part(run: Execution, event: str) -> Part:
     return subset(f"Which events are concurrent with event {event}?", others, concurrent, notes)
 
 
-def _explain_cut(run: Execution, name: str, counts: Cut) -> str:
-    if orphans := run.crossing(counts, backward=True):
+def _explain_cut(run: Execution, name: str, cut: Cut) -> str:
+    if orphans := run.orphans(cut):
         send, receive = run.messages[orphans[0]]
         return f"{name} is inconsistent: it includes the receive {receive}, but not its send {send}."
-    received = [f"{receive} (sent at {send})" for send, receive in run.messages if receive in run.cut(counts)]
+    received = [
+        f"{receive} (sent at {send})" for send, receive in run.messages if receive in run.events_in(cut)
+    ]
     return f"{name} is consistent. The receives in it: {listing(received)}."
 
 
@@ -235,25 +251,27 @@ def _draw_cuts(draw: Draw, run: Execution) -> tuple[Cut, dict[str, Cut]] | None:
     """Draw a snapshot with a message in flight, and four named cuts, of which one to three are consistent."""
     prefix_lengths = [range(1, len(events) + 1) for events in run.processes.values()]
     all_cuts = list(product(*prefix_lengths))[:-1]  # the last one is the whole execution
-    all_cuts.sort(key=itemgetter(*draw.order(range(3))))  # so that all exam versions draw the same cuts
+    # Each exam version permutes the processes. Sort by that permutation, so that all draw the same cuts.
+    process_order = draw.variant_order(range(3))
+    all_cuts.sort(key=itemgetter(*process_order))
 
-    consistent = [cut for cut in all_cuts if not run.crossing(cut, backward=True)]
-    barely_inconsistent = [cut for cut in all_cuts if len(run.crossing(cut, backward=True)) == 1]
-    snapshots = [cut for cut in consistent if run.crossing(cut, backward=False)]
+    consistent = [cut for cut in all_cuts if not run.orphans(cut)]
+    barely_inconsistent = [cut for cut in all_cuts if len(run.orphans(cut)) == 1]
+    snapshots = [cut for cut in consistent if run.in_flight(cut)]
     if len(consistent) < 5 or len(barely_inconsistent) < 4 or not snapshots:
         return None
 
     snapshot = draw.pick(snapshots)
     consistent.remove(snapshot)
-    count = 1 + draw.case % 3
+    count = 1 + draw.answer_selector % 3
     picked = draw.shuffled(draw.sample(consistent, count) + draw.sample(barely_inconsistent, 4 - count))
-    names = draw.order(["C1", "C2", "C3", "C4"])
+    names = draw.variant_order(["C1", "C2", "C3", "C4"])
     return snapshot, dict(sorted(zip(names, picked, strict=True)))
 
 
 def consistent_cuts(draw: Draw) -> Draft | None:
     """Ask which cuts are consistent, which messages a snapshot records, and for a smallest consistent cut."""
-    run = _execution(draw)
+    run = _draw_execution(draw)
     if run is None:
         return None
     drawn = _draw_cuts(draw, run)
@@ -261,7 +279,8 @@ def consistent_cuts(draw: Draw) -> Draft | None:
         return None
     snapshot, cuts = drawn
 
-    first, second = sorted(draw.sample(draw.order(EVENTS), 2))
+    first, second = sorted(draw.sample(draw.variant_order(EVENTS), 2))
+    # Read as a cut, a vector timestamp is the event's causal past. The maximum is the union of the two.
     smallest = tuple(map(max, run.vectors[first], run.vectors[second]))
     if second not in _concurrent(run, first) or 0 in smallest:
         return None
@@ -278,7 +297,7 @@ def consistent_cuts(draw: Draw) -> Draft | None:
             subset(
                 "Which of the cuts are consistent?",
                 options=cuts,
-                answer=[name for name, cut in cuts.items() if not run.crossing(cut, backward=True)],
+                answer=[name for name, cut in cuts.items() if not run.orphans(cut)],
                 steps=[_explain_cut(run, name, cut) for name, cut in cuts.items()],
             ),
             _in_flight_part(run, snapshot),
@@ -296,7 +315,7 @@ def consistent_cuts(draw: Draw) -> Draft | None:
 def _in_flight_part(run: Execution, snapshot: Cut) -> Part:
     in_flight = []
     notes = []
-    for index in run.crossing(snapshot, backward=False):
+    for index in run.in_flight(snapshot):
         name = _MESSAGES[index]
         send, receive = run.messages[index]
         in_flight.append(name)
@@ -326,7 +345,8 @@ def _smallest_cut_part(run: Execution, events: list[str], smallest: Cut) -> Part
     )
 
 
-# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
+# Misconceptions. These functions work out the answers of a student with one wrong belief, from the `data` of
+# a question. A result such as {"b": 7} means that the student answers 7 in part (b), and the rest correctly.
 
 
 def _run_of(question: Question) -> Execution:
@@ -343,7 +363,7 @@ def _direct_past(run: Execution, event: str) -> tuple[int, ...]:
 def _timestamps_without_transitivity(question: Question) -> dict[str, Any]:
     run = _run_of(question)
     asked = question.data["concurrent_with"]
-    past = {event: run.cut(_direct_past(run, event)) for event in EVENTS}
+    past = {event: run.events_in(_direct_past(run, event)) for event in EVENTS}
     concurrent = [event for event in EVENTS if event not in past[asked] and asked not in past[event]]
     return {"b": _direct_past(run, question.data["vector_of"]), "c": concurrent}
 
@@ -358,14 +378,16 @@ def _no_message_may_cross(question: Question) -> dict[str, Any]:
     run = _run_of(question)
     cuts = question.data["cuts"]
     consistent = question.parts[0].answer_text.split(", ")
-    return {"a": [name for name in consistent if not run.crossing(cuts[name], backward=False)]}
+    return {"a": [name for name in consistent if not run.in_flight(cuts[name])]}
 
 
 def _cut_without_senders(question: Question) -> dict[str, Any]:
     return {"c": list(_run_of(question).shortest_prefixes(question.data["including"]))}
 
 
-# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
+# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
+# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
+# hard.
 KINDS = (
     Kind(
         lab="02",

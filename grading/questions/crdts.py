@@ -1,8 +1,13 @@
 """Questions for lab 06: merging PN-counters and observed-remove sets (Shapiro et al., 2011).
 
-A generator draws a random scenario and returns its question, or None to reject the scenario and be called
-again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
-`draw.order` varies only the names and values between the versions of an exam.
+For exams and practice, ``catalog.py`` calls the generators `counter_merge` and `or_set_merge`. Each draws a
+random scenario, and returns a question with parts (a), (b), ... and their worked answers. If the scenario
+would make a poor question, it returns None and is called again. A `Rule` is a paragraph that an exam may
+omit.
+
+`draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
+values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
+generator uses its remainders to decide beforehand which sort of answer it wants.
 """
 
 from __future__ import annotations
@@ -21,7 +26,7 @@ _INITIAL_TAGS = (101, 102, 103)
 """The tags of an OR-set's initial elements. Any other add is tagged with the number of its step."""
 
 
-def _describe(replica: str, action: str, argument: object) -> list[str]:
+def _table_row(replica: str, action: str, argument: object) -> list[str]:
     verbs = {"add": "adds", "remove": "removes", "increment": "increments by", "decrement": "decrements by"}
     if action == "merge":
         return [f"{replica} merges the current state of {argument} into its own."]
@@ -65,7 +70,7 @@ def counter_merge(draw: Draw) -> Draft | None:
     notes = []
     actions = ["increment"] * 3 + ["decrement"] * 2 + ["merge"] * 3
     for row, action in enumerate(["increment", *draw.shuffled(actions)], 1):
-        replica, other = draw.sample(draw.order(REPLICAS), 2)
+        replica, other = draw.sample(draw.variant_order(REPLICAS), 2)
         if action == "merge":
             merged = states[replica].merged(states[other])
             if merged == states[replica]:
@@ -73,7 +78,7 @@ def counter_merge(draw: Draw) -> Draft | None:
             states[replica] = merged
             steps.append([replica, action, other])
         else:
-            amount = draw.pick(draw.order(range(1, 7)))
+            amount = draw.pick(draw.variant_order(range(1, 7)))
             states[replica].update(replica, action, amount)
             steps.append([replica, action, amount])
         state = states[replica]
@@ -81,7 +86,7 @@ def counter_merge(draw: Draw) -> Draft | None:
             f"Step {row}: {replica} has P = {tuple(state.increments)}, N = {tuple(state.decrements)}."
         )
 
-    asked, second, third = draw.shuffled(draw.order(REPLICAS))
+    asked, second, third = draw.shuffled(draw.variant_order(REPLICAS))
     asked_state = states[asked]
     final_merge = states[second].merged(states[third])
     knows_too_little = asked_state.increments.count(0) > 1
@@ -99,7 +104,7 @@ def counter_merge(draw: Draw) -> Draft | None:
                 "A replica adds its own updates to its own entry. A merge takes the maximum of each entry. "
                 "The counter's value is the sum of P minus the sum of N."
             ),
-            numbered(["step", "event"], (_describe(*step) for step in steps)),
+            numbered(["step", "event"], (_table_row(*step) for step in steps)),
         ],
         parts=[
             vector(f"What is the vector P at {asked} after step 9?", asked_state.increments, notes),
@@ -142,6 +147,7 @@ class _OrSetRun:
         self.observed[replica] |= self.observed[other]
 
     def live_tags(self, replica: str) -> list[int]:
+        """Return the tags whose add the replica has observed, and whose removal it has not."""
         observed = self.observed[replica]
         removed = self.removals(observed)
         return [tag for tag in self.element_of_tag if tag in observed and tag not in removed]
@@ -184,7 +190,7 @@ def _draw_or_set_run(draw: Draw, elements: list[str], initial: list[str]) -> _Or
     """Draw eight steps. Return None if one of them would have no effect."""
     run = _OrSetRun(initial)
     for action in draw.shuffled(["add"] * 3 + ["remove"] * 3 + ["merge"] * 2):
-        replica, other = draw.sample(draw.order(REPLICAS), 2)
+        replica, other = draw.sample(draw.variant_order(REPLICAS), 2)
         live_tags = run.live_tags(replica)
         if action == "add":
             run.add(replica, draw.pick(elements))
@@ -205,7 +211,7 @@ def _has_surviving_add(run: _OrSetRun, final: Part) -> bool:
 
 def or_set_merge(draw: Draw) -> Draft | None:
     """Ask for the elements of an OR-set at the replica that merged last, and after convergence."""
-    elements = draw.order(ELEMENTS)
+    elements = draw.variant_order(ELEMENTS)
     initial = sorted(draw.sample(elements, 3), key=elements.index)
     run = _draw_or_set_run(draw, elements, initial)
     if run is None:
@@ -226,7 +232,7 @@ def or_set_merge(draw: Draw) -> Draft | None:
         "Every replica has now observed every update, but a remove covers only the tags that it had "
         "observed.",
     )
-    wants_surviving_add = draw.case % 4 > 0
+    wants_surviving_add = draw.answer_selector % 4 > 0  # three questions in four
     if local.answer == final.answer or _has_surviving_add(run, final) != wants_surviving_add:
         return None
 
@@ -242,17 +248,18 @@ def or_set_merge(draw: Draw) -> Draft | None:
                 "that the other has observed."
             ),
             f"Initially, every replica holds {listing(tagged_elements)}.",
-            numbered(["step", "event"], (_describe(*step) for step in run.steps)),
+            numbered(["step", "event"], (_table_row(*step) for step in run.steps)),
         ],
         parts=[local, final],
         data={"initial": initial, "steps": run.steps, "asked": asked},
     )
 
 
-# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
+# Misconceptions. These functions work out the answers of a student with one wrong belief, from the `data` of
+# a question. A result such as {"b": 7} means that the student answers 7 in part (b), and the rest correctly.
 
 
-def _merging(question: Question, merge: Callable[[int, int, bool], int]) -> dict[str, Any]:
+def _answers_with_merge_rule(question: Question, merge: Callable[[int, int, bool], int]) -> dict[str, Any]:
     """Replay the steps with another merge rule.
 
     `merge` gets the two values of an entry, and whether it is the other replica's own entry.
@@ -272,7 +279,17 @@ def _merging(question: Question, merge: Callable[[int, int, bool], int]) -> dict
     return {"a": asked_state.increments, "b": asked_state.value, "c": states[second].value}
 
 
-def _converging(question: Question, is_present: Callable[[list[str]], bool]) -> dict[str, Any]:
+def _merge_adds_entries(question: Question) -> dict[str, Any]:
+    return _answers_with_merge_rule(question, lambda mine, theirs, _: mine + theirs)
+
+
+def _merge_copies_senders_entry(question: Question) -> dict[str, Any]:
+    return _answers_with_merge_rule(question, lambda mine, theirs, is_senders: theirs if is_senders else mine)
+
+
+def _answers_with_presence_rule(
+    question: Question, is_present: Callable[[list[str]], bool]
+) -> dict[str, Any]:
     """Decide whether each element is in the converged set from its adds and removes, in step order."""
     present = []
     for element in ELEMENTS:
@@ -284,7 +301,9 @@ def _converging(question: Question, is_present: Callable[[list[str]], bool]) -> 
     return {"b": present}
 
 
-# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
+# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
+# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
+# hard.
 KINDS = (
     Kind(
         lab="06",
@@ -294,10 +313,8 @@ KINDS = (
         points=3,
         weight=1,
         misconceptions={
-            "a merge adds the entries": lambda q: _merging(q, lambda mine, theirs, _: mine + theirs),
-            "a merge passes on only the sender's own updates": lambda q: _merging(
-                q, lambda mine, theirs, is_own: theirs if is_own else mine
-            ),
+            "a merge adds the entries": _merge_adds_entries,
+            "a merge passes on only the sender's own updates": _merge_copies_senders_entry,
         },
         cases=(
             Case("an update travels through a third replica", losses=(2.5, 1.5), hard=True),
@@ -316,8 +333,12 @@ KINDS = (
         minutes=6,
         points=4,
         misconceptions={
-            "the last update wins": lambda q: _converging(q, lambda actions: actions[-1] == "add"),
-            "a remove is final": lambda q: _converging(q, lambda actions: "remove" not in actions),
+            "the last update wins": lambda q: _answers_with_presence_rule(
+                q, lambda actions: actions[-1] == "add"
+            ),
+            "a remove is final": lambda q: _answers_with_presence_rule(
+                q, lambda actions: "remove" not in actions
+            ),
         },
         cases=(
             Case("an add survives a later, concurrent remove", losses=(1, 2), hard=True),

@@ -1,7 +1,14 @@
 """Helpers for question generators: seeded random choices, and constructors for subquestions and tables.
 
-A generator takes a `Draw` and returns a `Draft`. A subquestion is a `Part`, whose constructor is named for
-the type of its answer. The `steps` of a part are the lines of its worked answer.
+A generator is a function that takes a `Draw` and returns a `Draft`, for example:
+
+    def majority(draw: Draw) -> Draft:
+        n = draw.between(3, 9)
+        part = integer("How many are a majority?", answer=n // 2 + 1, steps=["More than half are needed."])
+        return Draft(body=[f"A cluster has {n} servers."], parts=[part], data={"n": n})
+
+A subquestion is a `Part`, whose constructor is named for the type of its answer. Its `steps` are the lines of
+its worked answer.
 """
 
 from __future__ import annotations
@@ -19,21 +26,26 @@ T = TypeVar("T")
 class Draw:
     """Seeded random choices. They use only ``random()``, whose output is stable across Python versions.
 
-    `case` is a random number drawn once per question. A generator uses it to choose the type of answer first,
-    and then samples until an instance fits. Otherwise, rejection sampling would favour common answers.
-    `case_name` is the named case that an exam has asked for, or "" if any case will do.
-
-    The versions of an exam replay the same draws, each with its own `variant`. The variant affects only
-    `order`, `shift` and `respaced`, which a generator uses for names and values that do not change the
-    reasoning. Without a variant, these three change nothing.
+    All versions of an exam make the same choices, and so get the same scenario. Only the `variant_*` methods
+    differ between versions. For example, ``draw.pick(draw.variant_order("ABC"))`` picks the same position in
+    every version, but may find another name there.
     """
 
     def __init__(self, seed: str, case_name: str = "") -> None:
-        self.case_name = case_name
-        self.variant = ""
         self.source = random.Random(int.from_bytes(hashlib.sha256(seed.encode()).digest()))
-        # 3600 has many divisors, so remainders such as `case % 5` are uniformly distributed.
-        self.case = self.between(0, 3599)
+
+        self.case_name = case_name
+        """The situation that an exam wants the question to show, or "" if any will do."""
+
+        self.variant = ""
+        """The seed of the `variant_*` methods, set by `catalog.variants`. If empty, they change nothing."""
+
+        self.answer_selector = self.between(0, 3599)
+        """Lets a generator choose the sort of answer first, as in ``answer_selector % 3``.
+
+        The generator then rejects scenarios until one has that answer, so that common answers do not crowd
+        out rare ones. 3600 has many divisors, which makes such remainders uniformly distributed.
+        """
 
     def between(self, low: int, high: int) -> int:
         """Return a random integer from `low` to `high`, inclusive."""
@@ -54,22 +66,25 @@ class Draw:
         pool = list(items)
         return self.sample(pool, len(pool))
 
-    def order(self, items: Iterable[T]) -> list[T]:
-        """Return the items in this variant's order. A draw from the result is therefore renamed."""
+    def variant_order(self, items: Iterable[T]) -> list[T]:
+        """Return the items, shuffled in a way that depends only on them and on the variant."""
         pool = list(items)
         if not self.variant:
             return pool
         return Draw(f"{self.variant} {pool}").shuffled(pool)
 
-    def shift(self, limit: int) -> int:
+    def variant_offset(self, limit: int) -> int:
         """Return this variant's offset from 0 to `limit`."""
-        return self.order(range(limit + 1))[0]
+        return self.variant_order(range(limit + 1))[0]
 
-    def respaced(self, values: list[int], pool: Iterable[int]) -> list[int]:
-        """Replace distinct values with others from `pool` that have the same relative order."""
+    def variant_values(self, values: list[int], pool: Iterable[int]) -> list[int]:
+        """Replace distinct values with this variant's values from `pool`, in the same relative order.
+
+        For example, the ballots [5, 2, 3] might become [9, 1, 6].
+        """
         if not self.variant:
             return list(values)
-        replacements = sorted(self.order(pool)[: len(values)])
+        replacements = sorted(self.variant_order(pool)[: len(values)])
         ascending = sorted(values)
         return [replacements[ascending.index(value)] for value in values]
 
@@ -80,7 +95,7 @@ class Draft(NamedTuple):
     body: list[Block]
     parts: list[Part]
     data: dict[str, Any]
-    """The scenario as plain data, used to detect duplicates and to compute the answers of misconceptions."""
+    """The scenario as JSON-compatible values, used to detect duplicates and to work out wrong answers."""
 
 
 class Rule(str):
@@ -95,7 +110,10 @@ class Rule(str):
 def free_text(
     prompt: str, answer: str, criteria: Iterable[tuple[float, str]], steps: Iterable[str] = ()
 ) -> Part:
-    """Return a part that a person marks. It is worth the sum of its criteria, which must be an integer."""
+    """Return a part that a person grades.
+
+    Each criterion is (points, what an answer needs to earn them). The points must add up to an integer.
+    """
     listed = tuple(criteria)
     points = sum(points for points, _ in listed)
     if points != int(points):

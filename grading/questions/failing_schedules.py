@@ -36,41 +36,46 @@ def failing_schedule(protocol: str, draw: Draw) -> Draft:
     schedules = {}
     for violated, moves in solutions(protocol, name).items():
         schedules[violated] = Schedule(change.model)
-        for method, *arguments in moves:
-            schedules[violated].take(method, *(renaming.get(item, item) for item in arguments))
+        for action, *arguments in moves:  # such as ("fire", node, event) or ("deliver", message number)
+            schedules[violated].take(action, *(renaming.get(item, item) for item in arguments))
 
     if change.is_harmless:
         answer = "safe"
-        justification = _argument(change)
+        justification = _proof_part(change)
     else:
         answer = "unsafe"
-        justification = _counterexample(change, schedules)
+        justification = _counterexample_part(change, schedules)
     verdict = choice(VERDICT, ["safe", "unsafe"], answer, [change.idea])
     data = {"change": name, "nodes": change.model.nodes, "code": change.model.code}
     return Draft(change.model.statement(), [verdict, justification], data)
 
 
 def _renaming(protocol: str, draw: Draw) -> dict[str, str]:
-    """Draw other node ids, values and numbers, in the same order as those that they replace."""
-    words = sorted(set(bank.RENAMED.findall(bank.source(protocol))))
+    """Map the placeholders in a protocol's file to random replacements, so that exam versions differ.
+
+    The placeholders are the values "jam" and "tea", the numbers 100 to 299, and node ids. A result might be
+    {"jam": "cat", "tea": "owl", "100": "4", "103": "7", "C1": "C3", "C2": "C8"}. Values, the numbers of one
+    hundred and the ids of one letter each keep their order, because the protocol may compare them.
+    """
+    placeholders = sorted(set(bank.RENAMED.findall(bank.source(protocol))))
     renaming = dict(zip(("jam", "tea"), sorted(draw.sample(VALUES, 2)), strict=True))
 
     # The numbers 1xx and 2xx stand for a small random base plus xx.
     bases = dict(zip("12", sorted(draw.sample(range(1, 10), 2)), strict=True))
-    for number in filter(str.isdigit, words):
+    for number in filter(str.isdigit, placeholders):
         renaming[number] = str(bases[number[0]] + int(number[1:]))
 
     # A node id such as A1 keeps its letter, and gets another digit.
-    letters = sorted({word[0] for word in words if word[0].isupper()})
+    letters = sorted({word[0] for word in placeholders if word[0].isupper()})
     for letter in letters:
-        node_ids = [word for word in words if word.startswith(letter)]
+        node_ids = [word for word in placeholders if word.startswith(letter)]
         digits = sorted(draw.sample(range(1, 10), len(node_ids)))
         for node_id, digit in zip(node_ids, digits, strict=True):
             renaming[node_id] = f"{letter}{digit}"
     return renaming
 
 
-def _argument(change: bank.Change) -> Part:
+def _proof_part(change: bank.Change) -> Part:
     """Return the written part for a harmless change. Each criterion is (points, requirement)."""
     criteria = [
         (4, f"Makes this observation, or another that also settles the question: {change.idea}"),
@@ -83,7 +88,7 @@ def _argument(change: bank.Change) -> Part:
     return free_text(JUSTIFICATION, f"{change.idea} {change.proof}", criteria, notes)
 
 
-def _counterexample(change: bank.Change, schedules: dict[str, Schedule]) -> Part:
+def _counterexample_part(change: bank.Change, schedules: dict[str, Schedule]) -> Part:
     """Return the written part for an unsafe change. `schedules` has one for each violated property."""
     first, *others = (
         "\n".join([f"“{violated}” is violated by this shortest schedule:", *schedule.lines()])
@@ -105,6 +110,7 @@ def _counterexample(change: bank.Change, schedules: dict[str, Schedule]) -> Part
 
 
 def _kind(name: str) -> Kind:
+    """Return a protocol's entry for the question catalog. An exam picks one of its changes as the `Case`."""
     protocol = bank.load(name)
     topic = name.removeprefix("exam/")
     return Kind(

@@ -73,7 +73,10 @@ def _arrow(x1: float, y1: float, x2: float, y2: float, gap: int = 0) -> str:
 
 
 def space_time(processes: dict[str, list[str]], order: list[str], messages: list[list[str]]) -> Figure:
-    """Draw a space-time diagram: one line per process, with the events from left to right in `order`."""
+    """Draw a space-time diagram: one line per process, with the events from left to right in `order`.
+
+    `processes` has the names of each process's events. A message is [send event, receive event].
+    """
     row_height = 66
     event_spacing = 50
 
@@ -90,11 +93,16 @@ def space_time(processes: dict[str, list[str]], order: list[str], messages: list
         shapes += [_circle(x, y, _EVENT_RADIUS), _text(x, y, event)]
 
     lines = (f"{process} has the events {', '.join(events)}." for process, events in processes.items())
-    return _figure(_FULL_WIDTH, 176, shapes, "A space-time diagram. " + " ".join(lines))
+    return _figure(
+        width=_FULL_WIDTH, height=176, shapes=shapes, description="A space-time diagram. " + " ".join(lines)
+    )
 
 
 def history(name: str, operations: list[dict[str, Any]]) -> Figure:
-    """Draw each operation as a bar from its start time to its end time, with one row per client."""
+    """Draw each operation as a bar from its "start" time to its "end" time, in the row of its "client".
+
+    The label, such as "write x=1", consists of the operation's function "f", its "key" and its "value".
+    """
     label_x = 24
     origin_x = 52
     tick_width = 26
@@ -114,7 +122,9 @@ def history(name: str, operations: list[dict[str, Any]]) -> Figure:
         label = f"{op['f']} {op['key']}={op['value']}"
         shapes.append(_labelled_box(x, client_y[op["client"]], width, label))
         alt_text.append(f"c{op['client'] + 1}: {label} from time {op['start']} to {op['end']}.")
-    return _figure(_FULL_WIDTH, 138, shapes, f"History {name}. " + " ".join(alt_text))
+    return _figure(
+        width=_FULL_WIDTH, height=138, shapes=shapes, description=f"History {name}. " + " ".join(alt_text)
+    )
 
 
 def raft_logs(logs: dict[str, list[int]]) -> Figure:
@@ -136,7 +146,10 @@ def raft_logs(logs: dict[str, list[int]]) -> Figure:
 
     alt_text = " ".join(f"{server}: {', '.join(map(str, log))}." for server, log in logs.items())
     return _figure(
-        72 + entry_width * longest, 188, shapes, f"The terms of the log entries, from index 1. {alt_text}"
+        width=72 + entry_width * longest,
+        height=188,
+        shapes=shapes,
+        description=f"The terms of the log entries, from index 1. {alt_text}",
     )
 
 
@@ -167,4 +180,9 @@ def ring(tokens: dict[int, str], keys: dict[str, int]) -> Figure:
     for key, position in keys.items():
         shapes.append(_circle(*point(position), radius=4, fill="black"))
         shapes.append(_text(*point(position, outward=-18), key))
-    return _figure(340, 300, shapes, "The ring, with the tokens as squares and the keys as dots.")
+    return _figure(
+        width=340,
+        height=300,
+        shapes=shapes,
+        description="The ring, with the tokens as squares and the keys as dots.",
+    )

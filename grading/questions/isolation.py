@@ -1,8 +1,12 @@
 """Questions for lab 12: dependency graphs and isolation anomalies (Adya, 1999).
 
-A generator draws a random scenario and returns its question, or None to reject the scenario and be called
-again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
-`draw.order` varies only the names and values between the versions of an exam.
+For exams and practice, ``catalog.py`` calls the generator `isolation_anomalies`. It draws a random scenario,
+and returns a question with parts (a), (b), ... and their worked answers. If the scenario would make a poor
+question, it returns None and is called again. A `Rule` is a paragraph that an exam may omit.
+
+`draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
+values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
+generator uses its remainders to decide beforehand which sort of answer it wants.
 """
 
 from __future__ import annotations
@@ -23,6 +27,7 @@ ANOMALIES = {
     "G2": "It has consecutive rw edges, so the anomaly is G2, the class of write skew.",
     "no anomaly": "",
 }
+"""The possible answers, each with the sentence that the answer key says about its cycle."""
 Graph = dict[tuple[str, str], dict[str, str]]
 """A dependency graph: {(from transaction, to transaction): {"ww", "wr" or "rw": reason for the edge}}."""
 
@@ -44,12 +49,12 @@ class _KeyAccess(NamedTuple):
         return [text if column == self.transaction else "" for column in TRANSACTIONS]
 
 
-def _schedule(draw: Draw) -> list[_KeyAccess]:
+def _draw_schedule(draw: Draw) -> list[_KeyAccess]:
     """Generate a random eight-step schedule without concurrency control."""
     versions = dict.fromkeys("xyz", 0)
-    allowed = {name: list(product(["read", "write"], draw.order("xyz"))) for name in TRANSACTIONS}
+    allowed = {name: list(product(["read", "write"], draw.variant_order("xyz"))) for name in TRANSACTIONS}
     steps = []
-    for name in draw.sample(draw.order(TRANSACTIONS) * 3, 8):
+    for name in draw.sample(draw.variant_order(TRANSACTIONS) * 3, 8):
         action, key = draw.pick(allowed[name])
         # A transaction repeats no operation, and does not read a key after writing it.
         allowed[name] = [op for op in allowed[name] if op not in ((action, key), ("read", key))]
@@ -70,7 +75,7 @@ def _edge_type(first: _KeyAccess, second: _KeyAccess) -> str | None:
     return None
 
 
-def _graph(steps: list[_KeyAccess]) -> Graph:
+def _dependency_graph(steps: list[_KeyAccess]) -> Graph:
     graph: Graph = {}
     for first, second in permutations(steps, 2):
         if edge_type := _edge_type(first, second):
@@ -120,12 +125,12 @@ def _edges_part(graph: Graph) -> Part:
 
 def isolation_anomalies(draw: Draw) -> Draft | None:
     """Ask for a schedule's dependency graph, and for its anomaly, of which it has at most one."""
-    steps = _schedule(draw)
-    graph = _graph(steps)
+    steps = _draw_schedule(draw)
+    graph = _dependency_graph(steps)
     if not 3 <= len(graph) <= 4:
         return None
 
-    anomaly = list(ANOMALIES)[draw.case % len(ANOMALIES)]
+    anomaly = list(ANOMALIES)[draw.answer_selector % len(ANOMALIES)]
     cycles = _cycles(graph)
     anomalies_present = list(cycles) or ["no anomaly"]
     if anomalies_present != [anomaly]:
@@ -161,7 +166,8 @@ def isolation_anomalies(draw: Draw) -> Draft | None:
     )
 
 
-# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
+# Misconceptions. These functions work out the answers of a student with one wrong belief, from the `data` of
+# a question. A result such as {"b": 7} means that the student answers 7 in part (b), and the rest correctly.
 
 
 def _steps_of(question: Question) -> list[_KeyAccess]:
@@ -169,7 +175,7 @@ def _steps_of(question: Question) -> list[_KeyAccess]:
 
 
 def _without_rw_edges(question: Question) -> dict[str, Any]:
-    graph = _graph(_steps_of(question))
+    graph = _dependency_graph(_steps_of(question))
     for reasons in graph.values():
         reasons.pop("rw", None)
     edges = [f"{source} to {target}" for (source, target), reasons in graph.items() if reasons]
@@ -184,12 +190,14 @@ def _every_conflict_is_an_edge(question: Question) -> dict[str, Any]:
     return {"a": edges}
 
 
-def _shows(*anomalies: str) -> Callable[[Question], bool]:
+def _has_anomaly(*anomalies: str) -> Callable[[Question], bool]:
     """Return a test of whether the answer to part (b) is one of these anomalies."""
     return lambda question: question.parts[1].answer in anomalies
 
 
-# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
+# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
+# listed, would cost a student exactly the points in `losses`, and which passes the test `fits`, if there is
+# one. This keeps the versions of an exam equally hard.
 KINDS = (
     Kind(
         lab="12",
@@ -202,10 +210,10 @@ KINDS = (
             "every conflict is a direct dependency": _every_conflict_is_an_edge,
         },
         cases=(
-            Case("write skew", losses=(4, 0), fits=_shows("G2"), hard=True),
-            Case("a cycle with one rw edge", losses=(3, 1), fits=_shows("G-single"), hard=True),
-            Case("rw edges but no cycle", losses=(1, 0), fits=_shows("no anomaly"), hard=True),
-            Case("a cycle without an rw edge", losses=(0, 1), fits=_shows("G0", "G1c")),
+            Case("write skew", losses=(4, 0), fits=_has_anomaly("G2"), hard=True),
+            Case("a cycle with one rw edge", losses=(3, 1), fits=_has_anomaly("G-single"), hard=True),
+            Case("rw edges but no cycle", losses=(1, 0), fits=_has_anomaly("no anomaly"), hard=True),
+            Case("a cycle without an rw edge", losses=(0, 1), fits=_has_anomaly("G0", "G1c")),
         ),
     ),
 )

@@ -1,4 +1,9 @@
-"""The definition of a kind of question: its generator, its named cases and its misconceptions."""
+"""Define a *kind* of question: a template from which many questions are generated.
+
+Each topic module, such as ``raft.py``, lists its kinds. Besides a generator, a kind has *misconceptions*:
+typical wrong beliefs, such as "the longer log is more up-to-date". The points that they would cost a student
+measure how hard a generated question is, so that all versions of an exam can be equally hard.
+"""
 
 from __future__ import annotations
 
@@ -23,14 +28,16 @@ The parts that it omits are answered correctly.
 class Case:
     """A named situation that a question can present. All versions of an exam use the same one.
 
-    An instance belongs to the case if `fits` accepts it, and the kind's misconceptions lose exactly the
-    points in `losses`, in order. A kind's first question in an exam uses a `hard` case, if one is unused.
+    A question belongs to the case if it matches both `losses` and `fits`.
     """
 
     name: str
     losses: tuple[float, ...] = ()
+    """The points that each misconception must cost. With (2, 0), the first costs 2 and the second nothing."""
     fits: Callable[[Question], bool] = lambda _: True
+    """A further test, for a situation that the losses alone do not identify."""
     hard: bool = False
+    """A kind's first question in an exam uses a hard case, if one is unused."""
     harmless: bool = False
     """Whether the case is a change that leaves a protocol safe."""
 
@@ -73,7 +80,7 @@ class Kind:
 
 
 def points_lost(question: Question, answers: Mapping[str, Any]) -> float:
-    """Mark the answers of a wrong solver by the rules of the answer key."""
+    """Return the points lost by answers such as {"b": 7}, if the other parts are answered correctly."""
     losses = []
     for letter, answer in answers.items():
         part = question.parts[ord(letter) - ord("a")]

@@ -2,9 +2,14 @@
 
 SWIM is the membership protocol of Das, Gupta and Motivala (2002).
 
-A generator draws a random scenario and returns its question, or None to reject the scenario and be called
-again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
-`draw.order` and `draw.shift` vary only the names and values between the versions of an exam.
+For exams and practice, ``catalog.py`` calls the generators `swim_updates` and `view_changes`. Each draws a
+random scenario, and returns a question with parts (a), (b), ... and their worked answers. If the scenario
+would make a poor question, it returns None and is called again. A `Rule` is a paragraph that an exam may
+omit.
+
+`draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
+values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
+generator uses its remainders to decide beforehand which sort of answer it wants.
 """
 
 from __future__ import annotations
@@ -74,7 +79,10 @@ class _SwimTable:
 
 def swim_updates(draw: Draw) -> Draft | None:
     """Ask how member n1 handles nine updates about itself and two other members."""
-    start = {member: draw.pick(draw.order(range(1, 5))) + draw.shift(4) for member in ("n1", "n2", "n3")}
+    start = {
+        member: draw.pick(draw.variant_order(range(1, 5))) + draw.variant_offset(4)
+        for member in ("n1", "n2", "n3")
+    }
     table = _SwimTable(start)
     updates = []
     for row, member in enumerate(draw.shuffled(["n1"] * 3 + ["n2"] * 4 + ["n3"] * 2), 1):
@@ -92,8 +100,8 @@ def swim_updates(draw: Draw) -> Draft | None:
     if has_duplicates or not 2 <= len(table.overriding_rows) <= 4:
         return None
     n2_entry = table.entries["n2"]
-    wanted_severity = draw.case % 3
-    wanted_refutations = draw.case // 3 % 3
+    wanted_severity = draw.answer_selector % 3
+    wanted_refutations = (draw.answer_selector // 3) % 3  # the division makes the two choices independent
     if n2_entry.severity != wanted_severity or table.incarnation != start["n1"] + wanted_refutations:
         return None
 
@@ -142,15 +150,17 @@ def swim_updates(draw: Draw) -> Draft | None:
 
 @dataclass
 class ViewService:
-    """The view service of lab 04. `lost` lists the servers that crashed after joining the current view."""
+    """The view service of lab 04, which decides on the *view*: the current primary and backup."""
 
     primary: str
     backup: str | None
     running: list[str]
     acknowledged: bool = True
+    """Whether the primary has confirmed the current view, and so has given its state to any backup."""
     lost: list[str] = field(default_factory=list)
+    """The members of the current view that have crashed. They lack the data even after a restart."""
 
-    def happen(self, action: str, server: str) -> None:
+    def record_event(self, action: str, server: str) -> None:
         """Learn of a server's action: "acknowledge", "restart" or "crash"."""
         if action == "acknowledge":
             self.acknowledged = True
@@ -161,7 +171,7 @@ class ViewService:
             if server in (self.primary, self.backup):
                 self.lost.append(server)
 
-    def review(self) -> tuple[bool, str]:
+    def change_view_if_needed(self) -> tuple[bool, str]:
         """Install a new view if the rules call for a view change. Return (changed, reason)."""
         has_backup = self.backup is not None and self.backup not in self.lost
         if self.primary in self.lost:
@@ -217,13 +227,15 @@ def _draw_view_history(draw: Draw, service: ViewService, servers: list[str]) -> 
             return None  # the service is stuck forever, so the remaining events would be trivial
         event = draw.pick(_possible_events(service, servers))
         history.events.append(event)
-        service.happen(*event)
+        service.record_event(*event)
 
-        changed, reason = service.review()
+        changed, reason = service.change_view_if_needed()
         if changed:
+            # The service picks the idle server with the lowest number, which depends on the names. Accept
+            # only names for which that is the first idle one in `servers`, so that all exam versions agree.
             idle = (server for server in servers if server in service.running and server != service.primary)
             if service.backup != next(idle, None):
-                return None  # with these names, another server has the lowest number: a different scenario
+                return None
             history.changes.append(str(row))
             history.primaries.append(service.primary)
 
@@ -245,7 +257,7 @@ def _last_backup_part(backup: str | None, history: _ViewHistory) -> Part:
 
 def view_changes(draw: Draw) -> Draft | None:
     """Ask which crashes, restarts and acknowledgements lead to a new view, and for the last view."""
-    servers = draw.order(SERVERS)
+    servers = draw.variant_order(SERVERS)
     primary, backup = draw.sample(servers, 2)
     service = ViewService(primary, backup, list(SERVERS))
     history = _draw_view_history(draw, service, servers)
@@ -253,9 +265,9 @@ def view_changes(draw: Draw) -> Draft | None:
         return None
 
     is_stuck = service.primary in service.lost
-    wants_stuck = draw.case % 3 == 0
+    wants_stuck = draw.answer_selector % 3 == 0
     has_backup = service.backup is not None
-    wants_backup = draw.case % 5 != 0
+    wants_backup = draw.answer_selector % 5 != 0
     if is_stuck != wants_stuck or has_backup != wants_backup:
         return None
 
@@ -299,10 +311,13 @@ def view_changes(draw: Draw) -> Draft | None:
     )
 
 
-# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
+# Misconceptions. These functions work out the answers of a student with one wrong belief, from the `data` of
+# a question. A result such as {"b": 7} means that the student answers 7 in part (b), and the rest correctly.
 
 
-def _overriding(question: Question, overrides: Callable[[_SwimEntry, _SwimEntry], bool]) -> dict[str, Any]:
+def _answers_with_override_rule(
+    question: Question, overrides: Callable[[_SwimEntry, _SwimEntry], bool]
+) -> dict[str, Any]:
     """Apply SWIM updates with another rule, which compares a new and an old entry."""
     entries = {member: _SwimEntry(number) for member, number in question.data["incarnations"].items()}
     accepted = []
@@ -319,22 +334,24 @@ def _refuting_everything(question: Question) -> dict[str, Any]:
     return {"c": question.data["incarnations"]["n1"] + suspicions}
 
 
-def _views(question: Question, *, always_wait: bool) -> dict[str, Any]:
+def _answers_with_wrong_waiting(question: Question, *, always_wait: bool) -> dict[str, Any]:
     """Answer as if every view change needed an acknowledgement, or else as if none did."""
     service = ViewService(question.data["primary"], question.data["backup"], list(SERVERS))
     changes = []
     for row, event in enumerate(question.data["events"], 1):
-        service.happen(*event)
+        service.record_event(*event)
         if always_wait and not service.acknowledged:
             continue
-        service.acknowledged = True
-        changed, _ = service.review()
+        service.acknowledged = True  # bypass the service's own, correct check
+        changed, _ = service.change_view_if_needed()
         if changed:
             changes.append(row)
     return {"a": changes, "b": service.primary, "c": service.backup or "nobody"}
 
 
-# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
+# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
+# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
+# hard.
 KINDS = (
     Kind(
         lab="03",
@@ -344,11 +361,13 @@ KINDS = (
         points=4,
         weight=1,
         misconceptions={
-            "the latest update wins": lambda q: _overriding(q, lambda new, old: new != old),
-            "only a higher incarnation overrides": lambda q: _overriding(
+            "the latest update wins": lambda q: _answers_with_override_rule(q, lambda new, old: new != old),
+            "only a higher incarnation overrides": lambda q: _answers_with_override_rule(
                 q, lambda new, old: new.incarnation > old.incarnation
             ),
-            "dead is final": lambda q: _overriding(q, lambda new, old: new > old and old.status != "dead"),
+            "dead is final": lambda q: _answers_with_override_rule(
+                q, lambda new, old: new > old and old.status != "dead"
+            ),
             "a member refutes even an outdated suspicion": _refuting_everything,
         },
         cases=(
@@ -367,8 +386,12 @@ KINDS = (
         points=4,
         also_for=("24",),
         misconceptions={
-            "a live backup can always be promoted": lambda q: _views(q, always_wait=False),
-            "every view change waits for an acknowledgement": lambda q: _views(q, always_wait=True),
+            "a live backup can always be promoted": lambda q: _answers_with_wrong_waiting(
+                q, always_wait=False
+            ),
+            "every view change waits for an acknowledgement": lambda q: _answers_with_wrong_waiting(
+                q, always_wait=True
+            ),
         },
         cases=(
             Case("the primary crashes before it acknowledges a view", losses=(3, 2), hard=True),

@@ -1,8 +1,12 @@
 """Questions for lab 08: the value that a Paxos proposer must choose (Lamport, "Paxos Made Simple").
 
-A generator draws a random scenario and returns its question, or None to reject the scenario and be called
-again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
-`draw.order` and `draw.respaced` vary only the names and values between the versions of an exam.
+For exams and practice, ``catalog.py`` calls the generator `paxos_proposer`. It draws a random scenario, and
+returns a question with parts (a), (b), ... and their worked answers. If the scenario would make a poor
+question, it returns None and is called again.
+
+`draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
+values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
+generator uses its remainders to decide beforehand which sort of answer it wants.
 """
 
 from __future__ import annotations
@@ -48,12 +52,14 @@ def _proposal(states: _States, quorum: list[str], own_value: str) -> str:
     return states[_newest(states, quorum)]["value"] or own_value
 
 
-def _run(draw: Draw, values: list[str]) -> tuple[_States, list[_BallotRecord]]:
+def _simulate_ballots(draw: Draw, values: list[str]) -> tuple[_States, list[_BallotRecord]]:
     """Simulate five ballots with message loss. Return the acceptor states and a record of each ballot."""
     states = {name: _AcceptorState(promised=0, ballot=0, value=None) for name in ACCEPTORS}
     ballots = []
-    for ballot in sorted(draw.respaced(draw.sample(range(1, 10), 5), range(1, 10))):
-        promised = sorted(draw.sample(draw.order(ACCEPTORS), draw.pick([1, 2, 3, 3, 3, 3, 3])))
+    ballot_numbers = draw.variant_values(draw.sample(range(1, 10), 5), pool=range(1, 10))
+    for ballot in sorted(ballot_numbers):
+        promise_count = draw.pick([1, 2, 3, 3, 3, 3, 3])  # usually a majority
+        promised = sorted(draw.sample(draw.variant_order(ACCEPTORS), promise_count))
         for name in promised:
             states[name]["promised"] = ballot
 
@@ -61,7 +67,8 @@ def _run(draw: Draw, values: list[str]) -> tuple[_States, list[_BallotRecord]]:
         accepted = []
         if len(promised) >= _MAJORITY:
             value = states[_newest(states, promised)]["value"] or draw.pick(values)
-            accepted = sorted(draw.sample(draw.order(ACCEPTORS), draw.pick([0, 1, 1, 1, 2])))
+            accept_count = draw.pick([0, 1, 1, 1, 2])  # never a majority, so no value is chosen yet
+            accepted = sorted(draw.sample(draw.variant_order(ACCEPTORS), accept_count))
         for name in accepted:
             states[name] = _AcceptorState(promised=ballot, ballot=ballot, value=value)
         ballots.append(_BallotRecord(ballot=ballot, promised=promised, value=value, accepted=accepted))
@@ -70,17 +77,17 @@ def _run(draw: Draw, values: list[str]) -> tuple[_States, list[_BallotRecord]]:
 
 def paxos_proposer(draw: Draw) -> Draft | None:
     """Ask which values a new proposer must or might propose, and who accepts a delayed Accept."""
-    own_value, *earlier_values = draw.shuffled(draw.order(VALUES))
-    states, ballots = _run(draw, earlier_values)
+    own_value, *earlier_values = draw.shuffled(draw.variant_order(VALUES))
+    states, ballots = _simulate_ballots(draw, earlier_values)
     accepted_values = {state["value"] for state in states.values()} - {None}
     if len(accepted_values) < 2:
         return None
 
-    quorum = sorted(draw.sample(draw.order(ACCEPTORS), _MAJORITY))
-    late = draw.pick(ballot for ballot in ballots if ballot["value"])
-    accepting = [name for name in ACCEPTORS if states[name]["promised"] <= late["ballot"]]
+    quorum = sorted(draw.sample(draw.variant_order(ACCEPTORS), _MAJORITY))
+    delayed = draw.pick(ballot for ballot in ballots if ballot["value"])
+    accepting = [name for name in ACCEPTORS if states[name]["promised"] <= delayed["ballot"]]
     sees_newest_value = _proposal(states, quorum, own_value) == _proposal(states, ACCEPTORS, own_value)
-    wants_newest_value = draw.case % 3 == 0
+    wants_newest_value = draw.answer_selector % 3 == 0
     if sees_newest_value != wants_newest_value or not 0 < len(accepting) < len(ACCEPTORS):
         return None
 
@@ -97,14 +104,14 @@ def paxos_proposer(draw: Draw) -> Draft | None:
         parts=[
             _proposal_part(states, quorum, own_value),
             _possible_values_part(states, own_value),
-            _late_accept_part(states, late, accepting),
+            _delayed_accept_part(states, delayed, accepting),
         ],
         data={
             "acceptors": states,
             "run": ballots,
             "own_value": own_value,
             "quorum": quorum,
-            "late": late["ballot"],
+            "late": delayed["ballot"],
         },
     )
 
@@ -130,12 +137,15 @@ def _proposal_part(states: _States, quorum: list[str], own_value: str) -> Part:
 def _possible_values_part(states: _States, own_value: str) -> Part:
     # Every possible value results from the two acceptors with the oldest ballots and some third one.
     oldest, second_oldest, *others = sorted(ACCEPTORS, key=lambda name: states[name]["ballot"])
-    witnesses = {}
+    quorum_for_value = {}
     for third in others:
         quorum = [oldest, second_oldest, third]
-        witnesses[_proposal(states, quorum, own_value)] = sorted(quorum)
+        quorum_for_value[_proposal(states, quorum, own_value)] = sorted(quorum)
 
-    notes = [f"Promises from {listing(names)} make it propose {value}." for value, names in witnesses.items()]
+    notes = [
+        f"Promises from {listing(names)} make it propose {value}."
+        for value, names in quorum_for_value.items()
+    ]
     median_ballot = states[others[0]]["ballot"]
     if median_ballot:
         notes.append(
@@ -147,34 +157,35 @@ def _possible_values_part(states: _States, own_value: str) -> Part:
     return subset(
         "Suppose instead that its promises may come from any three acceptors. Which values might it propose?",
         VALUES,
-        witnesses,
+        quorum_for_value,
         notes,
     )
 
 
-def _late_accept_part(states: _States, late: _BallotRecord, accepting: list[str]) -> Part:
+def _delayed_accept_part(states: _States, delayed: _BallotRecord, accepting: list[str]) -> Part:
     promises = []
     for name, state in states.items():
         promised = state["promised"] or "nothing"
         promises.append(f"{name} has promised {promised}")
     return subset(
-        f"Before ballot 10 starts, a delayed Accept for ballot {late['ballot']} with the value "
-        f"{late['value']} reaches all five acceptors. Which of them accept it? Include any that "
+        f"Before ballot 10 starts, a delayed Accept for ballot {delayed['ballot']} with the value "
+        f"{delayed['value']} reaches all five acceptors. Which of them accept it? Include any that "
         "accept it for a second time.",
         options=ACCEPTORS,
         answer=accepting,
         steps=[
-            f"An acceptor accepts unless it has promised a ballot higher than {late['ballot']}.",
+            f"An acceptor accepts unless it has promised a ballot higher than {delayed['ballot']}.",
             f"{listing(promises)}, which leaves {listing(accepting)}.",
         ],
         points=1,
     )
 
 
-# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
+# Misconceptions. These functions work out the answers of a student with one wrong belief, from the `data` of
+# a question. A result such as {"b": 7} means that the student answers 7 in part (b), and the rest correctly.
 
 
-def _adopting(question: Question, names: list[str], field: str) -> dict[str, Any]:
+def _adopt_highest(question: Question, names: list[str], field: str) -> dict[str, Any]:
     """Propose the value of the acceptor with the highest `field`, among those of `names` that have one."""
     states = [state for name, state in question.data["acceptors"].items() if name in names and state["value"]]
     if not states:
@@ -194,7 +205,9 @@ def _ignoring_promises(question: Question) -> dict[str, Any]:
     return {"c": [name for name in ACCEPTORS if states[name]["ballot"] <= question.data["late"]]}
 
 
-# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
+# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
+# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
+# hard.
 KINDS = (
     Kind(
         lab="08",
@@ -204,9 +217,13 @@ KINDS = (
         points=4,
         weight=3,
         misconceptions={
-            "the proposer knows the state of every acceptor": lambda q: _adopting(q, ACCEPTORS, "ballot"),
+            "the proposer knows the state of every acceptor": lambda q: _adopt_highest(
+                q, ACCEPTORS, "ballot"
+            ),
             "a new ballot may always propose its own value": lambda q: {"a": q.data["own_value"]},
-            "the highest promise decides the value": lambda q: _adopting(q, q.data["quorum"], "promised"),
+            "the highest promise decides the value": lambda q: _adopt_highest(
+                q, q.data["quorum"], "promised"
+            ),
             "any accepted value may be proposed, and no other": lambda q: {
                 "b": [state["value"] for state in q.data["acceptors"].values()]
             },

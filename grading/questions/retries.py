@@ -1,8 +1,13 @@
 """Questions for labs 01 and 10: retries, duplicate detection and client sessions.
 
-A generator draws a random scenario and returns its question, or None to reject the scenario and be called
-again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
-`draw.order` varies only the names and values between the versions of an exam.
+For exams and practice, ``catalog.py`` calls the generators `rpc_retries` and `client_sessions`. Each draws a
+random scenario, and returns a question with parts (a), (b), ... and their worked answers. If the scenario
+would make a poor question, it returns None and is called again. A `Rule` is a paragraph that an exam may
+omit.
+
+`draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
+values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
+generator uses its remainders to decide beforehand which sort of answer it wants.
 """
 
 from __future__ import annotations
@@ -29,20 +34,20 @@ A restart is also a step, whose number and amount are None.
 """
 
 
-def _counter(steps: list[_RpcStep], memory: str) -> tuple[int, list[str]]:
+def _final_counter(steps: list[_RpcStep], reply_table: str) -> tuple[int, list[str]]:
     """Return the server's final counter and the worked answer.
 
-    `memory` describes the server's reply table: "absent", "volatile" or "durable".
+    `reply_table` says how the server remembers executed requests: "absent", "volatile" or "durable".
     """
     latest = 0
     amounts = []
     notes = []
     for row, step in enumerate(steps, 1):
-        if step["fate"] == "restart" and memory == "volatile":
+        if step["fate"] == "restart" and reply_table == "volatile":
             latest = 0
             notes.append(f"Step {row} erases the reply table.")
         elif step["fate"] in ("reply lost", "answered"):
-            if memory == "absent" or step["number"] > latest:
+            if reply_table == "absent" or step["number"] > latest:
                 latest = step["number"]
                 amounts.append(step["amount"])
                 notes.append(f"Step {row} executes request {latest}.")
@@ -54,7 +59,7 @@ def _counter(steps: list[_RpcStep], memory: str) -> tuple[int, list[str]]:
 def _draw_attempts(draw: Draw) -> list[_RpcStep]:
     """Send three requests, and retry each until it is answered or the client gives up."""
     steps: list[_RpcStep] = []
-    for number, amount in enumerate(draw.sample(draw.order(range(2, 10)), 3), 1):
+    for number, amount in enumerate(draw.sample(draw.variant_order(range(2, 10)), 3), 1):
         for _ in range(_MAX_ATTEMPTS):
             fate = draw.pick(["request lost", "reply lost", "reply lost", "answered"])
             steps.append({"number": number, "amount": amount, "fate": fate})
@@ -67,16 +72,17 @@ def rpc_retries(draw: Draw) -> Draft | None:
     """Ask for a counter's value after retries and a restart, with and without duplicate detection."""
     steps = _draw_attempts(draw)
     arrived = {step["number"] for step in steps if step["fate"] != "request lost"}
-    wanted_arrivals = 2 + draw.case // 3 % 2
+    # Dividing by 3 makes this choice independent of `restart_should_matter` below.
+    wanted_arrivals = 2 + (draw.answer_selector // 3) % 2
     if len(steps) != 7 or len(arrived) != wanted_arrivals:
         return None
     steps.insert(draw.between(1, 6), {"number": None, "amount": None, "fate": "restart"})
 
-    absent, absent_notes = _counter(steps, "absent")
-    volatile, volatile_notes = _counter(steps, "volatile")
-    durable, durable_notes = _counter(steps, "durable")
+    absent, absent_notes = _final_counter(steps, "absent")
+    volatile, volatile_notes = _final_counter(steps, "volatile")
+    durable, durable_notes = _final_counter(steps, "durable")
     restart_matters = volatile != durable
-    restart_should_matter = draw.case % 3 != 0
+    restart_should_matter = draw.answer_selector % 3 != 0
     if absent == volatile or restart_matters != restart_should_matter:
         return None
 
@@ -131,17 +137,17 @@ class _StaleDuplicate(NamedTuple):
     counter: int
 
 
-def _session_log(draw: Draw) -> list[_LoggedCommand]:
+def _draw_log(draw: Draw) -> list[_LoggedCommand]:
     """Draw eight entries, three of which duplicate earlier ones."""
     log: list[_LoggedCommand] = []
     for duplicate in [False, False, *draw.shuffled([True] * 3 + [False] * 3)]:
         if duplicate:
             log.append(draw.pick(log))
             continue
-        client = draw.pick(draw.order(["c1", "c2"]))
+        client = draw.pick(draw.variant_order(["c1", "c2"]))
         function = draw.pick(["add", "add", "add", "get"])
         number = 1 + max((entry["number"] for entry in log if entry["client"] == client), default=0)
-        amount = draw.pick(draw.order(range(2, 10)))
+        amount = draw.pick(draw.variant_order(range(2, 10)))
         if function == "get":
             amount = 0
         log.append(_LoggedCommand(client=client, number=number, f=function, amount=amount))
@@ -155,8 +161,8 @@ def _log_row(entry: _LoggedCommand) -> list[object]:
 
 def client_sessions(draw: Draw) -> Draft | None:
     """Ask how a state machine with client sessions applies a log that has duplicates."""
-    log = _session_log(draw)
-    start = draw.pick(draw.order(range(10)))
+    log = _draw_log(draw)
+    start = draw.pick(draw.variant_order(range(10)))
 
     value = start
     sessions: dict[str, _ClientSession] = {}
@@ -219,7 +225,8 @@ def client_sessions(draw: Draw) -> Draft | None:
     )
 
 
-# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
+# Misconceptions. These functions work out the answers of a student with one wrong belief, from the `data` of
+# a question. A result such as {"b": 7} means that the student answers 7 in part (b), and the rest correctly.
 
 
 def _sum_of_requests(question: Question, *fates: str) -> int:
@@ -228,7 +235,7 @@ def _sum_of_requests(question: Question, *fates: str) -> int:
     return sum({step["amount"] for step in question.data["steps"] if step["fate"] in fates})
 
 
-def _filtering(
+def _answers_with_filter(
     question: Question, is_new: Callable[[_LoggedCommand, list[_LoggedCommand]], bool]
 ) -> dict[str, Any]:
     """Apply the log with another duplicate filter, which gets an entry and its client's executed entries."""
@@ -239,7 +246,9 @@ def _filtering(
     return {"a": executed, "c": question.data["start"] + sum(entry["amount"] for entry in executed.values())}
 
 
-# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
+# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
+# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
+# hard.
 KINDS = (
     Kind(
         lab="01",
@@ -273,10 +282,10 @@ KINDS = (
         points=3,
         also_for=("25", "26"),
         misconceptions={
-            "only the latest command can be a duplicate": lambda q: _filtering(
+            "only the latest command can be a duplicate": lambda q: _answers_with_filter(
                 q, lambda entry, executed: entry not in executed[-1:]
             ),
-            "a get is always executed": lambda q: _filtering(
+            "a get is always executed": lambda q: _answers_with_filter(
                 q, lambda entry, executed: entry["f"] == "get" or entry not in executed
             ),
         },

@@ -1,7 +1,12 @@
 """Questions for lab 12: consistent hashing (Karger et al., 1997), and recovery in two-phase commit.
 
-A generator draws a random scenario and returns its question, or None to reject the scenario and be called
-again. `draw.order` varies only the names and values between the versions of an exam.
+For exams and practice, ``catalog.py`` calls the generators `hash_ring` and `two_phase_commit`. Each draws a
+random scenario, and returns a question with parts (a), (b), ... and their worked answers. If the scenario
+would make a poor question, it returns None and is called again. A `Rule` is a paragraph that an exam may
+omit.
+
+`draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
+values for the same scenario.
 """
 
 from __future__ import annotations
@@ -46,13 +51,14 @@ def hash_ring(draw: Draw) -> Draft | None:
     """Ask which keys a server owns, and how that changes when a server joins or leaves."""
     # Six tokens, two joining tokens and six keys, far enough apart for their labels.
     positions = [4 * slot + draw.between(0, 1) for slot in draw.sample(range(1, 25), 14)]
-    servers = draw.order("ABC")
-    tokens = dict(sorted((position, servers[i // 2]) for i, position in enumerate(positions[:6])))
+    servers = draw.variant_order("ABC")
+    token_owners = [server for server in servers for _ in range(2)]
+    tokens = dict(sorted(zip(positions[:6], token_owners, strict=True)))
     joining = sorted(positions[6:8])
-    keys = {f"k{i}": position for i, position in enumerate(draw.order(sorted(positions[8:])), 1)}
+    keys = {f"k{i}": position for i, position in enumerate(draw.variant_order(sorted(positions[8:])), 1)}
 
     asked, leaving = draw.sample(servers, 2)
-    (heir,) = set(servers) - {asked, leaving}
+    (heir,) = set(servers) - {asked, leaving}  # the third server, which may inherit keys in part (c)
     grown = tokens | dict.fromkeys(joining, "D")
     shrunk = _without(tokens, leaving)
 
@@ -135,6 +141,8 @@ RECORDS = {
 
 A record that is listed twice is twice as likely to be drawn.
 """
+
+# Why a participant with this record can end the wait, in the words of the answer key.
 MEANING = {
     "no record": "has not voted yes, so the transaction can safely abort",
     "committed": "has the decision to commit",
@@ -142,7 +150,7 @@ MEANING = {
 }
 
 
-def _recovery(name: str, records: dict[str, str], reachable: list[str]) -> str:
+def _explain_blocking(name: str, records: dict[str, str], reachable: list[str]) -> str:
     """Explain whether transaction `name` blocks, given the records of the participants within reach."""
     for participant in reachable:
         record = records[participant]
@@ -160,7 +168,7 @@ def _blocked(logs: _Logs, reachable: list[str]) -> list[str]:
     return blocked
 
 
-def _objector(records: dict[str, str]) -> str | None:
+def _participant_ruling_out_commit(records: dict[str, str]) -> str | None:
     """Return the first participant whose record rules out a commit, if there is one."""
     for participant, record in records.items():
         if record in ("no record", "aborted"):
@@ -169,8 +177,8 @@ def _objector(records: dict[str, str]) -> str | None:
 
 
 def _explain_decision(transaction: str, records: dict[str, str]) -> str:
-    if objector := _objector(records):
-        return f"{transaction} was not committed: {objector} shows '{records[objector]}'."
+    if participant := _participant_ruling_out_commit(records):
+        return f"{transaction} was not committed: {participant} shows '{records[participant]}'."
     if "committed" in records.values():
         return f"{transaction} was committed: a participant has logged that decision."
     return f"{transaction} may have been committed: all three are prepared, and none knows the decision."
@@ -178,7 +186,7 @@ def _explain_decision(transaction: str, records: dict[str, str]) -> str:
 
 def _draw_logs(draw: Draw, decisions: dict[str, str]) -> _Logs:
     """Draw records that agree with the coordinator's decision on each transaction."""
-    participants = draw.order(_PARTICIPANTS)
+    participants = draw.variant_order(_PARTICIPANTS)
     logs = {}
     for transaction, decision in decisions.items():
         records = {participant: draw.pick(RECORDS[decision]) for participant in participants}
@@ -188,13 +196,13 @@ def _draw_logs(draw: Draw, decisions: dict[str, str]) -> _Logs:
 
 def two_phase_commit(draw: Draw) -> Draft | None:
     """Ask which transactions block at a restarted participant, and which may have been committed."""
-    decisions = {f"T{i}": draw.pick(RECORDS) for i in draw.order(range(1, 7))}
+    decisions = {f"T{i}": draw.pick(RECORDS) for i in draw.variant_order(range(1, 7))}
     logs = _draw_logs(draw, decisions)
-    crashed, peer = draw.sample(draw.order(_PARTICIPANTS), 2)
+    crashed, peer = draw.sample(draw.variant_order(_PARTICIPANTS), 2)
 
     blocked_alone = _blocked(logs, [crashed])
     blocked_with_peer = _blocked(logs, [crashed, peer])
-    maybe_committed = [name for name, records in logs.items() if not _objector(records)]
+    maybe_committed = [name for name, records in logs.items() if not _participant_ruling_out_commit(records)]
     distinct_rows = {tuple(records.values()) for records in logs.values()}
     if len(distinct_rows) < len(logs) or not 2 <= len(maybe_committed) <= 4:
         return None
@@ -219,7 +227,7 @@ def two_phase_commit(draw: Draw) -> Draft | None:
                 f"{crashed} can reach nobody. Which transactions block at {crashed}?",
                 options=logs,
                 answer=blocked_alone,
-                steps=[_recovery(name, logs[name], [crashed]) for name in logs],
+                steps=[_explain_blocking(name, logs[name], [crashed]) for name in logs],
                 points=1,
             ),
             subset(
@@ -227,7 +235,7 @@ def two_phase_commit(draw: Draw) -> Draft | None:
                 "Which transactions still block?",
                 options=logs,
                 answer=blocked_with_peer,
-                steps=[_recovery(name, logs[name], [crashed, peer]) for name in blocked_alone],
+                steps=[_explain_blocking(name, logs[name], [crashed, peer]) for name in blocked_alone],
             ),
             subset(
                 "Judging by the whole table, for which transactions is it possible or certain that the "
@@ -242,7 +250,8 @@ def two_phase_commit(draw: Draw) -> Draft | None:
     )
 
 
-# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
+# Misconceptions. These functions work out the answers of a student with one wrong belief, from the `data` of
+# a question. A result such as {"b": 7} means that the student answers 7 in part (b), and the rest correctly.
 
 
 def _nearest_token(tokens: _Tokens, position: int) -> int:
@@ -291,7 +300,9 @@ def _commit_needs_no_abort(question: Question) -> dict[str, Any]:
     return {"c": [name for name, log in question.data["logs"].items() if "aborted" not in log.values()]}
 
 
-# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
+# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
+# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
+# hard.
 KINDS = (
     Kind(
         lab="12",

@@ -2,9 +2,14 @@
 
 See Gray and Cheriton (1989) for leases, and Ghemawat, Gobioff and Leung (2003) for GFS.
 
-A generator draws a random scenario and returns its question, or None to reject the scenario and be called
-again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
-`draw.order`, `draw.shift` and `draw.respaced` vary only the names and values between the versions of an exam.
+For exams and practice, ``catalog.py`` calls the generators `fencing_tokens`, `cache_leases` and
+`record_append`. Each draws a random scenario, and returns a question with parts (a), (b), ... and their
+worked answers. If the scenario would make a poor question, it returns None and is called again. A `Rule` is a
+paragraph that an exam may omit.
+
+`draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
+values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
+generator uses its remainders to decide beforehand which sort of answer it wants.
 """
 
 from __future__ import annotations
@@ -34,8 +39,8 @@ _READ = 0
 
 def fencing_tokens(draw: Draw) -> Draft | None:
     """Ask which delayed requests of successive lock holders a storage server rejects."""
-    clients = draw.order("ABCD")
-    sequence = draw.respaced(draw.sample(range(11, 40), 4), range(11, 40))
+    clients = draw.variant_order("ABCD")
+    sequence = draw.variant_values(draw.sample(range(11, 40), 4), range(11, 40))
     tokens = dict(sorted(zip(clients, sequence, strict=True)))
     requests = _draw_requests(draw, clients)
 
@@ -91,7 +96,7 @@ def fencing_tokens(draw: Draw) -> Draft | None:
 def _draw_requests(draw: Draw, clients: list[str]) -> list[tuple[str, int]]:
     """Draw seven (client, written value) pairs. Most are writes, each with a different value."""
     requests = []
-    for value in draw.sample(draw.order(range(1, 10)), 7):
+    for value in draw.sample(draw.variant_order(range(1, 10)), 7):
         client = draw.pick(clients)
         is_write = draw.chance(0.7)
         requests.append((client, value if is_write else _READ))
@@ -101,8 +106,8 @@ def _draw_requests(draw: Draw, clients: list[str]) -> list[tuple[str, int]]:
 def cache_leases(draw: Draw) -> Draft | None:
     """Ask which reads hit a leased cache, and how long a write must wait for unreachable clients."""
     term = draw.between(8, 14)  # the duration of a lease, in seconds
-    clients = draw.order("ABC")
-    shift = draw.shift(30)
+    clients = draw.variant_order("ABC")
+    shift = draw.variant_offset(30)
     reads = [(time + shift, draw.pick(clients)) for time in sorted(draw.sample(range(1, 30), 8))]
 
     expiry: dict[str, int] = {}
@@ -122,9 +127,9 @@ def cache_leases(draw: Draw) -> Draft | None:
 
     arrival = max(time for time, _ in reads) + 1
     unreachable = sorted(draw.sample(clients, draw.between(1, 2)))
-    applied = max(arrival, *(expiry[client] for client in unreachable))
-    write_waits = applied > arrival
-    write_should_wait = draw.case % 5 != 0
+    completion_time = max(arrival, *(expiry[client] for client in unreachable))
+    write_waits = completion_time > arrival
+    write_should_wait = draw.answer_selector % 5 != 0
     if write_waits != write_should_wait:
         return None
 
@@ -143,11 +148,11 @@ def cache_leases(draw: Draw) -> Draft | None:
                 f"cannot reach {' or '.join(unreachable)}. A client that it can reach gives up its lease at "
                 "once. What is the earliest time, in seconds, at which the server can complete the write "
                 "without risking a stale read?",
-                answer=applied,
+                answer=completion_time,
                 steps=[
                     "The server must wait until the leases of the unreachable clients have expired.",
                     *(f"{client}'s last lease ends at {expiry[client]} s." for client in unreachable),
-                    f"The write arrives at {arrival} s, so it can complete at {applied} s.",
+                    f"The write arrives at {arrival} s, so it can complete at {completion_time} s.",
                 ],
             ),
         ],
@@ -189,6 +194,7 @@ def _draw_attempts(draw: Draw, secondaries: list[str], scale: int) -> list[_Appe
 
 
 def _lay_out(attempts: list[_AppendAttempt], chunk_size: int) -> _FileLayout:
+    """Place the attempts one after another. A failed one takes up space too, and none spans two chunks."""
     end = 0
     padding = 0
     offsets = []
@@ -210,8 +216,8 @@ def _lay_out(attempts: list[_AppendAttempt], chunk_size: int) -> _FileLayout:
 
 def record_append(draw: Draw) -> Draft | None:
     """Ask for the offsets of retried appends, and for the duplicates that they leave on one replica."""
-    secondaries = draw.order(["S1", "S2"])
-    scale = 1 + draw.shift(4)
+    secondaries = draw.variant_order(["S1", "S2"])
+    scale = 1 + draw.variant_offset(4)
     chunk = CHUNK_SIZE * scale
     attempts = _draw_attempts(draw, secondaries, scale)
     layout = _lay_out(attempts, chunk)
@@ -258,10 +264,13 @@ def record_append(draw: Draw) -> Draft | None:
     )
 
 
-# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
+# Misconceptions. These functions work out the answers of a student with one wrong belief, from the `data` of
+# a question. A result such as {"b": 7} means that the student answers 7 in part (b), and the rest correctly.
 
 
-def _fencing(question: Question, *, reads_fence: bool = True, reusable: bool = True) -> dict[str, Any]:
+def _fencing_answers(
+    question: Question, *, reads_fence: bool = True, tokens_reusable: bool = True
+) -> dict[str, Any]:
     """Replay the requests. The options say whether a read's token counts, and whether a token works twice."""
     lowest_valid = 0
     value = 0
@@ -273,7 +282,7 @@ def _fencing(question: Question, *, reads_fence: bool = True, reusable: bool = T
         if written != _READ:
             value = written
         if written != _READ or reads_fence:
-            lowest_valid = token if reusable else token + 1
+            lowest_valid = token if tokens_reusable else token + 1
     return {"a": rejected, "b": value}
 
 
@@ -282,7 +291,9 @@ def _last_write_wins(question: Question) -> dict[str, Any]:
     return {"b": writes[-1]}
 
 
-def _leasing(question: Question, waits_for: Iterable[str], *, hits_renew: bool = False) -> dict[str, Any]:
+def _lease_answers(
+    question: Question, waits_for: Iterable[str], *, hits_renew: bool = False
+) -> dict[str, Any]:
     """Replay the reads, and let the write wait for the leases of the clients in `waits_for`."""
     expiry = dict.fromkeys("ABC", 0)
     hits = []
@@ -295,21 +306,23 @@ def _leasing(question: Question, waits_for: Iterable[str], *, hits_renew: bool =
     return {"a": hits, "b": max(question.data["arrival"], *(expiry[client] for client in waits_for))}
 
 
-def _appending(question: Question, *, undoes: bool = False, pads: bool = True) -> dict[str, Any]:
+def _append_answers(
+    question: Question, *, undoes_failures: bool = False, pads_chunks: bool = True
+) -> dict[str, Any]:
     """Replay the attempts. The options say whether GFS undoes a failed one, and whether it pads chunks."""
     chunk_size = question.data["chunk"]
     end = 0
     offsets = []
     for size, missed_by in question.data["attempts"]:
         room = chunk_size - end % chunk_size
-        if pads and size > room:
+        if pads_chunks and size > room:
             end += room
-        if missed_by and undoes:
+        if missed_by and undoes_failures:
             continue
         if not missed_by:
             offsets.append(end)
         end += size
-    if undoes:
+    if undoes_failures:
         return {"a": offsets, "b": []}  # no duplicates remain
     return {"a": offsets}
 
@@ -325,7 +338,9 @@ def _every_retry_is_a_duplicate(question: Question) -> dict[str, Any]:
     return {"b": sorted(retried)}
 
 
-# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
+# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
+# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
+# hard.
 KINDS = (
     Kind(
         lab="27",
@@ -334,8 +349,8 @@ KINDS = (
         minutes=4,
         points=3,
         misconceptions={
-            "only a write fences off earlier holders": lambda q: _fencing(q, reads_fence=False),
-            "a token can be used only once": lambda q: _fencing(q, reusable=False),
+            "only a write fences off earlier holders": lambda q: _fencing_answers(q, reads_fence=False),
+            "a token can be used only once": lambda q: _fencing_answers(q, tokens_reusable=False),
             "the last write wins": _last_write_wins,
         },
         cases=(
@@ -356,8 +371,10 @@ KINDS = (
         points=3,
         misconceptions={
             "a write need not wait for a lease": lambda q: {"b": q.data["arrival"]},
-            "a write waits for every lease": lambda q: _leasing(q, "ABC"),
-            "a cache hit renews the lease": lambda q: _leasing(q, q.data["unreachable"], hits_renew=True),
+            "a write waits for every lease": lambda q: _lease_answers(q, waits_for="ABC"),
+            "a cache hit renews the lease": lambda q: _lease_answers(
+                q, waits_for=q.data["unreachable"], hits_renew=True
+            ),
         },
         cases=(
             Case(
@@ -381,8 +398,8 @@ KINDS = (
         points=3,
         weight=1,
         misconceptions={
-            "a failed attempt is undone": lambda q: _appending(q, undoes=True),
-            "a record can span two chunks": lambda q: _appending(q, pads=False),
+            "a failed attempt is undone": lambda q: _append_answers(q, undoes_failures=True),
+            "a record can span two chunks": lambda q: _append_answers(q, pads_chunks=False),
             "all replicas hold the same bytes": _every_retry_is_a_duplicate,
         },
         cases=(

@@ -1,8 +1,13 @@
 """Questions for lab 13: Kafka's high watermark, and event-time windows (Akidau et al., 2015).
 
-A generator draws a random scenario and returns its question, or None to reject the scenario and be called
-again. `draw.case` is a random number that stays fixed across these calls, and selects the type of answer.
-`draw.order` and `draw.shift` vary only the names and values between the versions of an exam.
+For exams and practice, ``catalog.py`` calls the generators `high_watermark` and `event_time_windows`. Each
+draws a random scenario, and returns a question with parts (a), (b), ... and their worked answers. If the
+scenario would make a poor question, it returns None and is called again. A `Rule` is a paragraph that an exam
+may omit.
+
+`draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
+values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
+generator uses its remainders to decide beforehand which sort of answer it wants.
 """
 
 from __future__ import annotations
@@ -46,8 +51,8 @@ class _BrokerEvent(NamedTuple):
 
 def high_watermark(draw: Draw) -> Draft | None:
     """Ask for the high watermark after each of five events, and for the records that a failover loses."""
-    followers = draw.order(FOLLOWERS)
-    shift = draw.shift(20)
+    followers = draw.variant_order(FOLLOWERS)
+    shift = draw.variant_offset(20)
     end = draw.between(12, 16) + shift
     initial_offsets = draw.sample(range(2 + shift, 9 + shift), len(followers))
     start = dict(sorted(zip(followers, initial_offsets, strict=True)))
@@ -140,7 +145,7 @@ def _window_end(time: int) -> int:
 
 def _draw_stream(draw: Draw) -> list[_StreamEvent]:
     """Draw nine events that arrive three minutes apart, each after a random delay."""
-    amounts = draw.order(range(1, 10))
+    amounts = draw.variant_order(range(1, 10))
     events = []
     for arrival in range(6, 31, 3):
         delay = draw.pick([0, 0, 1, 2, 5, 8, 11, 14, 17])
@@ -149,7 +154,11 @@ def _draw_stream(draw: Draw) -> list[_StreamEvent]:
 
 
 def _process(events: list[_StreamEvent], bound: int, lateness: int, asked_end: int) -> _WindowRun | None:
-    """Process the events, with a watermark that trails the highest event time by `bound`."""
+    """Process the events, and follow the window that ends at `asked_end`.
+
+    The watermark trails the highest event time by `bound`. A window still accepts events until the watermark
+    is `lateness` past its end. Return None if the outcome would be ambiguous.
+    """
     run = _WindowRun()
     watermark = events[0].time - bound
     for row, event in enumerate(events, 1):
@@ -189,7 +198,7 @@ def _last_sum_part(window: str, run: _WindowRun) -> Part:
 
 def event_time_windows(draw: Draw) -> Draft | None:
     """Ask which late events are dropped, and for the first and the last sum published for one window."""
-    bound = draw.between(1, 4)
+    bound = draw.between(1, 4)  # the out-of-orderness bound, in minutes
     lateness = draw.between(2, 5)
     events = _draw_stream(draw)
     end = draw.pick([10, 20])
@@ -199,7 +208,7 @@ def event_time_windows(draw: Draw) -> Draft | None:
         return None
     if not 1 <= len(run.dropped_rows) <= 3 or len(run.on_time_amounts) < 2:
         return None
-    wants_late_update = draw.case % 4 != 0
+    wants_late_update = draw.answer_selector % 4 != 0
     if bool(run.late_amounts) != wants_late_update:
         return None
 
@@ -256,10 +265,11 @@ def event_time_windows(draw: Draw) -> Draft | None:
     )
 
 
-# Misconceptions: how a student with one wrong belief would answer, as {letter of a part: answer}.
+# Misconceptions. These functions work out the answers of a student with one wrong belief, from the `data` of
+# a question. A result such as {"b": 7} means that the student answers 7 in part (b), and the rest correctly.
 
 
-def _committing_at(question: Question, copies: int) -> dict[str, Any]:
+def _answers_with_commit_quorum(question: Question, copies: int) -> dict[str, Any]:
     """Answer as if a record were committed once `copies` followers have it, whether in the ISR or not."""
     offsets = dict(question.data["offsets"])
     watermarks = []
@@ -276,7 +286,7 @@ def _new_leader_truncates(question: Question) -> dict[str, Any]:
     return {"b": question.data["log_end"] - watermarks[-1]}
 
 
-def _dropping(question: Question, deadline: Callable[[int], int]) -> dict[str, Any]:
+def _answers_with_deadline(question: Question, deadline: Callable[[int], int]) -> dict[str, Any]:
     """Answer as if an event were dropped once the watermark has passed the `deadline` of its event time."""
     data = question.data
     first_time, _ = data["events"][0]
@@ -292,7 +302,9 @@ def _dropping(question: Question, deadline: Callable[[int], int]) -> dict[str, A
     return {"a": dropped, "c": total}
 
 
-# A case is a situation that an exam can ask for. Its `losses` are the points that each misconception loses.
+# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
+# listed, would cost a student exactly the points in `losses`, and which passes the test `fits`, if there is
+# one. This keeps the versions of an exam equally hard.
 KINDS = (
     Kind(
         lab="13",
@@ -301,8 +313,10 @@ KINDS = (
         minutes=4,
         points=3,
         misconceptions={
-            "a majority commits a record": lambda q: _committing_at(q, 2),
-            "a follower that left the ISR still counts": lambda q: _committing_at(q, len(FOLLOWERS)),
+            "a majority commits a record": lambda q: _answers_with_commit_quorum(q, copies=2),
+            "a follower that left the ISR still counts": lambda q: _answers_with_commit_quorum(
+                q, copies=len(FOLLOWERS)
+            ),
             "a new leader keeps only committed records": _new_leader_truncates,
         },
         cases=(
@@ -318,8 +332,10 @@ KINDS = (
         minutes=6,
         points=4,
         misconceptions={
-            "a published window never changes": lambda q: _dropping(q, lambda time: _window_end(time) - 1),
-            "lateness is measured from the event's time": lambda q: _dropping(
+            "a published window never changes": lambda q: _answers_with_deadline(
+                q, lambda time: _window_end(time) - 1
+            ),
+            "lateness is measured from the event's time": lambda q: _answers_with_deadline(
                 q, lambda time: time + q.data["lateness"]
             ),
         },

@@ -1,13 +1,18 @@
-"""Read the protocols in ``exam/`` and ``practice/``. Each TOML file has one model and its changes.
+"""Read the protocols for questions that show a protocol with one change, and ask whether it is still safe.
+
+Each TOML file in ``exam/`` and ``practice/`` has a *model* (the protocol's nodes, executable pseudocode and
+safety properties) and several changes, such as:
+
+    [changes."serve any read"]
+    old = "store on Read(t) if t >= fence:"
+    new = "store on Read(t):"
+    idea = "A late or duplicate Read with the older token lowers the fence, ..."
 
 A change replaces the text `old` in the model's code by `new`. Its `idea` is the observation that an answer
-needs. A harmless change also has a `proof`, which completes the argument.
+needs. A *harmless* change, which leaves the protocol safe, also has a `proof` that completes the argument.
 
 The exam models follow the labs' protocols so closely that they would give exercises away. Students receive
 only the practice models, which must be designs that no lab asks them to write.
-
-The versions of an exam question differ in the words that `RENAMED` matches: node ids, the values "tea" and
-"jam", and numbers from 100 to 299. A model may rely on their order, and on differences within one hundred.
 """
 
 from __future__ import annotations
@@ -24,6 +29,10 @@ from labkit.notebook.study.practice_model import Model
 
 FOLDER = Path(__file__).parent
 RENAMED = re.compile(r"\b(?:[A-Z]\d|tea|jam|[12]\d\d)\b")
+"""The placeholders that each exam version replaces: node ids, the values "tea" and "jam", and 100 to 299.
+
+A model may rely on their order, and on differences within one hundred: 100 and 103 always stay 3 apart.
+"""
 
 
 @dataclass(frozen=True)

@@ -1,10 +1,13 @@
-"""Model-check a changed protocol: find the properties that it can violate, and a shortest schedule for each.
+"""Compute the answer keys of "find the failing schedule" questions with the kit's model checker.
+
+Such a question shows a small protocol (a `Model`) with one change, and asks for a *schedule*: a sequence of
+events and message deliveries that violates a safety property. The question generators call `solutions`:
+
+    solutions("exam/lock", "serve any read")
+    # {"No lost update": [("fire", "C1", "acquire"), ...]}
 
 Every model has finitely many states, so a search without a violation covers all schedules of the printed
 setup, with any number of restarts and duplicates. A schedule may violate one property on its way to another.
-
-The classes here extend the kit's model checker. A `Search` explores a `Space`, which is a graph of `Global`
-states whose edges are steps. A global state has a `Local` state for each node, and the messages sent so far.
 """
 
 from __future__ import annotations
@@ -23,6 +26,7 @@ from labkit.runs.search import Goal, Search
 from labkit.runs.states import Edge, Global, Local, Space
 
 STATES_MAX = 100_000
+"""A model whose search is still unfinished at this many states is rejected as too large."""
 STATES_IF_UNSAFE = 5_000
 """Once a model is known to be unsafe, the search for violations of its other properties ends at this size."""
 
@@ -31,27 +35,32 @@ Schedules = dict[str, tuple[Step, ...]]
 
 
 class _PropertySearch(Search):
-    """Records the first schedule that violates each property."""
+    """A breadth-first search that records the first schedule to violate each property.
+
+    The base class explores `space`, the graph of the model's states, and calls `_reach` for each new one. A
+    `Global` state is a pair: the `Local` state of each node, and the messages sent so far. The search can end
+    once all `wanted` properties have been violated.
+    """
 
     def __init__(self, space: Space, model: Model, wanted: Collection[str]) -> None:
-        initial_state = space.start()[0]
+        initial_state, _ = space.start()
         super().__init__(space, initial_state)
         self._model = model
         self._wanted = set(wanted)
-        self._violated: dict[tuple[Local, ...], list[str]] = {}
+        self._violations_cache: dict[tuple[Local, ...], list[str]] = {}
         self.schedules: Schedules = {}
 
-    def finish(self) -> Schedules:
+    def find_violations(self) -> Schedules:
         """Run the search. Raise ValueError if the model's code fails, or if it has too many states."""
         with closing(self.space):
             self.run(STATES_MAX)
-        if self.violation:
+        if self.violation:  # the base class's own finding, such as an exception in a handler
             raise ValueError(f"The model failed: {self.violation.what}")
-        if not self.is_complete and not self._has_enough():
+        if not self.is_complete and not self._can_stop():
             raise ValueError(f"The model has more than {STATES_MAX:,} states. Make it smaller.")
         return self.schedules
 
-    def _has_enough(self) -> bool:
+    def _can_stop(self) -> bool:
         is_large = bool(self.schedules) and len(self.states) >= STATES_IF_UNSAFE
         return is_large or self._wanted <= self.schedules.keys()
 
@@ -62,30 +71,40 @@ class _PropertySearch(Search):
         for name in self._violated_in(state):
             if name not in self.schedules:
                 self.schedules[name] = self.schedule()
-        return self._has_enough()
+        return self._can_stop()
 
     def _violated_in(self, state: Global) -> list[str]:
         """Return the violated properties. They depend only on the nodes' states, and are cached by those."""
-        node_states = state[0]
-        if node_states not in self._violated:
+        node_states, _ = state
+        if node_states not in self._violations_cache:
+            # The model checker stores a node's variables in a hashable form, which `thaw` converts back.
             variables = (thaw(local.key.attributes) for local in node_states)
             variables_by_node = dict(zip(self._model.roles, variables, strict=True))
-            self._violated[node_states] = self._model.violated(variables_by_node)
-        return self._violated[node_states]
+            self._violations_cache[node_states] = self._model.violated(variables_by_node)
+        return self._violations_cache[node_states]
 
 
 class _ExactSpace(Space):
-    """Treats a step that only sends messages like any other, instead of taking it as early as possible."""
+    """A state graph in which every step is optional, so that a schedule has no needless ones.
+
+    The base class sets apart *self-loops*: steps that send messages but leave their node unchanged. The
+    search takes those as early as possible, which saves states but lengthens schedules.
+    """
 
     def options(self, place: int, local: Local, emitted: int) -> tuple[list[Edge], list[Edge]]:
+        """Return the (ordinary steps, self-loops) of one node, with all of them counted as ordinary."""
         edges, loops = super().options(place, local, emitted)
         return edges + loops, []
 
 
 class _ShortestSearch(_PropertySearch):
-    """Skips a state only for one that was found earlier, since a later one may need more steps."""
+    """A slower search whose schedules are as short as possible.
 
-    def _has_enough(self) -> bool:
+    A state can be skipped if another has the same node states and at least the same messages. This search
+    does so only if the other was found earlier, since a later one may need more steps.
+    """
+
+    def _can_stop(self) -> bool:
         return self._wanted <= self.schedules.keys()
 
     def _is_new(self, covers: dict[int, int], emitted: int) -> bool:
@@ -94,7 +113,8 @@ class _ShortestSearch(_PropertySearch):
         `emitted` is the state's sent messages, as a bit set. `covers` maps the bit sets of the earlier
         states that have the same node states to their indexes.
         """
-        if any(known | emitted == known for known in covers):
+        is_subset_of_earlier = any(known | emitted == known for known in covers)
+        if is_subset_of_earlier:
             return False
         covers[emitted] = len(self.states)
         return True
@@ -104,19 +124,22 @@ class _ShortestSearch(_PropertySearch):
 def shortest_violations(model: Model) -> Schedules:
     """Return a shortest schedule for each violated property, or {} if a complete search finds none.
 
-    The model checker's reductions can lengthen a schedule, so a second search runs without them.
+    A fast search finds which properties are violated. A slower one then finds their shortest schedules.
     """
     experiment = model.experiment()
     properties = [name for name, *_ in model.properties]
-    violations = _PropertySearch(Space(experiment), model, properties).finish()
+    violations = _PropertySearch(Space(experiment), model, properties).find_violations()
     if not violations:
         return {}
-    return _ShortestSearch(_ExactSpace(experiment), model, violations).finish()
+    return _ShortestSearch(_ExactSpace(experiment), model, violations).find_violations()
 
 
 @cache
 def solutions(protocol: str, name: str) -> dict[str, list[Move]]:
-    """Return the shortest violations of a change as moves. Raise ValueError if its verdict is wrong."""
+    """Return a shortest schedule for each property that the change called `name` violates.
+
+    Raise ValueError if the protocol's file is wrong about whether the change is harmless (still safe).
+    """
     change = load(protocol).changes[name]
     violations = shortest_violations(change.model)
     if change.is_harmless == bool(violations):
