@@ -111,7 +111,7 @@ class Directory:
 
     def _best(self, text: str) -> _BestEntries:
         candidates: set[tuple[str, str]] = set()
-        for key in {folded(text), *keys([text])}:
+        for key in (folded(text), *keys([text])):
             candidates.update(self._by_key.get(key, ()))
 
         matches = {(compare_names(text, identifier), entry) for entry, identifier in candidates}

@@ -24,7 +24,7 @@ UNIFIED = ""
 """The dictionary key for the cgroup v2 hierarchy, whose controller field in /proc/self/cgroup is empty."""
 CPU_PERIOD_US = 100_000
 CPU_QUOTA_MIN_US = 1000
-DELEGATION_XATTRS = ("trusted.delegate", "user.delegate")
+DELEGATION_MARKS = ("trusted.delegate", "user.delegate")
 
 Cgroups = Mapping[str, Path]
 """Maps each controller to a cgroup's folder. With cgroup v2, all controllers share one folder."""
@@ -210,7 +210,7 @@ def _is_v2(folder: Path) -> bool:
 
 def _is_delegated(folder: Path) -> bool:
     """Return True if systemd has delegated this cgroup, as it does for a unit with ``Delegate=yes``."""
-    for attribute in DELEGATION_XATTRS:
+    for attribute in DELEGATION_MARKS:
         with suppress(OSError):
             return os.getxattr(folder, attribute) == b"1"
     return False

@@ -84,29 +84,29 @@ def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> Non
     add_users.set_defaults(run=_add_users)
 
 
-def listening_options(args: argparse.Namespace) -> dict[str, str]:
+def listening_options(given: argparse.Namespace) -> dict[str, str]:
     """Return JupyterHub's URL and TLS files. Raises CourseError if passwords would travel unencrypted."""
-    address = _ip_address(args.ip)
-    if not 0 < args.port < 65536 or args.port in INTERNAL_PORTS:
+    address = _ip_address(given.ip)
+    if not 0 < given.port < 65536 or given.port in INTERNAL_PORTS:
         raise CourseError("--port must be from 1 to 65535, and not 8001 or 8081, which the hub uses itself.")
-    if bool(args.ssl_cert) != bool(args.ssl_key):
+    if bool(given.ssl_cert) != bool(given.ssl_key):
         raise CourseError("TLS needs both --ssl-cert and --ssl-key.")
     host = f"[{address}]" if address.version == 6 else address
 
-    if args.ssl_cert:
-        _require_certificate(args.ssl_cert, args.ssl_key)
+    if given.ssl_cert:
+        _require_certificate(given.ssl_cert, given.ssl_key)
         return {
-            "url": f"https://{host}:{args.port}/",
-            "ssl_cert": str(args.ssl_cert.absolute()),
-            "ssl_key": str(args.ssl_key.absolute()),
+            "url": f"https://{host}:{given.port}/",
+            "ssl_cert": str(given.ssl_cert.absolute()),
+            "ssl_key": str(given.ssl_key.absolute()),
         }
 
-    if not (address.is_loopback or args.allow_http):
+    if not (address.is_loopback or given.allow_http):
         raise CourseError(
             f"On {address}, passwords would cross the network unencrypted. Add --ssl-cert and --ssl-key, "
             "or --allow-http if a proxy in front of the hub provides TLS."
         )
-    return {"url": f"http://{host}:{args.port}/", "ssl_cert": "", "ssl_key": ""}
+    return {"url": f"http://{host}:{given.port}/", "ssl_cert": "", "ssl_key": ""}
 
 
 def _ip_address(text: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:

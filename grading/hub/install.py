@@ -28,7 +28,7 @@ PACKAGES = ("jupyterhub", "jupyterhub-idle-culler")
 PROXY = "configurable-http-proxy"
 PROXY_VERSION = "5.3.0"
 NODE_MIN = 20
-CONFIGURATION_FILES = ("jupyterhub_config.py", "namespaces.py", "limits.py", "cgroups.py")
+COPIED = ("jupyterhub_config.py", "namespaces.py", "limits.py", "cgroups.py")
 """The files copied into the installation: JupyterHub's configuration file, then its helper modules."""
 EXTRAS = "[databases]"
 """The labkit extras to install. Lab 22b needs database clients, and students cannot install packages."""
@@ -134,8 +134,8 @@ def install_packages(layout: Layout, python: str | None) -> None:
 
 
 def copy_configuration(state: Path) -> None:
-    """Copy the files listed in CONFIGURATION_FILES into the hub's private folder."""
-    configuration, *modules = CONFIGURATION_FILES
+    """Copy the files listed in COPIED into the hub's private folder."""
+    configuration, *modules = COPIED
     shutil.copyfile(HERE / configuration, state / configuration)
     (state / "grading" / "hub").mkdir(parents=True, exist_ok=True)
     for name in modules:

@@ -43,7 +43,7 @@ PRIVATE_FOLDERS = ("/tmp", "/var/tmp", "/dev/shm", "/run/lock")
 TMPFS_OPTIONS = b"mode=1777,size=1g"
 TASKS_MAX = 4096
 """The maximum number of processes and threads per student."""
-FORWARDED_SIGNALS = (signal.SIGINT, signal.SIGTERM)
+FORWARDED = (signal.SIGINT, signal.SIGTERM)
 
 
 def main(name: str, command: Sequence[str]) -> int:
@@ -109,7 +109,7 @@ def _supervise(run: Callable[[], int], poll: Callable[[int], None] | None = None
         with suppress(ProcessLookupError):
             os.kill(child, number)
 
-    for number in FORWARDED_SIGNALS:
+    for number in FORWARDED:
         signal.signal(number, forward)
     while True:
         pid, status = os.waitpid(-1, os.WNOHANG if poll else 0)

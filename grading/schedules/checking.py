@@ -37,7 +37,7 @@ Schedules = dict[str, tuple[Step, ...]]
 class _PropertySearch(Search):
     """A breadth-first search that records the first schedule to violate each property.
 
-    The base class explores `space`, the graph of the model's states, and calls `_reach` for each new one. A
+    The base class explores `space`, the graph of the model's states, and calls `_add_successor` for each new one. A
     `Global` state is a pair: the `Local` state of each node, and the messages sent so far. The search can end
     once all `wanted` properties have been violated.
     """
@@ -64,9 +64,9 @@ class _PropertySearch(Search):
         is_large = bool(self.schedules) and len(self.states) >= STATES_IF_UNSAFE
         return is_large or self._wanted <= self.schedules.keys()
 
-    def _reach(self, index: int, edge: Edge, state: Global, goal: Goal | None) -> bool:
+    def _add_successor(self, index: int, edge: Edge, state: Global, goal: Goal | None) -> bool:
         """Visit a state, and record the properties that it violates. Return True to end the search."""
-        if super()._reach(index, edge, state, goal):
+        if super()._add_successor(index, edge, state, goal):
             return True
         for name in self._violated_in(state):
             if name not in self.schedules:
@@ -107,7 +107,7 @@ class _ShortestSearch(_PropertySearch):
     def _can_stop(self) -> bool:
         return self._wanted <= self.schedules.keys()
 
-    def _is_new(self, covers: dict[int, int], emitted: int) -> bool:
+    def _register_unless_subsumed(self, covers: dict[int, int], emitted: int) -> bool:
         """Record a state, unless an earlier one has the same node states and at least the same messages.
 
         `emitted` is the state's sent messages, as a bit set. `covers` maps the bit sets of the earlier

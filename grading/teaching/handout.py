@@ -99,7 +99,7 @@ def hand_out(
     handout_needs.require_solvable(folder, chosen_labs, adaptation, all_solved)
     if added_ids := sorted(chosen_labs.keys() - wanted_ids - {FIRST_LAB}):
         yield f"Also handing out {', '.join(added_ids)}, whose code a selected lab uses."
-    yield from handout_needs.absent_background(chosen_labs, released_ids)
+    yield from handout_needs.missing_prerequisite_notices(chosen_labs, released_ids)
 
     files = files_for(root, chosen_labs.values())
     strays = find_strays(root, files, chosen_labs)  # the instructor's own files, such as backups

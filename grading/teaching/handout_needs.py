@@ -25,7 +25,7 @@ NEEDS_FILE = "needs.toml"
 """For each notebook of a lab, it lists the notebooks of earlier labs whose answers the checks run."""
 
 
-def absent_background(labs: Mapping[str, CourseLab], released: Collection[str]) -> Iterator[str]:
+def missing_prerequisite_notices(labs: Mapping[str, CourseLab], released: Collection[str]) -> Iterator[str]:
     """Yield a notice for each lab that assumes knowledge from a lab outside `labs`.
 
     The labs in `released` were handed out earlier, and get no further notice.

@@ -26,7 +26,7 @@ from grading.classroom.settings import Item, Settings
 from grading.classroom.tables import heading_key, write_table
 from grading.lms.export import match_class
 from grading.lms.roster import Roster
-from grading.teaching.marker_folders import Listing, folders_of, read_listing, write_pages
+from grading.teaching.marker_folders import Listing, folders_of, read_listing
 from grading.teaching.marker_names import file_name, legacy_names, name_key, require_file_names
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
@@ -69,18 +69,6 @@ def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[
             )
         markers[record["student"]] = file_name(first_spelling)
     return markers
-
-
-def write_sheets(
-    settings: Settings,
-    item: Item,
-    records: Sequence[Record],
-    names: Mapping[str, str],
-    markers: Sequence[str],
-) -> Iterator[str]:
-    """Divide the students evenly for one item, write the markers' pages, and yield status messages."""
-    yield from add_sheets(settings, [item], records, names, markers, {})
-    write_pages(settings, item.lab, records, names)
 
 
 def add_sheets(

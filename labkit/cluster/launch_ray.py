@@ -33,8 +33,8 @@ from labkit.cluster.ray_patches import silence_expected_errors, without_services
 from labkit.cluster.ray_refusals import (
     WITHOUT,
     explain_start_failures,
-    look_before,
     require_membership,
+    run_preflight_checks,
     shut_down_ray,
 )
 from labkit.cluster.session import Session, kill_processes
@@ -89,7 +89,7 @@ class RayLauncher:
     """
 
     def __init__(self, session: Session, address: str | None) -> None:
-        look_before(address)  # preflight checks
+        run_preflight_checks(address)  # preflight checks
         self.is_borrowed = "ray" in sys.modules and sys.modules["ray"].is_initialized()
         """Whether other code had already connected this process to Ray."""
 

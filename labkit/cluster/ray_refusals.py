@@ -44,7 +44,7 @@ _KNOWN_FAILURES = (
 """
 
 
-def look_before(address: str | None) -> None:
+def run_preflight_checks(address: str | None) -> None:
     """Run the preflight checks. Raises ClusterError if Ray cannot start here, or cannot start safely."""
     if windows.IS_WINDOWS:
         raise ClusterError("On Windows, the course can use Ray only inside WSL2.", alternative=WITHOUT)

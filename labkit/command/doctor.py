@@ -13,7 +13,7 @@ from pathlib import Path
 
 from labkit.cluster.launch_ray import LOCAL_OPTIONS
 from labkit.cluster.process import ClusterError
-from labkit.cluster.ray_refusals import look_before
+from labkit.cluster.ray_refusals import run_preflight_checks
 from labkit.cluster.session import session
 from labkit.cluster.settings import default_address, default_launcher, idle_seconds
 from labkit.command.machines import MACHINES, PROCESSES, RAY, Machine, this_machine
@@ -83,7 +83,7 @@ def _cluster_problems(machine: Machine) -> Iterator[str]:
 def _ray_problems(launcher: str) -> Iterator[str]:
     """Yield the reasons why Ray would not start, or would be slow."""
     try:
-        look_before(default_address())  # Ray's preflight checks
+        run_preflight_checks(default_address())  # Ray's preflight checks
     except ClusterError as refusal:
         outcome = "cannot start" if launcher == "ray" else "run as plain processes"
         yield f"{refusal.problem} Until then, clusters {outcome}."

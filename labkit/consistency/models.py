@@ -65,9 +65,9 @@ def canonical(value: Any) -> Any:
     return value
 
 
-def same(value: Any, other: Any) -> bool:
+def same(one: Any, other: Any) -> bool:
     """Whether two recorded values are the same value; see `canonical`."""
-    return bool(canonical(value) == canonical(other))
+    return bool(canonical(one) == canonical(other))
 
 
 class Model:

@@ -303,7 +303,7 @@ class Stepper(Runtime):
         member.timers[name] = self._time_us + after_us * MILLION // (MILLION + member.drift_ppm)
         self._log("set_timer", member.id, (name, least_us, most_us))
 
-    def _may_invoke(self, member: Member, first: bool) -> None:
+    def _schedule_invocation(self, member: Member, first: bool) -> None:
         """Note that a client is idle. It pauses between operations, but not before the `first` one."""
         gap_us = 0 if first else round(self.system.gap_ms * 1000)
         self._free_at_us[member.id] = self._time_us + gap_us

@@ -20,7 +20,7 @@ from pathlib import PurePath
 from types import FrameType
 from typing import Any, NamedTuple
 
-from labkit.nodes.handle import NOT_THEIRS, is_given
+from labkit.nodes.handle import NON_LEARNER_PREFIXES, is_given
 from labkit.nodes.source_files import label_of
 
 INSTRUCTION_BYTES = 2
@@ -121,7 +121,7 @@ class _FrameTracer:
 def _is_student_code(frame: FrameType) -> bool:
     """Whether the frame runs the student's code, as opposed to a library or code that the lab supplies."""
     label = label_of(frame.f_code.co_filename)
-    is_library = label.startswith(NOT_THEIRS)
+    is_library = label.startswith(NON_LEARNER_PREFIXES)
     if is_library:
         return False
     module, _, _ = PurePath(label).name.partition(".py")

@@ -17,6 +17,7 @@ from labkit.figures.theme import BAND, FAINT, INK, NODE_COLOURS
 
 WIDTH = 540
 HEIGHT = 200
+"""A chart's size in pixels."""
 TABLE_ROWS = 12
 """The number of rows in a chart's text alternative."""
 V5 = "application/vnd.vegalite.v5+json"

@@ -34,14 +34,14 @@ HAS_SIGALRM = sys.platform != "win32"
 CPU_S = 2.0
 """The CPU time limit for one call, in seconds. Correct answers take a few milliseconds."""
 
-LOOK_S = 0.5
+SAMPLE_PERIOD_S = 0.5
 """The sampling period, in seconds."""
 
 RETRY_S = 0.002
 """The delay before retrying a postponed interrupt, in seconds."""
 
-SLEEPS = 4
-"""A blocked call uses no CPU time, so it is interrupted after SLEEPS samples have found it blocked."""
+BLOCKED_SAMPLES_MAX = 4
+"""A blocked call uses no CPU time, so it is interrupted after BLOCKED_SAMPLES_MAX samples have found it blocked."""
 
 HANDLER_ADVICE = "no message arrives while a handler runs. Store what you are waiting for in self, and return"
 ENTRY_POINTS = (handle.LocalHandle._run.__code__, LocalProgram.call.__code__)
@@ -78,9 +78,9 @@ class _Watchdog:
         self._waiting_frame: FrameType | None = None
         self._waiting_samples = 0
         self.alarm = (
-            SignalAlarm(self.on_alarm, LOOK_S)
+            SignalAlarm(self.on_alarm, SAMPLE_PERIOD_S)
             if HAS_SIGALRM
-            else ThreadAlarm(self.on_alarm, LOOK_S, self._sample_waiting_thread)
+            else ThreadAlarm(self.on_alarm, SAMPLE_PERIOD_S, self._sample_waiting_thread)
         )
 
     def _sample_waiting_thread(self, frame: FrameType) -> bool:
@@ -94,12 +94,12 @@ class _Watchdog:
             self._waiting_frame = frame
             self._waiting_samples = 0
         self._waiting_samples += 1
-        if call is None or self._waiting_samples <= SLEEPS:
+        if call is None or self._waiting_samples <= BLOCKED_SAMPLES_MAX:
             return False
         # Make ``on_alarm`` treat the call as blocked, regardless of the CPU time that it has used.
         self._call = call
         self._first_sample_cpu_s = math.inf
-        self._blocked_samples = SLEEPS
+        self._blocked_samples = BLOCKED_SAMPLES_MAX
         return True
 
     def on_alarm(self, _signal: int, frame: FrameType | None) -> None:
@@ -119,7 +119,7 @@ class _Watchdog:
             calls_sleep = frame is not None and "sleep" in frame.f_code.co_names
             if calls_sleep or was_blocked:
                 self._blocked_samples += 1
-            if self._blocked_samples < SLEEPS:
+            if self._blocked_samples < BLOCKED_SAMPLES_MAX:
                 return
         elif _is_library(frame):  # retry soon: this may be a callback whose exceptions Python ignores
             self.alarm.ring_in(RETRY_S)
@@ -160,7 +160,7 @@ def _raise_on_next_line(frame: FrameType | None, call: FrameType) -> None:
 def _is_library(frame: FrameType | None) -> bool:
     """Whether `frame` is in the standard library or in an installed package other than the kit."""
     file = label_of(frame.f_code.co_filename) if frame else ""
-    return file.startswith(handle.NOT_THEIRS) and not file.startswith(handle.KIT)
+    return file.startswith(handle.NON_LEARNER_PREFIXES) and not file.startswith(handle.KIT)
 
 
 @contextmanager

@@ -8,8 +8,8 @@ is never pickled. A bundle holds the *given* code, which the lab provides, and a
 3
 
 Loading never repeats the learner's simulations: loops and calls run only if an *answer* (a definition marked
-``@exercise``) needs them, which ``selection`` decides. If a cell raises, the error is recorded and the next
-cell is loaded.
+``@exercise``) or another definition needs them, which ``selection`` decides. If a cell raises, the error is
+recorded and the next cell is loaded.
 """
 
 from __future__ import annotations

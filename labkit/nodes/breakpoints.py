@@ -35,8 +35,8 @@ from labkit.nodes.source_files import label_of
 _WAITING_FUNCTIONS = ("Bdb.trace_dispatch", "Pdb.interaction", "PyDB.do_wait_suspend")
 """The functions in which a paused program waits: under pdb, and under debugpy or PyCharm."""
 _PAUSED_NOTICE = "{} is paused, and time limits are suspended. Type c to continue, or q to end the run."
-WHEN_GRADED = "Handing in and grading never stop in a debugger, so you can remove it."
-ELSEWHERE = (
+ADVICE_WHEN_GRADED = "Handing in and grading never stop in a debugger, so you can remove it."
+ADVICE_WITHOUT_PROMPT = (
     "A debugger cannot run in a worker process or a real cluster, or where nobody can type. "
     "To stop there, run labkit check without -x and --seeds, or pytest, in a terminal. "
     "In a notebook, use replay(...), simulate(...) or verify(...), or check one exercise of a guided lab."
@@ -173,7 +173,7 @@ def _record_warning(frame: FrameType) -> None:
     if _state.warning:
         return
     place = f"{label_of(frame.f_code.co_filename)}, line {frame.f_lineno}"
-    advice = WHEN_GRADED if _state.is_ignoring else ELSEWHERE
+    advice = ADVICE_WHEN_GRADED if _state.is_ignoring else ADVICE_WITHOUT_PROMPT
     _state.warning = f"A breakpoint was ignored ({place}). {advice}"
 
     # In a real cluster, no `managed` block will print the warning, so add it to the handler's output.

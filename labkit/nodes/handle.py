@@ -27,13 +27,13 @@ from labkit.nodes import printing, running
 from labkit.nodes.history import Operation
 from labkit.nodes.legacy_text import read_exception
 from labkit.nodes.message import NodeId
-from labkit.nodes.node import Client, Effect, Node, make_node, newly_stated, own_attributes
+from labkit.nodes.node import Client, Effect, Node, make_node, own_attributes, record_new_facts
 from labkit.nodes.plain import ALWAYS_PLAIN, BYTES_MAX, size_estimate
 from labkit.nodes.source_files import label_of
 from labkit.nodes.views import view, within_size_limit, without_module_numbers
 
 __all__ = [
-    "GIVEN", "KIT", "NOT_THEIRS", "Handle", "LocalHandle", "capture_print", "explain", "hashed", "is_given",
+    "GIVEN", "KIT", "NON_LEARNER_PREFIXES", "Handle", "LocalHandle", "capture_print", "explain", "hashed", "is_given",
     "origin", "view",
 ]  # fmt: skip
 
@@ -41,7 +41,7 @@ _INSTALL_FOLDER = Path(__file__).parents[2]
 KIT = tuple(f"{_INSTALL_FOLDER / package}{os.sep}" for package in ("labkit", "grading"))
 """File name prefixes of the kit's and the grader's own code."""
 _LIBRARY_FOLDERS = map(sysconfig.get_path, ("stdlib", "platstdlib", "purelib", "platlib"))
-NOT_THEIRS = (*KIT, *_LIBRARY_FOLDERS, "<string>", "<frozen")
+NON_LEARNER_PREFIXES = (*KIT, *_LIBRARY_FOLDERS, "<string>", "<frozen")
 """File name prefixes of traceback frames that are not in the learner's code."""
 GIVEN = "given.py"
 """The file name that tracebacks show for a lab's provided code. Further files are named ``given_*.py``."""
@@ -144,7 +144,7 @@ class LocalHandle:
         try:
             handler(*arguments)
             if node._states_facts:  # its class declares invariants in `facts()`
-                effects.extend(newly_stated(node, self._stated))
+                effects.extend(record_new_facts(node, self._stated))
         except KeyboardInterrupt:
             raise
         except NotImplementedError as error:  # the learner has not done this exercise yet
@@ -206,7 +206,7 @@ def explain(error: BaseException) -> str:
     given_lines = []
     for frame in traceback.extract_tb(error.__traceback__):
         label = label_of(frame.filename)
-        if label.startswith(NOT_THEIRS):
+        if label.startswith(NON_LEARNER_PREFIXES):
             continue
         line = f"  {label}, line {frame.lineno}, in {frame.name}: {frame.line}"
         module_name = label.partition(".py")[0]

@@ -345,7 +345,7 @@ def _sorted_peers(node_id: NodeId, peers: tuple[NodeId, ...]) -> tuple[NodeId, .
     return tuple(sorted(peer for peer in peers if peer != node_id))
 
 
-def newly_stated(node: Node, stated: dict[Any, Any]) -> list[Effect]:
+def record_new_facts(node: Node, stated: dict[Any, Any]) -> list[Effect]:
     """Return effects for the node's new or changed facts, and record them in the cache `stated`."""
     effects: list[Effect] = []
     for key, value in node.facts():

@@ -119,20 +119,20 @@ def _save_at_end(cluster: Any, path: Path) -> None:
         path.parent.mkdir(exist_ok=True)
         cluster.save_recording(path)
         recording = json.loads(path.read_text(encoding="utf-8"))
-        recording["bundle"] = _as_given(recording["bundle"])
+        recording["bundle"] = _without_answers(recording["bundle"])
         path.write_text(json.dumps(recording, separators=(",", ":")) + "\n", encoding="utf-8")
         close()
 
     cluster.close = save_and_close
 
 
-def _as_given(bundle: dict[str, Any]) -> dict[str, Any]:
+def _without_answers(bundle: dict[str, Any]) -> dict[str, Any]:
     """Return a copy of an encoded program with all answers removed, even those from earlier labs.
 
     Recordings are distributed to learners, so they must not contain solutions.
     """
     stripped = {**bundle, "sections": []}  # the sections hold the notebook's cells
-    earlier_labs = [[lab_id, _as_given(base)] for lab_id, base in bundle.get("bases", ())]
+    earlier_labs = [[lab_id, _without_answers(base)] for lab_id, base in bundle.get("bases", ())]
     if earlier_labs:
         stripped["bases"] = earlier_labs
     return stripped

@@ -38,7 +38,7 @@ COVERS_MAX = 32
 class Search:
     """One breadth-first search: its states in order of discovery, each with the edge from its parent.
 
-    ``grading.schedules`` subclasses it, and overrides ``_reach`` and ``_is_new``.
+    ``grading.schedules`` subclasses it, and overrides ``_add_successor`` and ``_register_unless_subsumed``.
     """
 
     def __init__(self, space: Space, start: Global, path: tuple[Step, ...] = ()) -> None:
@@ -113,8 +113,8 @@ class Search:
             for edge in loops:
                 emitted_after = emitted | edge.emitted
                 if emitted_after != emitted:
-                    is_new = self._is_new(covers[local_states], emitted_after)
-                    return is_new and self._reach(index, edge, (local_states, emitted_after), goal)
+                    is_new = self._register_unless_subsumed(covers[local_states], emitted_after)
+                    return is_new and self._add_successor(index, edge, (local_states, emitted_after), goal)
             if edges:
                 enabled.append((member_index, edges))
 
@@ -136,12 +136,12 @@ class Search:
                 seen = covers[locals_after]
                 if emitted_after in seen and not edge.violation:
                     continue  # fast path: most revisited states are exact duplicates
-                should_add = self._is_new(seen, emitted_after) or edge.violation
-                if should_add and self._reach(index, edge, (locals_after, emitted_after), goal):
+                should_add = self._register_unless_subsumed(seen, emitted_after) or edge.violation
+                if should_add and self._add_successor(index, edge, (locals_after, emitted_after), goal):
                     return True
         return False
 
-    def _reach(self, index: int, edge: Edge, state: Global, goal: StatePredicate | None) -> bool:
+    def _add_successor(self, index: int, edge: Edge, state: Global, goal: StatePredicate | None) -> bool:
         """Add a successor of the state at `index`. Return whether the successor is a violation or a goal."""
         self.end = len(self.states)
         self.states.append(state)
@@ -156,11 +156,11 @@ class Search:
             return True
         return goal is not None and goal(self._observable_states(self.end))
 
-    def _is_new(self, covers: Covers, emitted: int) -> bool:
+    def _register_unless_subsumed(self, covers: Covers, emitted: int) -> bool:
         """Add `emitted` to `covers` and return True, unless a set in `covers` already includes it.
 
         The states that it subsumes are marked to be skipped. After True, the caller must add the new state
-        with ``_reach``, because `covers` already holds its index.
+        with ``_add_successor``, because `covers` already holds its index.
         """
         subsets = []
         for known in covers:
@@ -216,7 +216,10 @@ class FifoSearch(Search):
                     queues_after,
                 )
                 emitted_after = edge.emitted | (after_restart if edge.cost else emitted)
-                should_add = self._is_new(self._covers[locals_after], emitted_after) or edge.violation
-                if should_add and self._reach(index, edge, (locals_after, emitted_after), goal):
+                should_add = (
+                    self._register_unless_subsumed(self._covers[locals_after], emitted_after)
+                    or edge.violation
+                )
+                if should_add and self._add_successor(index, edge, (locals_after, emitted_after), goal):
                     return True
         return False

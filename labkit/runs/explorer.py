@@ -36,7 +36,7 @@ from labkit.runs.timing_feasibility import Pace
 from labkit.runs.world import Option, World
 
 # The probability of each fault at a step of a walk, while the walk's limits allow that fault.
-COPY_RATE = 0.1  # a duplicate delivery
+DUPLICATE_RATE = 0.1  # a duplicate delivery
 RESTART_RATE = 0.07
 HANDLER_CRASH_RATE = 0.1  # a crash inside the step's handler
 
@@ -156,7 +156,7 @@ def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[Wor
 
     # This loop is hot, so it inlines ``rng.chance(rate)`` as ``bits(DRAW_BITS) < threshold``.
     bits = rng.bits
-    duplicate_threshold = int(COPY_RATE * DRAW_RANGE)
+    duplicate_threshold = int(DUPLICATE_RATE * DRAW_RANGE)
     restart_threshold = int(RESTART_RATE * DRAW_RANGE)
 
     taken: list[Step] = []

@@ -225,7 +225,7 @@ class Runtime:
     def _set_timer(self, member: Member, name: Any, least_us: int, most_us: int) -> None:
         raise NotImplementedError
 
-    def _may_invoke(self, member: Member, first: bool) -> None:
+    def _schedule_invocation(self, member: Member, first: bool) -> None:
         """Schedule an idle client's next operation. `first` is false if its previous one has just ended."""
         raise NotImplementedError
 
@@ -248,7 +248,7 @@ class Runtime:
         effects = member.handle.start(dict(member.disk.fields), member.incarnation, self._clock_us(member))
         self._apply(member, effects)
         if member.incarnation == 1 and member.calls:
-            self._may_invoke(member, first=True)
+            self._schedule_invocation(member, first=True)
 
     def _invoke(self, member: Member) -> None:
         """Start a client's next operation."""
@@ -349,7 +349,7 @@ class Runtime:
 
         member.busy = False
         if member.waiting < len(member.calls):
-            self._may_invoke(member, first=False)
+            self._schedule_invocation(member, first=False)
 
     def _crash(self, member: Member, within: int | None, damage: Damage = "kept") -> None:
         """Crash a member, between two handlers if `within` is None, or else after that many effects."""

@@ -296,7 +296,7 @@ class ScriptedSimulation(Simulation):
             return super()._invoke(member)
         member.waiting += 1  # skip the omitted operation
         if member.waiting < len(member.calls):
-            self._may_invoke(member, first=False)
+            self._schedule_invocation(member, first=False)
         return None
 
     def _before_effects(self, member: Member, effects: list[Effect]) -> None:

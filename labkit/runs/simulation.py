@@ -258,7 +258,7 @@ class Simulation(Interception):
         # ``waiting`` is the index of the client's next operation.
         is_next = member.waiting == len(member.calls) - 1
         if member.up and not member.busy and is_next:
-            self._may_invoke(member, first=True)
+            self._schedule_invocation(member, first=True)
 
     def queued(self, client: NodeId) -> int:
         """Count the operations in a client's workload, including those that it has started."""
@@ -404,7 +404,7 @@ class Simulation(Interception):
         if queued is None or queued[TIME] > due_us:
             self._queue_timer(member, name, deadline)
 
-    def _may_invoke(self, member: Member, first: bool) -> None:
+    def _schedule_invocation(self, member: Member, first: bool) -> None:
         wait_us = 0 if first else round(self.system.gap_ms * 1000)
         self._push(self.now_us + wait_us, INVOKE, "", member.id, member.waiting, None)
 

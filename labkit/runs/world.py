@@ -320,6 +320,6 @@ class World(Runtime):
             self._stale.add(member.id)
         self._rows.append((None, "set_timer", member.id, None, (name, least_us, most_us), 0))
 
-    def _may_invoke(self, member: Member, first: bool) -> None:
+    def _schedule_invocation(self, member: Member, first: bool) -> None:
         self._idle_clients.add(member.id)
         self._stale.add(member.id)

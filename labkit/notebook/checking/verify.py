@@ -19,7 +19,7 @@ from labkit.judging.evidence import Cause, Evidence, Outcome
 from labkit.judging.own_scenarios import require_executed
 from labkit.judging.timed import assertion_text
 from labkit.judging.verdict import Check, CheckViolation, NotExercised, Undecided, Verdict, run_check, trial
-from labkit.nodes.handle import KIT, NOT_THEIRS
+from labkit.nodes.handle import KIT, NON_LEARNER_PREFIXES
 from labkit.nodes.node import Node
 from labkit.nodes.program import Program, Unwritten
 from labkit.notebook.checking import saved_tests
@@ -130,7 +130,7 @@ def _without_kit_frames(error: Exception) -> Exception:
 
     shortened = None
     for entry in reversed(entries):
-        is_learner_code = not entry.tb_frame.f_code.co_filename.startswith(NOT_THEIRS)
+        is_learner_code = not entry.tb_frame.f_code.co_filename.startswith(NON_LEARNER_PREFIXES)
         if is_learner_code:
             shortened = TracebackType(shortened, entry.tb_frame, entry.tb_lasti, entry.tb_lineno)
     return error.with_traceback(shortened)

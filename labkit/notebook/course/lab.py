@@ -45,7 +45,7 @@ from labkit.notebook.course.lab_files import CHECKS, checked_ids, module_name
 from labkit.notebook.course.lab_files import files_of as files_of  # also importable from here
 from labkit.notebook.course.lab_files import ignored_checks as ignored_checks  # released here
 from labkit.notebook.course.merge_conflicts import first_marker
-from labkit.notebook.course.minimum_kit import too_old
+from labkit.notebook.course.minimum_kit import upgrade_message
 
 COURSE = "distributed-systems"
 """The default name of the folder that ``labkit lab`` creates."""
@@ -154,7 +154,7 @@ class Lab:
     def _require_recent_kit(self) -> None:
         """Raise CourseError if the lab needs a newer kit."""
         with suppress(ValueError):  # ``labkit lab`` reports a damaged version file; the checks may still work
-            if problem := too_old(self.root, self.id):
+            if problem := upgrade_message(self.root, self.id):
                 raise CourseError(problem)
 
     def files(self, name: str) -> list[Path]:

@@ -48,7 +48,7 @@ def minimum_kit(course: Path, lab: str = "") -> str:
 def kit_problem(course: Path) -> str:
     """Return why this kit may not run the labs in `course` and what to do, or "" if it runs them."""
     try:
-        return too_old(course)
+        return upgrade_message(course)
     except ValueError as error:
         return (
             f"{error} It says which labkit the labs need. If it is in a handout, ask your instructor for a "
@@ -56,7 +56,7 @@ def kit_problem(course: Path) -> str:
         )
 
 
-def too_old(course: Path, lab: str = "") -> str:
+def upgrade_message(course: Path, lab: str = "") -> str:
     """Return how to upgrade if this kit is older than ``minimum_kit(course, lab)``, or else ""."""
     minimum = minimum_kit(course, lab)
     if minimum <= SUPPORTED:

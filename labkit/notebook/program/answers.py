@@ -43,12 +43,11 @@ SETUP = "from labkit import exercise\nfrom given import *"
 REFERENCE_PROGRAM = "programs/reference.py"
 """The path of a project's reference solution, relative to the lab's solution folder."""
 
-# Labels for the possible origins of an answer. ``find`` returns one, and it is shown to the learner.
 OWN = "your answer"
 RELEASED = "instructor's solution"
 COURSE = "reference solution"
 NOBODY = "not solved yet"
-"""The source of an exercise that has no answer yet."""
+"""Labels for the possible origins of an answer. ``find`` returns one, and it is shown to the learner."""
 
 T = TypeVar("T")
 

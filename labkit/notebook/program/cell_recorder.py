@@ -1,8 +1,8 @@
 """Remember the cells that this kernel has executed, so that a check can build the program from them.
 
 A cell that came with the notebook has an *original id* that starts with its kind: ``ex-01-3`` holds exercise
-1.3, and "setup" and "given" cells hold code that the lab provides. Any other id has the kind ``OWN``: the
-learner added the cell, or the front end replaced its id.
+1.3, and "setup" and "given" cells hold code that the lab provides. A cell without such an id has the
+kind ``OWN``: the learner added the cell, or the front end replaced its id.
 """
 
 from __future__ import annotations

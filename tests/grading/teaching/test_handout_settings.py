@@ -12,7 +12,12 @@ from grading.classroom.adaptation import parse_adaptation
 from grading.content.course import ROOT, open_lab
 from grading.hub.command import release_labs
 from grading.teaching import handout
-from grading.teaching.handout_needs import NEEDS_FILE, absent_background, needed_exercises, unmet_needs
+from grading.teaching.handout_needs import (
+    NEEDS_FILE,
+    missing_prerequisite_notices,
+    needed_exercises,
+    unmet_needs,
+)
 from grading.teaching.handout_source import PACKAGE_FILE
 from grading.untrusted.judge import LabJudge
 from labkit.command.hand_in import write_and_check
@@ -185,6 +190,6 @@ def test_the_declared_needs_suffice_for_the_public_checks(labs, id):
 
 
 def test_a_new_labs_absent_prerequisite_is_named(labs):
-    (notice,) = absent_background({"09": labs["09"], "10": labs["10"]}, ())
+    (notice,) = missing_prerequisite_notices({"09": labs["09"], "10": labs["10"]}, ())
     assert notice.startswith("Lab 09 assumes the ideas of lab 05,")
-    assert list(absent_background({"09": labs["09"]}, ["09"])) == []
+    assert list(missing_prerequisite_notices({"09": labs["09"]}, ["09"])) == []

@@ -12,8 +12,8 @@ from urllib.parse import unquote
 import pytest
 
 from grading.classroom.settings import read_settings
-from grading.teaching.marker_folders import copy_oral_sheets
-from grading.teaching.marking import write_sheets
+from grading.teaching.marker_folders import copy_oral_sheets, write_pages
+from grading.teaching.marking import add_sheets
 from tests.support.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
 from tests.support.updates import snapshot
 
@@ -155,7 +155,8 @@ def test_a_file_beside_the_folders_is_reported_and_gives_no_mark(teacher):
 def test_the_sheets_and_pages_of_one_item_can_be_written_without_the_command(teacher):
     settings, records = read_settings(teacher.lab.lab.root), list(teacher.records().values())
     names = {record["student"]: record["student"].title() for record in records}
-    assert len(list(write_sheets(settings, settings.items("90")[1], records, names, ["Ann", "Ben"]))) == 2
+    assert len(list(add_sheets(settings, [settings.items("90")[1]], records, names, ["Ann", "Ben"], {}))) == 2
+    write_pages(settings, "90", records, names)
     assert (students_in(BEN), "Adam" in (BEN / "index.html").read_text()) == (["adam"], True)
 
 

@@ -81,7 +81,7 @@ def test_an_invalid_setting_is_named(
     with pytest.raises(ClusterError, match=f"{name} is '{value}'. Set it to") as refusal:
         start_cluster(Beat)
     assert asked == []
-    assert list(doctor._clusters(machines.MACHINES["linux"])) == [str(refusal.value)]
+    assert list(doctor._cluster_problems(machines.MACHINES["linux"])) == [str(refusal.value)]
 
 
 @pytest.mark.parametrize(

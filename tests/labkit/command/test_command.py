@@ -110,7 +110,7 @@ def healthy(monkeypatch: pytest.MonkeyPatch) -> pytest.MonkeyPatch:
     """A machine with no problems."""
     monkeypatch.setattr(webbrowser, "get", lambda: None)
     monkeypatch.setattr(doctor, "find_spec", lambda _name: True)
-    monkeypatch.setattr(doctor, "look_before", lambda _address: None)
+    monkeypatch.setattr(doctor, "run_preflight_checks", lambda _address: None)
     monkeypatch.setattr(shutil, "which", lambda _tool: "/usr/bin/it")
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: Usage(1 << 40))
     monkeypatch.delenv("JUPYTERHUB_API_URL", raising=False)
@@ -196,7 +196,7 @@ def test_native_windows_uses_plain_processes_and_says_that_ray_needs_wsl(
 ) -> None:
     healthy.setattr(sys, "platform", "win32")
     healthy.setattr("labkit.cluster.host.windows.IS_WINDOWS", True)
-    healthy.setattr(session, "_last", [SimpleNamespace(folder=ROOT)])
+    healthy.setattr(session, "_sessions", [SimpleNamespace(folder=ROOT)])
     healthy.delattr(os, "getuid")
     status, (row, _) = run_doctor(capsys)
     assert status == 0
@@ -254,7 +254,7 @@ def test_the_doctor_reports_why_ray_cannot_start_without_notebook_advice(
     healthy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     healthy.setattr(doctor, "this_machine", lambda: machines.MACHINES["linux"])  # one that has Ray
-    healthy.setattr(doctor, "look_before", ray_refusals.look_before)
+    healthy.setattr(doctor, "run_preflight_checks", ray_refusals.run_preflight_checks)
     find_spec = importlib.util.find_spec
     healthy.setattr(importlib.util, "find_spec", lambda name, *rest: name == "ray" or find_spec(name, *rest))
     healthy.delitem(sys.modules, "ray", raising=False)  # another test may have started it here

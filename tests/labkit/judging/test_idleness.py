@@ -16,12 +16,12 @@ def call_without_cpu_time(monkeypatch, *, waits, preemptions):
         return samples[-1]
 
     def compute():
-        last_sample = len(samples) + 3 * watchdog.SLEEPS
+        last_sample = len(samples) + 3 * watchdog.BLOCKED_SAMPLES_MAX
         while len(samples) < last_sample:
             pass
         return "returned"
 
-    monkeypatch.setattr(watchdog, "LOOK_S", 0.01)
+    monkeypatch.setattr(watchdog, "SAMPLE_PERIOD_S", 0.01)
     monkeypatch.setattr(watchdog, "thread_usage", usage)
     program = LocalProgram({"compute": compute})
     with watchdog.watched():

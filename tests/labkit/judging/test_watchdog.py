@@ -38,7 +38,7 @@ def alarm_signal(monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
     """Shorten the limits, and run each test with Windows' kind of alarm too."""
     scale = 1 if watchdog.HAS_SIGALRM else 10  # Windows counts CPU time in steps of 16 ms
     monkeypatch.setattr(watchdog, "CPU_S", 0.02 * scale)
-    monkeypatch.setattr(watchdog, "LOOK_S", 0.01 * scale)
+    monkeypatch.setattr(watchdog, "SAMPLE_PERIOD_S", 0.01 * scale)
     monkeypatch.setattr(watchdog, "HAS_SIGALRM", request.param == "SIGALRM")
     inherited = signal.signal(signal.SIGTERM, signal.SIG_DFL)  # an earlier test may have left a handler
     yield signal.SIGALRM if request.param == "SIGALRM" else signal.SIGTERM
@@ -105,7 +105,7 @@ def test_many_short_calls_do_not_trigger_the_watchdog() -> None:
 
 def test_waiting_outside_the_program_is_not_interrupted() -> None:
     with watchdog.watched():
-        was_woken = threading.Event().wait(watchdog.LOOK_S * watchdog.SLEEPS * 3)
+        was_woken = threading.Event().wait(watchdog.SAMPLE_PERIOD_S * watchdog.BLOCKED_SAMPLES_MAX * 3)
     assert not was_woken
     assert "labkit alarm" not in [thread.name for thread in threading.enumerate()]
 

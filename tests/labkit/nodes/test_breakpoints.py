@@ -10,7 +10,7 @@ from jupyter_client.manager import start_new_kernel
 
 from grading.classroom.flags import BREAKPOINT
 from labkit.judging import watchdog
-from labkit.nodes.breakpoints import ELSEWHERE, WHEN_GRADED
+from labkit.nodes.breakpoints import ADVICE_WHEN_GRADED, ADVICE_WITHOUT_PROMPT
 from tests.grading.classroom.project_submissions import embedded, submit, teacher  # noqa: F401
 from tests.grading.untrusted.markers import needs_sandbox
 from tests.labkit.nodes.mirror_commands import CHECK, HAND_IN, save
@@ -37,7 +37,7 @@ NEVER_OPENED = [
     "from IPython.terminal.debugger import TerminalPdb; TerminalPdb().set_trace()",
     "import pdb; pdb.post_mortem()",
 ]
-LONGER_THAN_THE_LIMIT_S = watchdog.LOOK_S * (watchdog.SLEEPS + 3)
+LONGER_THAN_THE_LIMIT_S = watchdog.SAMPLE_PERIOD_S * (watchdog.BLOCKED_SAMPLES_MAX + 3)
 
 
 def ask(child, command, answer):
@@ -158,7 +158,7 @@ def test_a_worker_process_says_where_a_debugger_can_open(lab, options):
     with terminal(lab.lab.folder, *CHECK, *options) as child:
         status, output = finish(child)
     assert status == 0
-    assert f"A breakpoint was ignored ({place}). {ELSEWHERE}" in output
+    assert f"A breakpoint was ignored ({place}). {ADVICE_WITHOUT_PROMPT}" in output
 
 
 @pytest.mark.parametrize("command", [CHECK, PYTEST], ids=["check", "pytest"])
@@ -166,7 +166,7 @@ def test_without_a_terminal_the_checks_pass_with_a_warning(lab, command):
     place = save(lab, "breakpoint()")
     done = python(lab.lab.folder, *command)
     assert done.returncode == 0
-    assert done.stdout.count(f"A breakpoint was ignored ({place}). {ELSEWHERE}") == 1
+    assert done.stdout.count(f"A breakpoint was ignored ({place}). {ADVICE_WITHOUT_PROMPT}") == 1
 
 
 @pytest.mark.parametrize(
@@ -177,7 +177,7 @@ def test_hand_in_ignores_a_breakpoint_even_in_a_terminal(lab, statement, top):
     with terminal(lab.lab.folder, *HAND_IN) as child:
         status, output = finish(child)
     assert status == 0, output
-    assert output.count(f"A breakpoint was ignored ({place}). {WHEN_GRADED}") == 1
+    assert output.count(f"A breakpoint was ignored ({place}). {ADVICE_WHEN_GRADED}") == 1
 
 
 def test_hand_in_suspends_no_limit_for_an_external_debugger(lab):
@@ -306,9 +306,9 @@ def test_stop_at_a_prompt_ends_the_run(kernel_in, tmp_path, first_line):
 def test_a_milestone_strict_mode_and_hand_in_never_stop_in_a_notebook(kernel_in, lab):
     place = save(lab, "breakpoint()")
     kernel = kernel_in(lab.lab.folder)
-    assert f"({place}). {ELSEWHERE}" in kernel.run('report = check("91.1"); print(report)')
+    assert f"({place}). {ADVICE_WITHOUT_PROMPT}" in kernel.run('report = check("91.1"); print(report)')
     output = kernel.run('hand_in("91", budget="small")')
-    assert f"({place}). {WHEN_GRADED}" in output
+    assert f"({place}). {ADVICE_WHEN_GRADED}" in output
     assert "2 of 2 pass" in output
     kernel.run("%env LABKIT_STRICT=1")
-    assert f"({place}). {WHEN_GRADED}" in kernel.run('print(check("91.1"))')
+    assert f"({place}). {ADVICE_WHEN_GRADED}" in kernel.run('print(check("91.1"))')

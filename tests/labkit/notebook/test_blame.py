@@ -86,7 +86,7 @@ def test_a_helper_in_a_later_exercises_cell_does_not_make_its_user_a_suspect():
 
 
 def test_an_answer_that_passes_its_checks_is_found_only_with_the_reference_solutions(tmp_path, monkeypatch):
-    monkeypatch.setattr(blame, "_fails", lambda *_: False)
+    monkeypatch.setattr(blame, "_fails_own_checks", lambda *_: False)
     assert not any("exercise 9.1" in text for text in advice("9.R", {"9.1": ANY_LOG}, in_workers))
     (tmp_path / "grading").symlink_to(ROOT / "grading")
     expected = {"exercise 9.1: this check passes when the reference solution replaces yours"}

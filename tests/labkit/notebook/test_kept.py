@@ -30,7 +30,7 @@ VSCODE = "vscode-notebook-cell:/home/ada/labs/01.ipynb#W5sZmlsZQ%3D%3D"
 def reset_state(monkeypatch):
     """Disable nbgrader mode and reset the messages that are printed only once."""
     monkeypatch.delenv("NBGRADER_EXECUTION", raising=False)
-    answers._say_once.cache_clear()
+    answers._print_once.cache_clear()
 
 
 @contextmanager

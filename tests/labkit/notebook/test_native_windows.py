@@ -16,7 +16,7 @@ from tests.support.tiny import copy_course
 
 def test_plain_processes_are_not_offered_where_they_cannot_start(monkeypatch, capsys, tmp_path):
     monkeypatch.setattr(launchers, "_running", {})
-    monkeypatch.setattr(session, "_last", [])
+    monkeypatch.setattr(session, "_sessions", [])
     monkeypatch.delenv("LABKIT_CLUSTER", raising=False)
     monkeypatch.setattr(windows, "IS_WINDOWS", True)
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "missing"))
@@ -38,5 +38,5 @@ def test_an_answer_is_saved_although_another_program_briefly_has_the_file_open(t
         return replace(path, target)
 
     monkeypatch.setattr(Path, "replace", busy)
-    answers._change(lab, lambda record: record.update(note="saved"))
+    answers._update_file(lab, lambda record: record.update(note="saved"))
     assert (refusals, answers._read(lab)["note"]) == ([], "saved")

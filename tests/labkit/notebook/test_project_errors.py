@@ -27,7 +27,7 @@ def interrupts(monkeypatch):
     """Make the watchdog fast, and return a list with an item for each call that it interrupts."""
     found, location = [], watchdog._location
     monkeypatch.setattr(watchdog, "CPU_S", 0.2)
-    monkeypatch.setattr(watchdog, "LOOK_S", 0.05)
+    monkeypatch.setattr(watchdog, "SAMPLE_PERIOD_S", 0.05)
     monkeypatch.setattr(watchdog, "_location", lambda stuck: found.append(stuck) or location(stuck))
     return found
 

@@ -14,7 +14,7 @@ from labkit.cluster import Cluster, ClusterError, launchers
 from labkit.cluster.launch_subprocess import SubprocessLauncher
 from labkit.cluster.ray_refusals import WITHOUT
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.start_cluster import Recorded, _as_given, start_cluster
+from labkit.notebook.start_cluster import Recorded, _without_answers, start_cluster
 from tests.support import cluster_programs
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -68,7 +68,7 @@ def test_a_recording_for_students_contains_no_solutions(tmp_path, monkeypatch):
     assert raw["trace"]
     assert raw["bundle"]["sections"] == []
     earlier = {"given": "...", "sections": [["exercise 9.1", "secret"]]}
-    assert "secret" not in str(_as_given({**earlier, "bases": [["09", earlier]]}))
+    assert "secret" not in str(_without_answers({**earlier, "bases": [["09", earlier]]}))
 
 
 def test_plain_processes_are_used_if_ray_cannot_start(monkeypatch, capsys):

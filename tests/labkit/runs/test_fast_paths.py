@@ -18,7 +18,7 @@ from labkit.nodes.handle import view
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.node import Storage
 from labkit.nodes.plain import DEPTH_MAX, INT_BITS_MAX, NotPlainData, surely_plain
-from labkit.runs.explorer import COPY_RATE, RESTART_RATE, Experiment, Walk, random_walk
+from labkit.runs.explorer import DUPLICATE_RATE, RESTART_RATE, Experiment, Walk, random_walk
 from labkit.runs.frozen import freeze, thaw
 from labkit.runs.network import Stream
 from labkit.runs.search import Bounds, search
@@ -99,7 +99,7 @@ def test_the_inlined_draws_of_a_random_walk_match_stream_chance():
     world, stream = experiment.seeded(0).world(), Stream(0, "walk")
     assert stream.between(1, limits.timers) > len(steps) == limits.steps_max  # timers never run out
     for step in steps:
-        is_duplicate = stream.chance(COPY_RATE) and world.has_copies
+        is_duplicate = stream.chance(DUPLICATE_RATE) and world.has_copies
         if stream.chance(RESTART_RATE):
             assert step == Step("start", stream.choice(experiment.system.node_ids))
         else:
