@@ -10,7 +10,7 @@ untested requirement or is equivalent to the solution, and the author must decid
 and Sayward, "Hints on Test Data Selection" (1978).
 
 ``grading.oral`` also calls ``mutants``, to find changes of a student's program to ask about in an oral exam.
-Only it uses a mutant's ``Kind`` and ``Trigger``.
+Only it uses a mutant's ``MutationKind`` and ``Trigger``.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ SENDS = frozenset({"send", "broadcast"})
 """The methods with which a node sends a message."""
 
 
-class Kind(StrEnum):
+class MutationKind(StrEnum):
     """The mistake that a mutant imitates."""
 
     SAVE_REMOVED = auto()  # a save is a write to stable storage: a call of `storage.save`
@@ -74,7 +74,7 @@ For example, ``a <= b`` differs from ``a == b`` only if `a` is LESS than `b`.
 """
 
 
-class Span(NamedTuple):
+class SourceSpan(NamedTuple):
     """A range of source text. As in the ast module, columns count UTF-8 bytes."""
 
     line: int
@@ -83,7 +83,7 @@ class Span(NamedTuple):
     end_column: int
 
     @classmethod
-    def of(cls, first: ast.expr | ast.stmt, last: ast.expr | ast.stmt | None = None) -> Span:
+    def of(cls, first: ast.expr | ast.stmt, last: ast.expr | ast.stmt | None = None) -> SourceSpan:
         """Return the range of one syntax node, or from `first` to `last`."""
         last = last or first
         return cls(first.lineno, first.col_offset, last.end_lineno or 0, last.end_col_offset or 0)
@@ -96,12 +96,12 @@ class Trigger(NamedTuple):
     which the operands are never equal cannot reveal that mutant, so it need not be tried.
     """
 
-    span: Span
+    span: SourceSpan
     is_statement: bool
     when: When
 
 
-NOWHERE = Span(0, 0, 0, 0)
+NOWHERE = SourceSpan(0, 0, 0, 0)
 NEVER = Trigger(NOWHERE, is_statement=True, when=When.EXECUTED)
 """Placeholders for callers that create a ``Mutant`` without a span or a trigger."""
 
@@ -109,9 +109,9 @@ NEVER = Trigger(NOWHERE, is_statement=True, when=When.EXECUTED)
 class Change(NamedTuple):
     """A range of a solution, and the text that replaces it."""
 
-    span: Span
+    span: SourceSpan
     after: str
-    kind: Kind
+    kind: MutationKind
     trigger: Trigger
 
 
@@ -126,9 +126,9 @@ class Mutant:
     line: int
     before: str
     after: str
-    kind: Kind = Kind.OTHER
+    kind: MutationKind = MutationKind.OTHER
     function: str = ""
-    span: Span = NOWHERE
+    span: SourceSpan = NOWHERE
     trigger: Trigger = NEVER
 
 
@@ -158,10 +158,10 @@ def _survives(judge: LabJudge, program: Bundle, check_names: Collection[str], bu
     return all(verdict.status in ("passed", "not exercised") for verdict in verdicts)
 
 
-def mutants(text: str, kinds: Collection[Kind] = tuple(Kind)) -> Iterator[Mutant]:
+def mutants(text: str, kinds: Collection[MutationKind] = tuple(MutationKind)) -> Iterator[Mutant]:
     """Yield every mutant of these `kinds` that differs from `text` by one change inside a function."""
     functions = dict(_functions_with_names(ast.parse(text).body))
-    source = Source(text)
+    source = SourceText(text)
     # A call of one of the program's own helpers can be a save or a send too.
     savers = {function.name for function in functions if _only_saves(function)}
     senders = _sender_names(functions)
@@ -204,7 +204,7 @@ def _functions_with_names(body: list[ast.stmt], prefix: str = "") -> Iterator[tu
 def _replacement(
     node: ast.expr | ast.stmt,
     after: str,
-    kind: Kind = Kind.OTHER,
+    kind: MutationKind = MutationKind.OTHER,
     when: When = When.EXECUTED,
     trigger_node: ast.expr | None = None,
 ) -> Change:
@@ -213,12 +213,12 @@ def _replacement(
     The change has an effect only if `trigger_node`, by default `node` itself, meets the condition `when`.
     """
     watched = trigger_node or node
-    trigger = Trigger(Span.of(watched), is_statement=isinstance(watched, ast.stmt), when=when)
-    return Change(Span.of(node), after, kind, trigger)
+    trigger = Trigger(SourceSpan.of(watched), is_statement=isinstance(watched, ast.stmt), when=when)
+    return Change(SourceSpan.of(node), after, kind, trigger)
 
 
 def _function_changes(
-    function: ast.FunctionDef, source: Source, savers: Collection[str], senders: Collection[str]
+    function: ast.FunctionDef, source: SourceText, savers: Collection[str], senders: Collection[str]
 ) -> list[Change]:
     """Return every possible change of a function's body.
 
@@ -263,7 +263,9 @@ def _dropped_operands(node: ast.BoolOp) -> Iterator[Change]:
     for dropped in node.values:
         rest = [operand for operand in node.values if operand is not dropped]
         shortened = ast.BoolOp(node.op, rest) if len(rest) > 1 else rest[0]
-        yield _replacement(node, ast.unparse(shortened), Kind.GUARD_DROPPED, when, trigger_node=dropped)
+        yield _replacement(
+            node, ast.unparse(shortened), MutationKind.GUARD_DROPPED, when, trigger_node=dropped
+        )
 
 
 def _branch_changes(node: ast.AST) -> Iterator[Change]:
@@ -273,32 +275,38 @@ def _branch_changes(node: ast.AST) -> Iterator[Change]:
             # "False" drops the guard in `if is_stale: return`. "True" drops it in `if is_valid: apply()`.
             exits_early = isinstance(body[-1], ast.Return | ast.Continue | ast.Pass)
             guards_body = not (exits_early or orelse)
-            yield _replacement(test, "True", Kind.GUARD_DROPPED if guards_body else Kind.OTHER, When.FALSE)
-            yield _replacement(test, "False", Kind.GUARD_DROPPED if exits_early else Kind.OTHER, When.TRUE)
+            yield _replacement(
+                test, "True", MutationKind.GUARD_DROPPED if guards_body else MutationKind.OTHER, When.FALSE
+            )
+            yield _replacement(
+                test, "False", MutationKind.GUARD_DROPPED if exits_early else MutationKind.OTHER, When.TRUE
+            )
         case ast.IfExp(test=test):
             yield from (_replacement(test, "True"), _replacement(test, "False"))
         case ast.match_case(guard=ast.expr() as guard, body=body):
             if isinstance(body[0], ast.Pass | ast.Return):
-                yield _replacement(guard, "False", Kind.GUARD_DROPPED, When.TRUE)
+                yield _replacement(guard, "False", MutationKind.GUARD_DROPPED, When.TRUE)
             else:
-                yield _replacement(guard, "True", Kind.GUARD_DROPPED, When.FALSE)
+                yield _replacement(guard, "True", MutationKind.GUARD_DROPPED, When.FALSE)
         case ast.comprehension(ifs=tests):
-            yield from (_replacement(test, "True", Kind.GUARD_DROPPED, When.FALSE) for test in tests)
+            yield from (_replacement(test, "True", MutationKind.GUARD_DROPPED, When.FALSE) for test in tests)
 
 
 def _statement_changes(node: ast.AST, savers: Collection[str]) -> Iterator[Change]:
     """Remove a call or an assignment. For ``storage.save(a=1, b=2)``, also leave out each field in turn."""
     match node:
         case ast.Expr(value=ast.Call() as call) if _is_save(node, savers):
-            yield _replacement(node, "pass", Kind.SAVE_REMOVED)
+            yield _replacement(node, "pass", MutationKind.SAVE_REMOVED)
             if len(call.keywords) > 1:
                 for dropped in call.keywords:
                     rest = [keyword for keyword in call.keywords if keyword is not dropped]
                     partial_save = ast.Call(call.func, call.args, rest)
-                    yield _replacement(node, ast.unparse(partial_save), Kind.SAVE_REMOVED)
+                    yield _replacement(node, ast.unparse(partial_save), MutationKind.SAVE_REMOVED)
         case ast.Assign() | ast.AugAssign() | ast.Expr(value=ast.Call()):
             is_local = not isinstance(node, ast.Expr) and not _updates_state(node)
-            yield _replacement(node, "pass", Kind.OTHER if is_local else Kind.STATEMENT_REMOVED)
+            yield _replacement(
+                node, "pass", MutationKind.OTHER if is_local else MutationKind.STATEMENT_REMOVED
+            )
 
 
 def _comparison_changes(node: ast.Compare) -> Iterator[Change]:
@@ -311,7 +319,9 @@ def _comparison_changes(node: ast.Compare) -> Iterator[Change]:
 
     operator = type(node.ops[0])
     if operator in (ast.Lt, ast.LtE, ast.Gt, ast.GtE):
-        yield _replacement(node, with_operator(NEIGHBOURS[operator]), Kind.COMPARISON_CHANGED, When.EQUAL)
+        yield _replacement(
+            node, with_operator(NEIGHBOURS[operator]), MutationKind.COMPARISON_CHANGED, When.EQUAL
+        )
     else:
         yield _replacement(node, with_operator(NEIGHBOURS[operator]))
     has_string_operand = any(
@@ -320,7 +330,7 @@ def _comparison_changes(node: ast.Compare) -> Iterator[Change]:
     if has_string_operand:
         return
     for one_sided, when in ONE_SIDED.get(operator, {}).items():
-        yield _replacement(node, with_operator(one_sided), Kind.COMPARISON_CHANGED, when)
+        yield _replacement(node, with_operator(one_sided), MutationKind.COMPARISON_CHANGED, when)
 
 
 # -- saves that are delayed until after a send ------------------------------------------------
@@ -335,7 +345,7 @@ def _blocks(node: ast.AST) -> Iterator[list[ast.stmt]]:
 
 
 def _delayed_saves(
-    block: list[ast.stmt], source: Source, savers: Collection[str], senders: Collection[str]
+    block: list[ast.stmt], source: SourceText, savers: Collection[str], senders: Collection[str]
 ) -> Iterator[Change]:
     """Move each save in a block after the next statement of that block that sends.
 
@@ -352,12 +362,14 @@ def _delayed_saves(
 
         following = through_send[0]
         send = through_send[-1]
-        indent = source.at(Span(moved.lineno, 0, moved.lineno, moved.col_offset))
+        indent = source.at(SourceSpan(moved.lineno, 0, moved.lineno, moved.col_offset))
         has_lines_to_itself = indent.isspace() and following.lineno > (moved.end_lineno or 0)
         if has_lines_to_itself:
-            reordered = source.at(Span.of(following, send)) + "\n" + indent + source.at(Span.of(moved))
-            trigger = Trigger(Span.of(save), is_statement=True, when=When.EXECUTED)
-            yield Change(Span.of(moved, send), reordered, Kind.SAVE_DELAYED, trigger)
+            reordered = (
+                source.at(SourceSpan.of(following, send)) + "\n" + indent + source.at(SourceSpan.of(moved))
+            )
+            trigger = Trigger(SourceSpan.of(save), is_statement=True, when=When.EXECUTED)
+            yield Change(SourceSpan.of(moved, send), reordered, MutationKind.SAVE_DELAYED, trigger)
 
 
 def _through_first_send(statements: list[ast.stmt], senders: Collection[str]) -> list[ast.stmt]:
@@ -446,8 +458,8 @@ def _called_names(node: ast.AST) -> set[str]:
     return names
 
 
-class Source:
-    """Source text that is addressed by ``Span``."""
+class SourceText:
+    """Source text that is addressed by ``SourceSpan``."""
 
     def __init__(self, text: str) -> None:
         self._bytes = text.encode()
@@ -455,16 +467,16 @@ class Source:
         for line in self._bytes.splitlines(keepends=True):
             self._line_starts.append(self._line_starts[-1] + len(line))
 
-    def at(self, span: Span) -> str:
+    def at(self, span: SourceSpan) -> str:
         """Return the text in a range."""
         start, end = self._offsets(span)
         return self._bytes[start:end].decode()
 
-    def replaced(self, span: Span, new: str) -> str:
+    def replaced(self, span: SourceSpan, new: str) -> str:
         """Return the whole text, with a range replaced."""
         start, end = self._offsets(span)
         return (self._bytes[:start] + new.encode() + self._bytes[end:]).decode()
 
-    def _offsets(self, span: Span) -> tuple[int, int]:
+    def _offsets(self, span: SourceSpan) -> tuple[int, int]:
         starts = self._line_starts
         return starts[span.line - 1] + span.column, starts[span.end_line - 1] + span.end_column

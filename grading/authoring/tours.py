@@ -26,7 +26,7 @@ from labkit.notebook.study.predictions import predict
 from labkit.notebook.tour import Run, Tour
 from labkit.notebook.tour.live import LiveTour
 from labkit.notebook.tour.recording import RecordedTour, save_tour
-from labkit.notebook.tour.script import Step
+from labkit.notebook.tour.script import TourStep
 
 
 def tours_file(lab: CourseLab) -> Path:
@@ -58,7 +58,7 @@ def program_of(lab: CourseLab, wrong: str = "") -> Bundle:
     return lab.program(lab.submitted(), exercises=())
 
 
-def with_pause(step: Step, pause_s: float) -> Step:
+def with_pause(step: TourStep, pause_s: float) -> TourStep:
     """Return a version of the step that blocks the event loop for `pause_s` seconds when it first waits.
 
     This tests that a tour survives when the student runs a slow cell in the meantime.

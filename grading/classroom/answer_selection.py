@@ -110,7 +110,7 @@ def _names_used_by_graded_code(
 
 def names_used_while_loading(sections: Iterable[Section]) -> set[str]:
     """Return the global names that top-level code reads, directly or through the functions it calls."""
-    # Each `use` is a statement, with the names that it defines (`made`) and reads as it runs (`needed`).
+    # Each `use` is a statement, with the names that it defines and reads as it runs.
     top_level = [use for section in sections for use in parsed(section.source).statements]
     names = set().union(*(use.read_immediately for use in top_level))
     functions = (use for use in top_level if isinstance(use.statement, ast.FunctionDef))

@@ -38,7 +38,7 @@ class MisplacedSheet(CourseError):
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class SheetRow:
     """One row of a mark sheet, as it was typed. `sheet` is the file's path below the marks folder."""
 
     sheet: Path
@@ -63,7 +63,7 @@ class Row:
 class Sheets:
     """The rows of all mark sheets. `unread` has the reason for each file that could not be read."""
 
-    rows: list[Row] = field(default_factory=list)
+    rows: list[SheetRow] = field(default_factory=list)
     unread: dict[Path, CourseError] = field(default_factory=dict)
 
     @classmethod
@@ -147,7 +147,7 @@ def _require_own_item(table: Table, sheet: Path) -> None:
         )
 
 
-def _rows(path: Path, sheet: Path) -> Iterator[Row]:
+def _rows(path: Path, sheet: Path) -> Iterator[SheetRow]:
     if path.suffix.lower() == ".zip":
         raise CourseError(
             f"{path.name} is an archive. Unpack any filled-in sheets in it, and move it out of this folder."
@@ -172,7 +172,7 @@ def _rows(path: Path, sheet: Path) -> Iterator[Row]:
     columns = list(map(table.column, COLUMNS))
     for cells in table.rows:
         values = ["" if column is None else cells[column] for column in columns]
-        yield Row(sheet, *values)
+        yield SheetRow(sheet, *values)
 
 
 def _is_unsplit(table: Table) -> bool:

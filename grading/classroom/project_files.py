@@ -23,7 +23,7 @@ from typing import NamedTuple
 
 from grading.classroom.answer_cells import Repaired, syntax_errors
 from labkit.notebook.course.cells import Cell, is_in_program
-from labkit.notebook.program.project import Code, Project
+from labkit.notebook.program.project import Project, ProjectCode
 from labkit.notebook.program.project_file import (
     CANDIDATES_MAX,
     FILE_BYTES_MAX,
@@ -107,7 +107,7 @@ def _choose_file(
     return chosen.source
 
 
-def _flag_code_problems(project: Project, code: Code, flags: list[str]) -> None:
+def _flag_code_problems(project: Project, code: ProjectCode, flags: list[str]) -> None:
     """Append to `flags` if the chosen program is unwritten or ambiguous, or cannot be loaded."""
     if code.unwritten:
         flags.append(
@@ -125,7 +125,7 @@ def _flag_code_problems(project: Project, code: Code, flags: list[str]) -> None:
         flags.append(code.problem.rstrip("."))
 
 
-def _source_by_milestone(project: Project, code: Code) -> tuple[tuple[str, str], ...]:
+def _source_by_milestone(project: Project, code: ProjectCode) -> tuple[tuple[str, str], ...]:
     """Return (milestone id, source) pairs. The whole program is the answer to every milestone."""
     if code.unwritten:
         return ()
@@ -135,7 +135,7 @@ def _source_by_milestone(project: Project, code: Code) -> tuple[tuple[str, str],
     return tuple((milestone, whole_program) for milestone in project.milestones)
 
 
-def _ungraded_modules(code: Code, files: ModuleFiles) -> Iterator[str]:
+def _ungraded_modules(code: ProjectCode, files: ModuleFiles) -> Iterator[str]:
     """Yield a flag for each embedded module that is unused, or that differs from a file of the same name."""
     graded = {module.name for module in code.modules}
     for name in files.embedded:

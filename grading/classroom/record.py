@@ -10,7 +10,7 @@ to the total (an adjustment).
 
 from typing import Any, NotRequired, TypedDict
 
-from labkit.notebook.course.document import Figure
+from labkit.notebook.course.document import DocumentFigure
 
 EXCUSED = "EX"
 """The mark of an excused student: in a mark sheet, in ``summary.csv``, and in Canvas."""
@@ -159,7 +159,7 @@ class Record(PolicyFields):
     code: NotRequired[list[CodeCell]]
     prose: NotRequired[list[str]]
     """The Markdown cells that the student wrote or changed, such as a design document."""
-    figures: NotRequired[list[Figure]]
+    figures: NotRequired[list[DocumentFigure]]
     """The pictures in `prose`."""
     item: NotRequired[str]
     """The item's title, if the record comes from `item_record`. Such a record is never stored."""

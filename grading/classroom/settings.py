@@ -4,8 +4,9 @@ The file configures the secret for random seeds, due dates, the late policy, man
 are marked by hand, time limits, hints, the roster, and the course's title, optional notebooks and points.
 ``settings_tables`` validates the individual tables.
 
-`read_settings` reads everything. The other readers serve commands that need only one setting, and tolerate an
-invalid file that does not mention it. In all of them, `root` is the folder of the course's sources.
+`read_settings` reads everything. `configured_roster`, `read_hint_policy` and `read_adaptation` serve commands
+that need only one setting, and tolerate an invalid file that does not mention it. In every reader, `root` is
+the folder of the course's sources.
 """
 
 from __future__ import annotations

@@ -30,7 +30,7 @@ PART_ID = re.compile(r"\d{1,2}\.[A-Z]\w*")
 """The id of a check that tests a notebook's exercises together, such as 9.E."""
 ON_START_STUB = re.compile(r"def on_start.*?NotImplementedError\(.Exercise (?P<milestone>[\d.]+):", re.DOTALL)
 LINES_MAX = 25
-"""The maximum length of a code cell, without docstrings."""
+"""The maximum length of a code cell, without docstrings. A cell gets this much for each solution block."""
 CODE_CELLS_IN_A_ROW = 3
 """The most code cells that may follow each other without prose between them."""
 HINTS = 3

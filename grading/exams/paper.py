@@ -22,7 +22,7 @@ from string import ascii_uppercase
 from grading.exams.planning import MAX_PER_KIND as MAX_PER_KIND  # also public under this module
 from grading.exams.planning import WORKING_PERCENT, Slot, choose_cases, choose_kinds, eligible
 from grading.questions.catalog import KINDS, variants
-from grading.questions.drafting import Draw, Rule
+from grading.questions.drafting import Draw, RuleParagraph
 from grading.questions.kind import Kind
 from grading.questions.practice_files import practice_fingerprints
 from labkit.notebook.course.lab import CourseError
@@ -162,11 +162,11 @@ def as_printed(version: Version, kinds: Sequence[Kind], own: Sequence[Question],
 
     - `kinds` has the kind of each question, whose weight multiplies the question's points.
     - `own` has the questions that the instructor wrote, which go at the end.
-    - `rules` says whether to keep the `Rule` paragraphs, which remind students how a protocol works.
+    - `rules` says whether to keep the `RuleParagraph` paragraphs, which remind students how a protocol works.
     """
     questions = []
     for question, kind in zip(version.questions, kinds, strict=True):
-        body = tuple(block for block in question.body if rules or not isinstance(block, Rule))
+        body = tuple(block for block in question.body if rules or not isinstance(block, RuleParagraph))
         parts = tuple(_weighted(part, kind.weight) for part in question.parts)
         questions.append(replace(question, body=body, parts=parts))
     return Version(version.letter, (*questions, *own))

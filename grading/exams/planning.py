@@ -20,7 +20,7 @@ from typing import NamedTuple
 
 from grading.questions.catalog import KINDS
 from grading.questions.drafting import Draw
-from grading.questions.kind import Case, Kind
+from grading.questions.kind import Kind, QuestionCase
 from labkit.notebook.course.lab import CourseError
 
 WORKING_PERCENT = 90
@@ -233,7 +233,7 @@ def choose_cases(
     harmless_positions = _harmless_positions(kinds, draw)
     slots: list[Slot] = []
 
-    def penalties(kind: str, case: Case) -> tuple[int, ...]:
+    def penalties(kind: str, case: QuestionCase) -> tuple[int, ...]:
         """Return the reasons against using a case for the next question, the most important first."""
         slot = Slot(kind, case.name)
         earlier_position = earlier.index(slot) if slot in earlier else len(earlier)

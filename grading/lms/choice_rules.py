@@ -19,7 +19,7 @@ from grading.lms.choice import Choice
 from grading.lms.files import File
 from grading.lms.ledger import Ledger
 from grading.lms.python_uploads import add_python_files
-from grading.lms.strays import place, without_strays
+from grading.lms.strays import path_rank, without_strays
 from grading.lms.upload_details import (
     answered_exercises,
     content,
@@ -46,8 +46,8 @@ def choose_submission(
     _warn_of_namesakes(choice)
     _drop_stray_copies(choice)
     if lab.project:
-        # ``place`` ranks a file by its path, so this puts drafts and backups last.
-        uploads = sorted(uploads, key=lambda upload: place(lab, upload), reverse=True)
+        # ``path_rank`` ranks a file by its path, so this puts drafts and backups last.
+        uploads = sorted(uploads, key=lambda upload: path_rank(lab, upload), reverse=True)
         add_python_files(choice, lab.project, uploads, order)
 
     unused = [upload for upload in work_in_other_formats(uploads) if upload not in choice.programs]

@@ -3,7 +3,7 @@
 The new submission is *staged*: it has been assembled in a temporary folder. If ``ada/09_raft/`` exists:
 
 - The same files again leave it unchanged, so ``collect`` can safely be run twice.
-- An older submission is refused.
+- An older submission is refused, unless it is collected with ``--student``.
 - Any other replaces it, and the old one moves to a backup such as ``ada/.previous/09_raft-1/``. The new one
   first inherits the notebooks and identifiers that it lacks.
 

@@ -3,7 +3,7 @@
 ``collect`` calls ``without_strays``. Given ``ada/lab.ipynb`` and ``ada/old/lab.ipynb``, it drops the second
 if the first has all of its work. An ``Upload`` is one submitted file.
 
-Among the copies of one notebook, the *main* copy is the one whose path ranks highest (see ``place``).
+Among the copies of one notebook, the *main* copy is the one whose path ranks highest (see ``path_rank``).
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ def is_in_course_copy(upload: Upload) -> bool:
     return any(parent == "labs" and re.match(r"\d\d_", child) for parent, child in pairwise(folders))
 
 
-def place(lab: CourseLab, upload: Upload) -> PathRank:
+def path_rank(lab: CourseLab, upload: Upload) -> PathRank:
     """Rank a file by its path. The higher the rank, the more likely the student meant it to be graded."""
     file = upload.file
     return PathRank(
@@ -83,7 +83,7 @@ def without_strays(lab: CourseLab, uploads: Sequence[Upload]) -> tuple[list[Uplo
             notes.append(note)
 
     collected = [upload for upload in uploads if upload not in strays]
-    collected.sort(key=lambda upload: place(lab, upload), reverse=True)
+    collected.sort(key=lambda upload: path_rank(lab, upload), reverse=True)
     return collected, notes
 
 
@@ -98,7 +98,7 @@ def _ranked_copies(lab: CourseLab, uploads: Sequence[Upload]) -> list[_NotebookC
 
     # Of two equal copies, the one that was saved first shows when the work was done.
     copies.sort(key=lambda copy: str(copy.upload.file.changed))
-    copies.sort(key=lambda copy: (place(lab, copy.upload), len(copy.work)), reverse=True)
+    copies.sort(key=lambda copy: (path_rank(lab, copy.upload), len(copy.work)), reverse=True)
     return copies
 
 

@@ -30,7 +30,7 @@ from grading.content.installation import require_matching_kit
 from grading.lms.uploads import listed
 from grading.nbval import tables
 from grading.nbval.notebook import CheckCell, LabCell, LabNotebook, collector
-from grading.nbval.results import Points, Result, result_of
+from grading.nbval.results import AwardedPoints, Points, result_of
 from grading.nbval.session import Collectors, Plan, argument_path, make_plan
 from grading.untrusted.judge import HOSTS
 from labkit.command.nbval_notebook import Unreadable
@@ -91,7 +91,7 @@ def pytest_configure(config: pytest.Config) -> None:
         _require_writable(Path(name))
     set_cell_timeout(config)
     config.pluginmanager.import_plugin(PARALLEL_PLUGIN)
-    config.pluginmanager.register(_Recorder(config))
+    config.pluginmanager.register(_ResultCollector(config))
 
 
 def _require_writable(path: Path) -> None:
@@ -165,7 +165,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, Any]:
     return report
 
 
-class _Recorder:
+class _ResultCollector:
     """Gathers the results from the reports, which may come from the worker processes of xdist."""
 
     def __init__(self, config: pytest.Config) -> None:
@@ -175,7 +175,7 @@ class _Recorder:
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         if not hasattr(report, "labkit_result"):
             return
-        result = Result.from_encoded(report.labkit_result)
+        result = AwardedPoints.from_encoded(report.labkit_result)
         if result.points:
             self._table.append(result.points)
         earlier = self._flags.get(result.student, ())

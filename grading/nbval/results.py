@@ -36,7 +36,7 @@ class Points:
 
 
 @dataclass(frozen=True, slots=True)
-class Result:
+class AwardedPoints:
     """The points and flags that one test item gives to a student."""
 
     student: str
@@ -48,14 +48,14 @@ class Result:
         return json.dumps(asdict(self))
 
     @classmethod
-    def from_encoded(cls, text: str) -> Result:
+    def from_encoded(cls, text: str) -> AwardedPoints:
         """Rebuild a result from the output of ``encoded``."""
         fields = json.loads(text)
         points = Points(**fields["points"]) if fields["points"] else None
         return cls(fields["student"], points, fields["flags"])
 
 
-def result_of(item: pytest.Item, report: pytest.TestReport) -> Result | None:
+def result_of(item: pytest.Item, report: pytest.TestReport) -> AwardedPoints | None:
     """Return the result of an item that has run, or whose setup failed. Otherwise, return None."""
     has_run = report.when == "call"
     has_error = report.when == "setup" and report.failed
@@ -64,13 +64,15 @@ def result_of(item: pytest.Item, report: pytest.TestReport) -> Result | None:
     if isinstance(item, CheckCell) and (has_run or has_error):
         return _result_from_check_cell(item, report)
     if isinstance(item, LabCell) and has_run and report.failed:
-        return Result(item.parent.student, flags=[f"{item.name} of {item.path.name} fails in the kernel"])
+        return AwardedPoints(
+            item.parent.student, flags=[f"{item.name} of {item.path.name} fails in the kernel"]
+        )
     if isinstance(item, Unreadable) and isinstance(item.parent, LabNotebook):
-        return Result(item.parent.student, flags=[item.problem])
+        return AwardedPoints(item.parent.student, flags=[item.problem])
     return None
 
 
-def _result_from_judge(item: JudgedQuestion, report: pytest.TestReport) -> Result:
+def _result_from_judge(item: JudgedQuestion, report: pytest.TestReport) -> AwardedPoints:
     work = item.judged.work
     record = item.judged.record
     points = Points(
@@ -81,10 +83,10 @@ def _result_from_judge(item: JudgedQuestion, report: pytest.TestReport) -> Resul
         outcome=report.outcome,
         student=record["student"],
     )
-    return Result(record["student"], points, record["flags"])
+    return AwardedPoints(record["student"], points, record["flags"])
 
 
-def _result_from_check_cell(item: CheckCell, report: pytest.TestReport) -> Result:
+def _result_from_check_cell(item: CheckCell, report: pytest.TestReport) -> AwardedPoints:
     notebook = item.parent
     if report.when == "setup":
         outcome = ERROR
@@ -105,4 +107,4 @@ def _result_from_check_cell(item: CheckCell, report: pytest.TestReport) -> Resul
     flags = []
     if notebook.timed_out:
         flags.append(f"{item.question}: the check exceeded --nbval-cell-timeout, or the kernel died")
-    return Result(notebook.student, points, flags)
+    return AwardedPoints(notebook.student, points, flags)

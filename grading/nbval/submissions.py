@@ -22,7 +22,7 @@ from grading.classroom.project_files import python_files
 from grading.classroom.submissions import Location, Submission, read_submission
 from grading.classroom.unread_files import wrong_format
 from grading.content.course import CourseLab
-from grading.lms.strays import place
+from grading.lms.strays import path_rank
 from grading.lms.upload_details import content
 from grading.lms.uploads import Upload, listed
 from grading.nbval.files import NO_FILE, is_regular
@@ -145,9 +145,9 @@ def _read_lab(
 ) -> LabWork:
     target = scratch / lab.name
     target.mkdir()
-    # ``place`` ranks paths, with drafts and backups lowest. The best file comes first, and keeps its name.
-    # It is the one that is graded if several have equally many answers.
-    ranked = sorted(notebooks, key=lambda path: place(lab, student.uploads[path]), reverse=True)
+    # ``path_rank`` ranks paths, with drafts and backups lowest. The best file comes first, and keeps its
+    # name. It is the one that is graded if several have equally many answers.
+    ranked = sorted(notebooks, key=lambda path: path_rank(lab, student.uploads[path]), reverse=True)
     originals = {}
     for path in [*ranked, *_accompanying_files(folder, student, ranked)]:
         copy = _free_path(target, path, student.uploads.get(path))

@@ -23,7 +23,7 @@ NAME_WIDTH_MAX = 30
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class StudentRow:
     """One student's results. A question that was not run has None, which is not the same as 0 points."""
 
     student: str
@@ -40,7 +40,9 @@ class Row:
         return round(sum(value or 0.0 for value in values), 6)
 
 
-def student_rows(plan: Plan, results: Iterable[Points], flags: dict[str, tuple[str, ...]]) -> list[Row]:
+def student_rows(
+    plan: Plan, results: Iterable[Points], flags: dict[str, tuple[str, ...]]
+) -> list[StudentRow]:
     """Return one row for each student. `flags` has the flags from the test items, by student."""
     earned: dict[str, dict[str, float]] = {}
     for result in results:
@@ -51,7 +53,9 @@ def student_rows(plan: Plan, results: Iterable[Points], flags: dict[str, tuple[s
     ]
 
 
-def _row(plan: Plan, student: StudentWork, earned: Mapping[str, float], run_flags: Sequence[str]) -> Row:
+def _row(
+    plan: Plan, student: StudentWork, earned: Mapping[str, float], run_flags: Sequence[str]
+) -> StudentRow:
     labs = [lab for lab in plan.labs if lab.id in student.lab_ids] or plan.labs
     points = _points_by_question(labs, student, earned)
     max_points = round(sum(_maximum(plan, lab) for lab in labs), 6)
@@ -65,7 +69,7 @@ def _row(plan: Plan, student: StudentWork, earned: Mapping[str, float], run_flag
     flags += run_flags
 
     distinct_flags = list(dict.fromkeys(filter(None, flags)))
-    return Row(student.student, student.full_name, points, max_points, distinct_flags)
+    return StudentRow(student.student, student.full_name, points, max_points, distinct_flags)
 
 
 def _points_by_question(
@@ -122,7 +126,7 @@ def notebook_lines(results: Sequence[Points]) -> Iterator[str]:
             yield f"{result.points:5g} of {result.most:3g}    {result.question}{cause}"
 
 
-def student_lines(rows: Sequence[Row], labs: Sequence[CourseLab]) -> Iterator[str]:
+def student_lines(rows: Sequence[StudentRow], labs: Sequence[CourseLab]) -> Iterator[str]:
     """Yield one line for each student: the total, that of each lab if there are several, and the flags."""
     names = [_display_name(row) for row in rows]
     width = min(max(map(len, names), default=0), NAME_WIDTH_MAX)
@@ -138,13 +142,13 @@ def student_lines(rows: Sequence[Row], labs: Sequence[CourseLab]) -> Iterator[st
         yield line
 
 
-def _lab_total(row: Row, lab: CourseLab) -> str:
+def _lab_total(row: StudentRow, lab: CourseLab) -> str:
     if row.points.keys().isdisjoint(lab.public_points):
         return "none"
     return _number(row.total(lab.public_points)) or "?"
 
 
-def _display_name(row: Row) -> str:
+def _display_name(row: StudentRow) -> str:
     return row.student if row.full_name in ("", row.student) else f"{row.student} ({row.full_name})"
 
 
@@ -163,7 +167,7 @@ def write_points(path: Path, results: Iterable[Points]) -> None:
             )
 
 
-def write_students(path: Path, rows: Iterable[Row], labs: Sequence[CourseLab]) -> None:
+def write_students(path: Path, rows: Iterable[StudentRow], labs: Sequence[CourseLab]) -> None:
     """Write ``--students-csv``: one row for each student."""
     questions = sorted((question for lab in labs for question in lab.public_points), key=question_order)
     with replacing(path) as file:

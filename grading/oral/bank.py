@@ -23,7 +23,7 @@ GRADINGS = 5
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class BankQuestion:
     """A question about one milestone, with its model answer."""
 
     milestone: str
@@ -47,7 +47,7 @@ class Clients:
 class Bank:
     """The contents of ``oral.toml``. `budget` is the number of events for each student."""
 
-    questions: tuple[Question, ...]
+    questions: tuple[BankQuestion, ...]
     budget: int
     skipped_checks: tuple[str, ...]
     """The names of the public checks that the search does not use."""
@@ -56,17 +56,17 @@ class Bank:
     clients: Clients = field(default_factory=Clients)
 
     def draw(
-        self, count: int, milestones: Collection[str], seed: str, earlier: Collection[Question] = ()
-    ) -> list[Question]:
+        self, count: int, milestones: Collection[str], seed: str, earlier: Collection[BankQuestion] = ()
+    ) -> list[BankQuestion]:
         """Choose questions. Prefer those about `milestones`, and spread them over different milestones.
 
         A question of an `earlier` attempt is repeated only if no other one is left.
         """
         remaining = list(self.questions)
         random.Random(seed).shuffle(remaining)
-        chosen: list[Question] = []
+        chosen: list[BankQuestion] = []
 
-        def drawbacks(question: Question) -> tuple[int, ...]:
+        def drawbacks(question: BankQuestion) -> tuple[int, ...]:
             same_milestone = sum(other.milestone == question.milestone for other in chosen)
             return question in earlier, question.milestone not in milestones, same_milestone
 
@@ -128,10 +128,10 @@ def _is_table_of_strings(table: Any) -> bool:
     return isinstance(table, dict) and all(isinstance(value, str) for value in table.values())
 
 
-def _parse_question(number: int, entry: Any, lab: CourseLab) -> Question:
+def _parse_question(number: int, entry: Any, lab: CourseLab) -> BankQuestion:
     has_keys = isinstance(entry, dict) and entry.keys() == {"milestone", "text", "answer"}
     if not has_keys or not all(isinstance(value, str) and value.strip() for value in entry.values()):
         raise ValueError(f"question {number} must have exactly the strings milestone, text and answer")
     if entry["milestone"] not in lab.points:
         raise ValueError(f"the milestone of question {number} must be one of {', '.join(lab.points)}")
-    return Question(**{key: " ".join(value.split()) for key, value in entry.items()})
+    return BankQuestion(**{key: " ".join(value.split()) for key, value in entry.items()})

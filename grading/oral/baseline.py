@@ -12,9 +12,9 @@ from dataclasses import dataclass
 from itertools import zip_longest
 from typing import TypeVar
 
-from grading.authoring.mutants import Kind
+from grading.authoring.mutants import MutationKind
 from grading.oral.candidates import SAVES, Candidate
-from grading.oral.runs import Outcome
+from grading.oral.runs import ScenarioResult
 
 OUTAGES = ("crash", "crash within a handler", "partition", "pause")
 
@@ -25,7 +25,7 @@ T = TypeVar("T")
 class BaselineRuns:
     """The `runs` that the unchanged program passes, in the order of the project's milestones."""
 
-    runs: Sequence[Outcome] = ()
+    runs: Sequence[ScenarioResult] = ()
 
     def ranked(self, candidates: Sequence[Candidate], seed: str) -> list[Candidate]:
         """Order the candidates that some run exercises, alternating between the kinds of change.
@@ -37,20 +37,20 @@ class BaselineRuns:
         random.Random(seed).shuffle(exercised)
         exercised.sort(key=lambda candidate: bool(self.fault_free_runs_for(candidate)))
 
-        def of_kind(kind: Kind) -> list[Candidate]:
+        def of_kind(kind: MutationKind) -> list[Candidate]:
             return [candidate for candidate in exercised if candidate.mutant.kind == kind]
 
-        guards = of_kind(Kind.GUARD_DROPPED)  # these get two turns in each round
+        guards = of_kind(MutationKind.GUARD_DROPPED)  # these get two turns in each round
         queues = [
             guards[::2],
-            of_kind(Kind.SAVE_REMOVED),
-            of_kind(Kind.COMPARISON_CHANGED),
-            of_kind(Kind.SAVE_DELAYED),
+            of_kind(MutationKind.SAVE_REMOVED),
+            of_kind(MutationKind.COMPARISON_CHANGED),
+            of_kind(MutationKind.SAVE_DELAYED),
             guards[1::2],
         ]
-        return _round_robin(queues) + of_kind(Kind.STATEMENT_REMOVED)
+        return _round_robin(queues) + of_kind(MutationKind.STATEMENT_REMOVED)
 
-    def runs_for(self, candidate: Candidate) -> list[Outcome]:
+    def runs_for(self, candidate: Candidate) -> list[ScenarioResult]:
         """Return the runs that could reveal a change, with the most promising ones first."""
         runs = [run for run in self.runs if _could_reveal(run, candidate)]
         # Prefer runs with faults, and among those the simple ones that exercise the change often.
@@ -58,31 +58,33 @@ class BaselineRuns:
         if any(run.has_clients for run in runs):  # only a client can see harm
             runs = [run for run in runs if run.has_clients]
 
-        by_check: dict[str, list[Outcome]] = {}
+        by_check: dict[str, list[ScenarioResult]] = {}
         for run in runs:
             by_check.setdefault(run.scenario.check.name, []).append(run)
         return _round_robin(by_check.values())
 
-    def fault_free_runs_for(self, candidate: Candidate) -> list[Outcome]:
+    def fault_free_runs_for(self, candidate: Candidate) -> list[ScenarioResult]:
         """Return the fault-free runs that exercise a change, with those of the last milestone first."""
         runs = (run for run in reversed(self.runs) if run.probes[candidate.probe])
         return [run for run in runs if not run.scenario.is_whole_check and not run.faults]
 
 
-def effort(run: Outcome) -> float:
+def effort(run: ScenarioResult) -> float:
     """Estimate how hard a run is to explain. Faults of single messages count for little."""
     outages = sum(run.faults[kind] for kind in OUTAGES)
     return run.events * (1 + outages / 2 + run.faults["loss"] / 10)
 
 
-def _could_reveal(run: Outcome, candidate: Candidate) -> bool:
+def _could_reveal(run: ScenarioResult, candidate: Candidate) -> bool:
     if not run.probes[candidate.probe]:
         return False
     if run.scenario.is_whole_check:  # its faults are not counted
         return True
     if candidate.mutant.kind in SAVES and not run.faults["restart"]:  # storage is read only after a restart
         return False
-    if candidate.mutant.kind == Kind.SAVE_DELAYED:  # the crash must fall between the send and the save
+    if (
+        candidate.mutant.kind == MutationKind.SAVE_DELAYED
+    ):  # the crash must fall between the send and the save
         return run.faults["crash within a handler"] > 0
     return True
 

@@ -14,13 +14,13 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from grading.authoring.mutants import Kind, Mutant, mutants
+from grading.authoring.mutants import Mutant, MutationKind, mutants
 from grading.oral.probes import instrumented
 from grading.oral.switch import SwitchOff, announcing, switched
 from labkit.loading.bundle import Bundle, Section
 
-KINDS = tuple(kind for kind in Kind if kind != Kind.OTHER)
-SAVES = (Kind.SAVE_REMOVED, Kind.SAVE_DELAYED)
+KINDS = tuple(kind for kind in MutationKind if kind != MutationKind.OTHER)
+SAVES = (MutationKind.SAVE_REMOVED, MutationKind.SAVE_DELAYED)
 CONSTRUCTORS = ("__init__", "__post_init__", "on_start")
 """Removing a statement from these functions nearly always leaves an attribute undefined."""
 CHANGED_LINES_MAX = 8
@@ -116,7 +116,7 @@ def _mutants_of(section: Section) -> Iterator[Mutant]:
     try:
         for mutant in mutants(section.source, KINDS):
             is_in_constructor = mutant.function.split(".")[-1] in CONSTRUCTORS
-            removes_setup = is_in_constructor and mutant.kind == Kind.STATEMENT_REMOVED
+            removes_setup = is_in_constructor and mutant.kind == MutationKind.STATEMENT_REMOVED
             if not removes_setup and mutant.before.count("\n") < CHANGED_LINES_MAX:
                 yield mutant
     except (SyntaxError, ValueError, RecursionError):  # a scratch cell need not be valid Python

@@ -19,10 +19,10 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from grading.oral.candidates import Candidate
-from grading.oral.contrast import Comparison
+from grading.oral.contrast import CallComparison
 from grading.oral.effect_contrast import Contrast
 from grading.oral.harm import NO_PROGRESS, WRONG_RESULT
-from grading.oral.runs import Call, Observation
+from grading.oral.runs import HandlerCall, Observation
 from grading.oral.switch import (
     ENTERS,
     EVALUATES,
@@ -53,7 +53,7 @@ LOOKAHEAD = 30
 
 
 @dataclass(frozen=True, slots=True)
-class Cause:
+class DecisiveStep:
     """The decisive step, which is the call at `place` in the plain changed program's `run`."""
 
     run: Observation
@@ -80,7 +80,7 @@ class _CallIdentity(NamedTuple):
     arguments: str
 
 
-def find_cause(program: Bundle, candidate: Candidate, observe: Observe) -> Cause | None:
+def find_cause(program: Bundle, candidate: Candidate, observe: Observe) -> DecisiveStep | None:
     """Return the cause of a failure. Return None if it does not recur, or if no step visibly differs."""
     run = observe(candidate.applied_to(program), NO_STATES)
     if not run.fails:
@@ -138,12 +138,12 @@ def _switch_points(run: Observation, places: Sequence[int]) -> dict[_CallIdentit
 
 def _first_difference(
     run: Observation, switched: Observation, announced: Observation, window: range
-) -> Cause | None:
+) -> DecisiveStep | None:
     """Compare the changed program's `run` with one in which the change is `switched` off from `window` on."""
     places = _places_of_change(announced)
     background = run.background()
     written = run.harm.value if run.harm else ""
-    comparison = Comparison(SheetWording(written), background)
+    comparison = CallComparison(SheetWording(written), background)
 
     for place, (changed, submitted) in enumerate(zip(run.calls, switched.calls, strict=False)):
         if changed.event != submitted.event:  # the runs have diverged
@@ -158,7 +158,7 @@ def _first_difference(
         call = announced.calls[place]
         entries = _entries_with_change(call, background) if background else {}
         already_shown = _input_texts(call, list(entries.values()))
-        return Cause(
+        return DecisiveStep(
             run=run,
             place=place,
             contrast=contrast,
@@ -175,7 +175,7 @@ def _places_of_change(announced: Observation) -> list[int]:
     return [place for place, call in enumerate(announced.calls) if TAKES_EFFECT in call.reports]
 
 
-def _entries_with_change(call: Call, background: Background) -> dict[int, object]:
+def _entries_with_change(call: HandlerCall, background: Background) -> dict[int, object]:
     """Return the log entries in whose application the change takes effect, by their index in the call.
 
     This is for programs that run on a replicated log from the lab, which `background` describes.
@@ -190,7 +190,7 @@ def _entries_with_change(call: Call, background: Background) -> dict[int, object
     return affected
 
 
-def _input_texts(call: Call, entries: Sequence[object]) -> set[str]:
+def _input_texts(call: HandlerCall, entries: Sequence[object]) -> set[str]:
     """Return the texts of the step's input, which the sheet need not repeat as a function's arguments.
 
     With several log entries, return nothing: only the arguments show which entry is meant.

@@ -31,7 +31,7 @@ from grading.classroom.submissions import Location
 from grading.classroom.workers import WorkerLost, map_in_processes
 from grading.content.course import CourseLab, open_lab
 from grading.lms.roster import Roster
-from grading.oral.bank import SHEET_QUESTIONS, Bank, Question, read_bank
+from grading.oral.bank import SHEET_QUESTIONS, Bank, BankQuestion, read_bank
 from grading.oral.candidates import FunctionLine
 from grading.oral.preparation import Prepared, Preparer, Task, attempt_names
 from grading.oral.sheets import sheet_paths, write_sheets
@@ -194,7 +194,7 @@ class OralRun:
                 ) from error
         return tuple(lines)
 
-    def _earlier_questions(self, student: str) -> list[Question]:
+    def _earlier_questions(self, student: str) -> list[BankQuestion]:
         """Return the bank's questions that appear on the sheets of earlier attempts."""
         paths = (self._examiner_sheet(student, attempt) for attempt in range(1, self.attempt))
         text = "".join(html.unescape(path.read_text(encoding="utf-8", errors="replace")) for path in paths)

@@ -75,7 +75,7 @@ def continuations(servers: Sequence[NodeId]) -> Iterator[Continuation]:
 
 
 @dataclass(frozen=True, slots=True)
-class Schedule:
+class FailedSchedule:
     """The script of a check's failed run. It applies to any version of the program."""
 
     experiment: Experiment
@@ -118,7 +118,7 @@ class Schedule:
 class _ContinuedRun(ScriptedSimulation):
     """A simulation without invariants. Only an exception stops it."""
 
-    def __init__(self, program: MeteredProgram, schedule: Schedule) -> None:
+    def __init__(self, program: MeteredProgram, schedule: FailedSchedule) -> None:
         experiment = schedule.experiment
         self._clients = schedule.clients
         super().__init__(program, experiment.system, seed=experiment.seed, link=link_of(schedule.script))

@@ -15,7 +15,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
 from grading.oral.effect_contrast import Contrast, EffectComparison
-from grading.oral.runs import Call
+from grading.oral.runs import HandlerCall
 from grading.oral.saves import (
     saved_differently,
     storage_of,
@@ -26,18 +26,20 @@ from grading.oral.wording import SheetWording, is_action
 from labkit.nodes.background import Background, Foreground, own_effects
 from labkit.nodes.plain import counted
 from labkit.nodes.trace import Event, events_of
-from labkit.state.diff import Change
+from labkit.state.diff import StateChange
 
 
 @dataclass(frozen=True, slots=True)
-class Comparison:
+class CallComparison:
     """Compares the calls of two versions of a program. ``old`` is as submitted, and ``new`` as changed."""
 
     wording: SheetWording = field(default_factory=SheetWording)
     background: Background | None = None
     """If the lab provides a replicated log, this recognizes the log's internals, which a sheet omits."""
 
-    def contrast(self, changed: Call, submitted: Call, earlier: Iterable[Call] = ()) -> Contrast | None:
+    def contrast(
+        self, changed: HandlerCall, submitted: HandlerCall, earlier: Iterable[HandlerCall] = ()
+    ) -> Contrast | None:
         """Compare two calls that have the same input and the same state before. Return None if they agree.
 
         The `earlier` calls determine what the node's storage already holds.
@@ -61,7 +63,7 @@ class Comparison:
             self._add_final_states(contrast, state_changes)
         return contrast
 
-    def later_difference(self, changed: Sequence[Call], submitted: Sequence[Call]) -> str:
+    def later_difference(self, changed: Sequence[HandlerCall], submitted: Sequence[HandlerCall]) -> str:
         """Describe the first call in which two runs send different messages, or return "".
 
         A removed save, for example, shows only in what the node sends after a restart. Both runs start at the
@@ -82,7 +84,7 @@ class Comparison:
                 restarted.add(new.event.node)
         return ""
 
-    def _add_crashes(self, contrast: Contrast, changed: Call, submitted: Call) -> None:
+    def _add_crashes(self, contrast: Contrast, changed: HandlerCall, submitted: HandlerCall) -> None:
         new_crash = self._crash_texts(changed)
         old_crash = self._crash_texts(submitted)
         if new_crash == old_crash:
@@ -93,29 +95,29 @@ class Comparison:
         contrast["submitted"] += contrast["after"] + old_crash
         contrast["after"] = []
 
-    def _add_final_states(self, contrast: Contrast, changes: Sequence[Change]) -> None:
+    def _add_final_states(self, contrast: Contrast, changes: Sequence[StateChange]) -> None:
         """Add each version's state. The `changes` lead from the submitted state to the changed one."""
         inverse = [change._replace(old=change.new, new=change.old) for change in changes]
         contrast["changed"].append(describe_final_state(changes, self.wording))
         contrast["submitted"].append(describe_final_state(inverse, self.wording))
         contrast["attributes"] = list(dict.fromkeys(str(change.path[0]) for change in changes))
 
-    def _describe_input(self, call: Call) -> str:
+    def _describe_input(self, call: HandlerCall) -> str:
         return self.wording.input(self._foreground(call).input, self.background)
 
-    def _foreground(self, call: Call, log_saves: Sequence[str] = ()) -> Foreground:
+    def _foreground(self, call: HandlerCall, log_saves: Sequence[str] = ()) -> Foreground:
         """Return a call's input and effects without the log's internals, except its saves of `log_saves`."""
         effects = events_of(call.done, call.event.node)
         if self.background:
             return self.background.foreground(call.event, effects, log_saves)
         return Foreground(call.event, effects, hidden=0)
 
-    def _effects(self, call: Call, log_saves: Sequence[str] = ()) -> list[Event]:
+    def _effects(self, call: HandlerCall, log_saves: Sequence[str] = ()) -> list[Event]:
         """Return the effects that a sheet lists for a call."""
         foreground = self._foreground(call, log_saves)
         return list(filter(is_action, own_effects(foreground.input, foreground.effects)))
 
-    def _crash_texts(self, call: Call) -> list[str]:
+    def _crash_texts(self, call: HandlerCall) -> list[str]:
         """Describe the crash within a call, if there is one, with the effects that it prevents."""
         if not call.crashes:
             return []
@@ -134,7 +136,7 @@ class Comparison:
         return [text]
 
 
-def _with_same_crash(submitted: Call, changed: Call) -> Call:
+def _with_same_crash(submitted: HandlerCall, changed: HandlerCall) -> HandlerCall:
     """Return the submitted call, crashing before the same effects as the changed call if that is possible.
 
     The simulator crashes a node after a number of effects, the call's ``cut``. With a cut of 1, [save, send]

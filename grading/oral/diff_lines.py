@@ -17,7 +17,7 @@ _TOKEN = re.compile(r"\w+|[<>=!]+|.")
 """A word, a comparison operator, or any other single character."""
 
 
-class Code(NamedTuple):
+class CodeLine(NamedTuple):
     """A line of a diff. Its text is split into the highlighted part, `marked`, and the parts around it."""
 
     sign: str
@@ -34,7 +34,7 @@ class Code(NamedTuple):
         return self.start + self.marked + self.end
 
 
-def excerpt(diff: Sequence[DiffLine], context: int) -> list[Code]:
+def excerpt(diff: Sequence[DiffLine], context: int) -> list[CodeLine]:
     """Return the changed lines and `context` lines around them, without blank lines or common indentation."""
     changed = [index for index, (sign, _, _) in enumerate(diff) if sign != " "]
     start = max(0, min(changed, default=0) - context)
@@ -46,9 +46,9 @@ def excerpt(diff: Sequence[DiffLine], context: int) -> list[Code]:
     return [_shortened(line) for line in marked(dedented)]
 
 
-def marked(diff: Sequence[DiffLine]) -> list[Code]:
+def marked(diff: Sequence[DiffLine]) -> list[CodeLine]:
     """Return the lines of a diff. If one line replaces another, mark the part in which they differ."""
-    lines = [Code(*line) for line in diff]
+    lines = [CodeLine(*line) for line in diff]
     changed = [line for line in lines if line.sign != " "]
     if [line.sign for line in changed] != ["-", "+"]:
         return lines
@@ -78,7 +78,7 @@ def _common_start(first: Iterable[str], second: Iterable[str]) -> list[str]:
     return common
 
 
-def _with_middle_marked(line: Code, prefix_length: int, suffix_length: int) -> Code:
+def _with_middle_marked(line: CodeLine, prefix_length: int, suffix_length: int) -> CodeLine:
     if line.sign == " ":
         return line
     text = line.text
@@ -88,7 +88,7 @@ def _with_middle_marked(line: Code, prefix_length: int, suffix_length: int) -> C
     )
 
 
-def _shortened(line: Code) -> Code:
+def _shortened(line: CodeLine) -> CodeLine:
     if len(line.text) <= CODE_MAX:
         return line
     if line.marked or line.end:  # shorten the three parts separately, so that the difference stays visible

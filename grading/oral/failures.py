@@ -12,9 +12,9 @@ from enum import IntEnum
 from typing import NamedTuple
 
 from grading.oral.candidates import SAVES, Candidate
-from grading.oral.continuation import Continuation, Schedule
+from grading.oral.continuation import Continuation, FailedSchedule
 from grading.oral.harm import DUPLICATE, NO_PROGRESS, Harm
-from grading.oral.runs import Outcome
+from grading.oral.runs import ScenarioResult
 
 
 class Weakness(IntEnum):
@@ -31,17 +31,17 @@ class Weakness(IntEnum):
 class Sequel(NamedTuple):
     """How to reproduce harm: repeat the failed run's `schedule`, then run the `continuation`."""
 
-    schedule: Schedule
+    schedule: FailedSchedule
     continuation: Continuation
 
 
 @dataclass(frozen=True, slots=True)
-class Failure:
+class MutantFailure:
     """A changed program's failed run."""
 
     candidate: Candidate
     """The change."""
-    outcome: Outcome
+    outcome: ScenarioResult
     property: str
     """The name of the violated property."""
     weakness: int = 0
@@ -49,11 +49,11 @@ class Failure:
     harm: Harm | None = None
     sequel: Sequel | None = None
 
-    def weakened(self, weakness: int) -> Failure:
+    def weakened(self, weakness: int) -> MutantFailure:
         """Return this failure with an additional weakness."""
         return replace(self, weakness=self.weakness + weakness)
 
-    def weakness_beside(self, chosen: Sequence[Failure]) -> int:
+    def weakness_beside(self, chosen: Sequence[MutantFailure]) -> int:
         """Return the total weakness on a sheet that already has the `chosen` failures."""
         weakness = self.weakness
         if self.topic() and any(other.topic() == self.topic() for other in chosen):
@@ -62,7 +62,7 @@ class Failure:
             weakness += Weakness.SAME_FAILURE
         return weakness
 
-    def is_usable_beside(self, chosen: Sequence[Failure]) -> bool:
+    def is_usable_beside(self, chosen: Sequence[MutantFailure]) -> bool:
         """Whether this makes another question on a sheet that already has the `chosen` failures."""
         if any(self.candidate.overlaps(other.candidate) for other in chosen):
             return False
@@ -79,7 +79,7 @@ class Failure:
             return self.harm.kind
         return ""
 
-    def resembles(self, other: Failure) -> bool:
+    def resembles(self, other: MutantFailure) -> bool:
         """Whether both violate the same property, with the same kind of harm or in the same function."""
         if self.property != other.property:
             return False
@@ -87,5 +87,5 @@ class Failure:
             return True
         return self.harm.kind == other.harm.kind or self._shares_function(other)
 
-    def _shares_function(self, other: Failure) -> bool:
+    def _shares_function(self, other: MutantFailure) -> bool:
         return self.candidate.mutant.function == other.candidate.mutant.function

@@ -15,11 +15,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
 from grading.oral.bank import Clients
-from grading.oral.continuation import Schedule, continuations
-from grading.oral.failures import Failure, Sequel, Weakness
+from grading.oral.continuation import FailedSchedule, continuations
+from grading.oral.failures import MutantFailure, Sequel, Weakness
 from grading.oral.harm import NO_PROGRESS, Harm
 from grading.oral.metering import Loader, MeteredProgram
-from grading.oral.runs import Outcome
+from grading.oral.runs import ScenarioResult
 from labkit.loading.bundle import Bundle
 from labkit.nodes.message import NodeId
 from labkit.runs.scripted import ScriptedSimulation
@@ -42,7 +42,7 @@ class HarmSearch:
     _harmless: Counter[str] = field(default_factory=Counter)
     """For each property, how many violations led to no harm or, if they violate safety, only to a stall."""
 
-    def investigate(self, changed: MeteredProgram, failure: Failure) -> Failure:
+    def investigate(self, changed: MeteredProgram, failure: MutantFailure) -> MutantFailure:
         """Return `failure` with its harm and the way to reproduce it (the sequel), and with any penalty."""
         violation = failure.outcome.violation
         violates_safety = violation is not None and violation.safety
@@ -62,7 +62,7 @@ class HarmSearch:
         # A stall that follows a violation of safety is rarely what the student would think of.
         return first_stall.weakened(2 * Weakness.ONLY_A_STALL)
 
-    def _harms(self, changed: MeteredProgram, failure: Failure) -> Iterator[tuple[Harm, Sequel]]:
+    def _harms(self, changed: MeteredProgram, failure: MutantFailure) -> Iterator[tuple[Harm, Sequel]]:
         """Continue a failed run in several ways, and yield the harm that the original does not cause."""
         spent_before = self.loader.budget.spent
         schedule = self._schedule_of(changed, failure.outcome)
@@ -78,17 +78,17 @@ class HarmSearch:
             if is_unpromising or self.loader.budget.spent - spent_before > HARM_EVENTS:
                 return
 
-    def _schedule_of(self, changed: MeteredProgram, outcome: Outcome) -> Schedule | None:
+    def _schedule_of(self, changed: MeteredProgram, outcome: ScenarioResult) -> FailedSchedule | None:
         """Repeat a failed run with clients, and return its faults and operations if it is reproducible."""
         if outcome.failed_run and outcome.has_clients:
             with changed.metered(self.rerun_events_max):
                 run = outcome.failed_run.rerun(changed)
                 if isinstance(run, ScriptedSimulation) and run.events == outcome.failed_run.run.events:
-                    return Schedule(outcome.failed_run.experiment, run.script(), self.clients)
+                    return FailedSchedule(outcome.failed_run.experiment, run.script(), self.clients)
         return None
 
 
-def _suspects(outcome: Outcome) -> list[NodeId]:
+def _suspects(outcome: ScenarioResult) -> list[NodeId]:
     """Return the servers that a continuation may crash, starting with those that the violation names."""
     if not (outcome.failed_run and outcome.violation):
         return []

@@ -16,12 +16,12 @@ from dataclasses import dataclass
 from itertools import takewhile
 from typing import NamedTuple
 
-from grading.oral.bank import Question
+from grading.oral.bank import BankQuestion
 from grading.oral.candidates import CONTEXT_LINES
-from grading.oral.diff_lines import CODE_WIDTH, Code, excerpt
+from grading.oral.diff_lines import CODE_WIDTH, CodeLine, excerpt
 from grading.oral.harm import NO_PROGRESS
 from grading.oral.preparation import ChangeQuestion
-from grading.oral.story import Row
+from grading.oral.story import TimelineRow
 from grading.oral.wording import joined
 from labkit.state.text import cut
 
@@ -73,7 +73,7 @@ SIZES = (
 
 
 @dataclass
-class Answer:
+class PrintedAnswer:
     """The printed part of a change's answer. The template reads its properties."""
 
     change: ChangeQuestion
@@ -120,12 +120,12 @@ class Answer:
         return "violation" in takewhile(lambda mark: mark != "decisive", marks)
 
     @property
-    def diff(self) -> list[Code]:
+    def diff(self) -> list[CodeLine]:
         """The changed lines with their context, without the common indentation."""
         return excerpt(self.change["diff"], self.context)
 
     @property
-    def rows(self) -> list[tuple[Row, str]]:
+    def rows(self) -> list[tuple[TimelineRow, str]]:
         """The most relevant rows, each with its results as one text."""
         rows = (row for row in self.change["rows"] if row["rank"] < self.rows_shown)
         return [(row, "; ".join(row["results"])) for row in rows]
@@ -158,12 +158,12 @@ class Answer:
         return PROPERTY_LABEL + name_length + len(self.report)
 
 
-def fitted(changes: Sequence[ChangeQuestion], questions: Sequence[Question]) -> list[Answer]:
+def fitted(changes: Sequence[ChangeQuestion], questions: Sequence[BankQuestion]) -> list[PrintedAnswer]:
     """Return the answers. Leave out the least relevant rows and the outer lines of code, as far as needed."""
     other_lines = FIXED_LINES + sum(_question_height(question) for question in questions)
     for pages in 2, 3:
         room = pages * PAGE_LINES - other_lines
-        answers = [Answer(change) for change in changes]
+        answers = [PrintedAnswer(change) for change in changes]
         for size in SIZES:
             _shorten(answers, room, size)
         if _total_height(answers) <= room:
@@ -171,7 +171,7 @@ def fitted(changes: Sequence[ChangeQuestion], questions: Sequence[Question]) -> 
     return answers
 
 
-def _shorten(answers: Sequence[Answer], room: float, smallest: AnswerSize) -> None:
+def _shorten(answers: Sequence[PrintedAnswer], room: float, smallest: AnswerSize) -> None:
     """Shorten the answers in place, until they fit in `room` lines or have reached the `smallest` size."""
     while answers and _total_height(answers) > room:
         most_rows = max(answers, key=lambda answer: (answer.has_spare_row, answer.rows_shown))
@@ -184,16 +184,16 @@ def _shorten(answers: Sequence[Answer], room: float, smallest: AnswerSize) -> No
             return
 
 
-def _total_height(answers: Sequence[Answer]) -> float:
+def _total_height(answers: Sequence[PrintedAnswer]) -> float:
     return sum(answer.height for answer in answers)
 
 
-def _question_height(question: Question) -> float:
+def _question_height(question: BankQuestion) -> float:
     lengths = [QUESTION_LABEL + len(question.text), ANSWER_LABEL + len(question.answer)]
     return QUESTION_LINES + _wrapped_lines(lengths, TEXT_WIDTH)
 
 
-def _row_length(row: Row, results: str) -> int:
+def _row_length(row: TimelineRow, results: str) -> int:
     return len(f"{row['event']}: {results}") + MARK_LABELS.get(row["mark"], 0)
 
 

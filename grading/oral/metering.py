@@ -20,7 +20,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from grading.oral.probes import MARK
-from grading.oral.runs import Budget, Call, Outcome, Scenario
+from grading.oral.runs import EventBudget, HandlerCall, Scenario, ScenarioResult
 from grading.untrusted.affinity import on_one_core
 from grading.untrusted.codec import Codec
 from grading.untrusted.judge import LabJudge
@@ -46,7 +46,7 @@ class OutOfEvents(BaseException):
     """Ends a run at its limit. It is not an ``Exception``, because a check would report that as a failure."""
 
 
-class OutOfTime(Exception):
+class SearchTimeout(Exception):
     """The programs have used up the CPU time that the course's settings allow for a submission."""
 
 
@@ -60,14 +60,16 @@ class MeteredProgram:
     indexes of the calls after which they record the node's state as well.
     """
 
-    def __init__(self, remote: RemoteProgram, budget: Budget, states: Container[int] | None = None) -> None:
+    def __init__(
+        self, remote: RemoteProgram, budget: EventBudget, states: Container[int] | None = None
+    ) -> None:
         self._remote = remote
         self._budget = budget
         self.classes = remote.classes
         self._spent_max = 0
         self._probes = Counter[str]()
         self.states = states
-        self.calls: list[Call] = []
+        self.calls: list[HandlerCall] = []
         remote.records_state = False
 
     @contextmanager
@@ -75,7 +77,7 @@ class MeteredProgram:
         """Allow a block to use `events_max` events, and end it silently at a limit. Raises OutOfTime."""
         meter = self._remote.meter
         if meter.is_exhausted:
-            raise OutOfTime
+            raise SearchTimeout
         meter.start_check()
         self._spent_max = self._budget.spent + events_max
         self._probes = Counter()
@@ -86,7 +88,7 @@ class MeteredProgram:
         finally:
             self._remote.reset()
 
-    def run(self, scenario: Scenario, events_max: int) -> Outcome:
+    def run(self, scenario: Scenario, events_max: int) -> ScenarioResult:
         """Run a scenario up to its first failure. Raises OutOfTime."""
         spent_before = self._budget.spent
         verdict = None
@@ -94,7 +96,7 @@ class MeteredProgram:
         with self.metered(events_max):
             verdict = run_trial(trial, self)
 
-        outcome = Outcome(scenario, verdict=None, events=self._budget.spent - spent_before)
+        outcome = ScenarioResult(scenario, verdict=None, events=self._budget.spent - spent_before)
         if verdict is None or self._remote.meter.exceeded:
             return outcome
         outcome = replace(outcome, verdict=verdict, probes=self._probes, scenario_count=trial.experiments)
@@ -198,7 +200,9 @@ class _MeteredHandle:
             self._state = snapshot_of(self._handle, before)
         else:
             self._state = Snapshot()
-        program.calls.append(Call(event, event.time_us, effects, reports, before, self._state, output=output))
+        program.calls.append(
+            HandlerCall(event, event.time_us, effects, reports, before, self._state, output=output)
+        )
         return effects
 
 
@@ -207,7 +211,7 @@ class Loader:
     """Loads versions of one program in the judge's sandbox, and charges their events to a budget."""
 
     judge: LabJudge
-    budget: Budget
+    budget: EventBudget
     _classes: Mapping[str, type] | None = None
 
     @contextmanager

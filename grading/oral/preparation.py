@@ -23,10 +23,10 @@ from grading.content.course import CourseLab, open_lab
 from grading.oral.bank import Bank
 from grading.oral.candidates import DiffLine, FunctionLine
 from grading.oral.effect_contrast import Contrast
-from grading.oral.metering import OutOfTime
-from grading.oral.runs import Budget, Outcome
-from grading.oral.search import WANTED, Finding, Search
-from grading.oral.story import Row
+from grading.oral.metering import SearchTimeout
+from grading.oral.runs import EventBudget, ScenarioResult
+from grading.oral.search import WANTED, Finding, MutantSearch
+from grading.oral.story import TimelineRow
 from grading.untrusted import sandbox
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import judging
@@ -46,7 +46,7 @@ class ChangeQuestion(TypedDict):
     """The name of the changed cell or file."""
     function: str
     kind: str
-    """The kind of change, a value of ``mutants.Kind``."""
+    """The kind of change, a value of ``mutants.MutationKind``."""
     diff: list[DiffLine]
     invariant: str
     """The violated invariant, or "" if only the failure message names the property."""
@@ -56,7 +56,7 @@ class ChangeQuestion(TypedDict):
     harm: str
     """The kind of harm that a client saw, such as "a lost write", or ""."""
     harm_text: str
-    rows: list[Row]
+    rows: list[TimelineRow]
     """The events that lead from the decisive step to the failure."""
     rows_min: int
     """The number of rows that must be printed."""
@@ -147,10 +147,17 @@ class Preparer:
 
         seed = partial(self.settings.seed, "oral", lab.id, submission.student, *attempt_names(task.attempt))
         with judging(lab, "sandbox", self.settings.limits) as judge:
-            search = Search(
-                judge, program, checks, seed, Budget(bank.budget), bank.synonyms, bank.clients, task.avoided
+            search = MutantSearch(
+                judge,
+                program,
+                checks,
+                seed,
+                EventBudget(bank.budget),
+                bank.synonyms,
+                bank.clients,
+                task.avoided,
             )
-            return searched(search, task.inputs)
+            return run_search(search, task.inputs)
 
     def _usable_checks(self, task: Task) -> list[Check]:
         """Return the public checks that the program passed and the bank does not skip, by milestone."""
@@ -172,12 +179,12 @@ def attempt_names(attempt: int) -> tuple[str, ...]:
     return (f"attempt-{attempt}",) if attempt > 1 else ()
 
 
-def searched(search: Search, inputs: str) -> Prepared:
+def run_search(search: MutantSearch, inputs: str) -> Prepared:
     """Run a search, and describe its result."""
     try:
         search.run()
         shortfall = _shortfall(search)
-    except OutOfTime:
+    except SearchTimeout:
         shortfall = "the search reached the CPU time limit for a submission"
     findings = sorted(search.found, key=lambda finding: finding.failure.outcome.scenario.check.exercise)
     return Prepared(
@@ -200,7 +207,7 @@ def _sources(program: Bundle) -> list[tuple[str, str]]:
     return sources
 
 
-def _shortfall(search: Search) -> str:
+def _shortfall(search: MutantSearch) -> str:
     if len(search.found) == WANTED:
         return ""
     tried = counted(len(search.tried), "candidate")
@@ -249,7 +256,7 @@ def _harm_text(finding: Finding) -> str:
     return " ".join(sentence for sentence in sentences if sentence)
 
 
-def _report(outcome: Outcome) -> str:
+def _report(outcome: ScenarioResult) -> str:
     if outcome.violation:
         return outcome.violation.claim
     return outcome.verdict.what if outcome.verdict else ""

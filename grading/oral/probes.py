@@ -12,7 +12,7 @@ import ast
 from collections import defaultdict
 from collections.abc import Mapping
 
-from grading.authoring.mutants import Span, Trigger, When
+from grading.authoring.mutants import SourceSpan, Trigger, When
 
 MARK = "labkit-probe-"
 """The start of a probe's output. The probe's name follows."""
@@ -39,8 +39,8 @@ class _Instrumenter(ast.NodeTransformer):
     """Puts prints before the probed statements, and wraps the probed expressions."""
 
     def __init__(self, probes: Mapping[Trigger, str]) -> None:
-        self._at_statement: defaultdict[Span, Reports] = defaultdict(dict)
-        self._at_expression: defaultdict[Span, Reports] = defaultdict(dict)
+        self._at_statement: defaultdict[SourceSpan, Reports] = defaultdict(dict)
+        self._at_expression: defaultdict[SourceSpan, Reports] = defaultdict(dict)
         for trigger, name in probes.items():
             reports_at = self._at_statement if trigger.is_statement else self._at_expression
             reports_at[trigger.span][trigger.when] = f"print({MARK + name!r})"
@@ -48,11 +48,11 @@ class _Instrumenter(ast.NodeTransformer):
     def visit(self, node: ast.AST) -> ast.AST | list[ast.stmt]:
         node = self.generic_visit(node)
         if isinstance(node, ast.stmt):
-            reports = self._at_statement.pop(Span.of(node), {})
+            reports = self._at_statement.pop(SourceSpan.of(node), {})
             prints = [ast.parse(report).body[0] for report in reports.values()]
             return [*prints, node]
         if isinstance(node, ast.expr):
-            return _wrapped(node, self._at_expression.pop(Span.of(node), {}))
+            return _wrapped(node, self._at_expression.pop(SourceSpan.of(node), {}))
         return node
 
 

@@ -19,7 +19,7 @@ from labkit.nodes.effect_lines import shortened
 from labkit.nodes.formatting import as_words, attribute_of, state_changes
 from labkit.nodes.trace import Event
 from labkit.nodes.wording import NO_EFFECT, NO_EFFECTS_OR_STATE, changes_left_out
-from labkit.state.diff import Change, differences
+from labkit.state.diff import StateChange, differences
 from labkit.state.text import SHORT_MAX
 from labkit.state.values import is_private, lookup
 
@@ -69,7 +69,7 @@ def has_states(step: RunStep) -> bool:
     return bool(step.before and step.after)
 
 
-def changes_to_write(step: RunStep, wording: SheetWording) -> list[Change]:
+def changes_to_write(step: RunStep, wording: SheetWording) -> list[StateChange]:
     """Return the changes in which a step adds or removes the written value.
 
     If some are in the key-value store itself, only those count. Other changes count unless the node has the
@@ -92,7 +92,7 @@ def _keeps_write(step: RunStep, wording: SheetWording) -> bool:
     return wording.occurrences_in(dict(step.before)) > 0 and wording.occurrences_in(dict(step.after)) > 0
 
 
-def _is_stored_string(change: Change, step: RunStep) -> bool:
+def _is_stored_string(change: StateChange, step: RunStep) -> bool:
     """Whether a change is to a string in a dict, as the values of a key-value store are."""
     is_in_map = type(lookup(step.after, change.path[:-1])) is dict
     return is_in_map and str in (type(change.old), type(change.new))
@@ -122,7 +122,7 @@ def _ranked_changes(
         return [], 0
     write_changes = changes_to_write(step, wording)
 
-    def affects_write(change: Change) -> bool:
+    def affects_write(change: StateChange) -> bool:
         return wording.occurrences_gained(change) != 0
 
     state = state_changes(step.state_before, step.state, is_hidden=affects_write)
@@ -142,7 +142,7 @@ def _ranked_changes(
     return about_write + preferred + others, unlisted
 
 
-def _describe_write_change(change: Change, wording: SheetWording) -> str:
+def _describe_write_change(change: StateChange, wording: SheetWording) -> str:
     has_both = wording.occurrences_in(change.old) and wording.occurrences_in(change.new)
     copy = "a copy of " if has_both else ""
     if wording.occurrences_gained(change) > 0:

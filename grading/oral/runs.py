@@ -1,8 +1,8 @@
 """The records with which the search for oral questions describes runs of a student's program.
 
 A check usually runs many scenarios, each under several seeds. The search needs much less, so it runs one
-``Scenario`` under one seed, and gets an ``Outcome``. To explain a failure, it repeats that run and records an
-``Observation``, with a ``Call`` for each handler call. ``metering`` does the running.
+``Scenario`` under one seed, and gets a ``ScenarioResult``. To explain a failure, it repeats that run and
+records an ``Observation``, with a ``HandlerCall`` for each handler call. ``metering`` does the running.
 
 Cost is counted in *events*: one for each handler call.
 """
@@ -32,7 +32,7 @@ WHOLE_CHECK = 0
 
 
 @dataclass
-class Budget:
+class EventBudget:
     """The number of events that a student's programs may use, and have used."""
 
     events: int
@@ -73,7 +73,7 @@ class Scenario:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class ScenarioResult:
     """The result of a scenario. `verdict` is None if the run reached a limit."""
 
     scenario: Scenario
@@ -96,7 +96,7 @@ class Outcome:
 
 
 @dataclass(slots=True)
-class Call:
+class HandlerCall:
     """One recorded handler call. The node's state `before` and after it is empty unless it was requested."""
 
     event: Event
@@ -131,7 +131,7 @@ class Observation:
     another way. A test of one node has no `simulation`.
     """
 
-    calls: list[Call]
+    calls: list[HandlerCall]
     simulation: Runtime | None = None
     fails: bool = False
     passes: bool = False

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from grading.oral.runs import Call
+from grading.oral.runs import HandlerCall
 from labkit.nodes.trace import Event, events_of
 from labkit.state.values import MISSING, is_same
 
@@ -24,7 +24,7 @@ def saved_fields(effects: Iterable[Event]) -> dict[str, Any]:
     return fields
 
 
-def storage_of(node: str, calls: Iterable[Call]) -> dict[str, Any]:
+def storage_of(node: str, calls: Iterable[HandlerCall]) -> dict[str, Any]:
     """Return the contents of a node's storage after `calls`, if it was empty before."""
     storage: dict[str, Any] = {}
     for call in calls:
@@ -38,7 +38,7 @@ def updated_names(fields: Mapping[str, Any], storage: Mapping[str, Any]) -> list
     return [name for name, value in fields.items() if not is_same(storage.get(name, MISSING), value)]
 
 
-def saved_differently(call: Call, other: Call) -> list[str]:
+def saved_differently(call: HandlerCall, other: HandlerCall) -> list[str]:
     """Return the names that `call` saves, and that `other` does not save with the same value."""
     node = call.event.node
     return updated_names(storage_of(node, [call]), storage_of(node, [other]))

@@ -1,7 +1,7 @@
 """Find small changes to a student's program that each cause a different failure, as oral questions.
 
-``preparation`` runs one ``Search`` for each submission. A typical *finding* is "without this save, a restart
-loses an acknowledged write", with the events that show it.
+``preparation`` runs one ``MutantSearch`` for each submission. A typical *finding* is "without this save, a
+restart loses an acknowledged write", with the events that show it.
 
 1. Run the original on a sample of the public scenarios. Those that it passes are the *baseline*.
 2. Run each *candidate* change on the few scenarios that exercise it most, up to its first failure.
@@ -27,11 +27,11 @@ from itertools import accumulate, pairwise
 from grading.oral.bank import Clients
 from grading.oral.baseline import BaselineRuns, effort
 from grading.oral.candidates import Candidate, FunctionLine, candidates_in, with_probes
-from grading.oral.cause import Cause, find_cause
-from grading.oral.failures import Failure, Weakness
+from grading.oral.cause import DecisiveStep, find_cause
+from grading.oral.failures import MutantFailure, Weakness
 from grading.oral.harm_search import HarmSearch
 from grading.oral.metering import Loader, MeteredProgram
-from grading.oral.runs import WHOLE_CHECK, Budget, Observation, Outcome, Scenario
+from grading.oral.runs import WHOLE_CHECK, EventBudget, Observation, Scenario, ScenarioResult
 from grading.oral.story import Story
 from grading.untrusted.judge import LabJudge
 from labkit.judging.verdict import Check
@@ -72,13 +72,13 @@ OTHER_ASSERTION = "another assertion"
 class Finding:
     """A failure that the unchanged program does not have, with its explanation."""
 
-    failure: Failure
-    cause: Cause
+    failure: MutantFailure
+    cause: DecisiveStep
     story: Story
 
 
 @dataclass
-class Search:
+class MutantSearch:
     """The search in one program. `synonyms` maps an invariant's name to that of the property it tests."""
 
     judge: LabJudge
@@ -86,7 +86,7 @@ class Search:
     checks: Sequence[Check]
     seed: Callable[..., str]
     """Derives a seed from the names that it is called with."""
-    budget: Budget
+    budget: EventBudget
     synonyms: Mapping[str, str] = field(default_factory=dict)
     clients: Clients = field(default_factory=Clients)
     avoided: Collection[FunctionLine] = ()
@@ -95,7 +95,7 @@ class Search:
     tried: set[int] = field(default_factory=set)
     """The positions in the ranking of the candidates that were run."""
     _baseline: BaselineRuns = field(default_factory=BaselineRuns)
-    _reserve: list[Failure] = field(default_factory=list)
+    _reserve: list[MutantFailure] = field(default_factory=list)
     """The failures that have not been chosen yet."""
     _explained: dict[Candidate, Finding] = field(default_factory=dict)
     """The findings that went back to the reserve because of a poor explanation."""
@@ -113,13 +113,13 @@ class Search:
         self._use_reserve(weakness_max=math.inf)
 
     def _run_baseline(self, candidates: Sequence[Candidate]) -> BaselineRuns:
-        runs: list[Outcome] = []
+        runs: list[ScenarioResult] = []
         with self._loader.loaded(with_probes(self.program, candidates)) as probed:
             for check in self.checks:
                 runs += self._sample(probed, check)
         return BaselineRuns(runs)
 
-    def _sample(self, program: MeteredProgram, check: Check) -> Iterator[Outcome]:
+    def _sample(self, program: MeteredProgram, check: Check) -> Iterator[ScenarioResult]:
         """Run some of a check's scenarios on the original, and yield those that it passes."""
         seed = self.seed("run", check.name)
         # There is no scenario -1, so this only counts the scenarios.
@@ -158,7 +158,7 @@ class Search:
         return self.budget.spent > SEARCH_SHARE * self.budget.events
 
     @property
-    def _chosen(self) -> list[Failure]:
+    def _chosen(self) -> list[MutantFailure]:
         return [finding.failure for finding in self.found]
 
     def _use_reserve(self, weakness_max: float) -> None:
@@ -173,26 +173,28 @@ class Search:
             self._reserve = [failure for failure in self._reserve if failure is not best]
             self._add_finding(best)
 
-    def _weakness_then_effort(self, failure: Failure) -> tuple[int, float]:
+    def _weakness_then_effort(self, failure: MutantFailure) -> tuple[int, float]:
         return failure.weakness_beside(self._chosen), effort(failure.outcome)
 
-    def _try_candidate(self, candidate: Candidate, runs: Sequence[Outcome]) -> bool:
+    def _try_candidate(self, candidate: Candidate, runs: Sequence[ScenarioResult]) -> bool:
         """Run a changed program, and add a useful failure to the reserve. Return False if it passes all."""
         with suppress(ProgramError), self._loader.loaded(candidate.applied_to(self.program)) as changed:
             outcome = _first_failure(changed, runs)
             if outcome is None:
                 return False
-            failure = Failure(candidate, outcome, self._property_of(outcome))
+            failure = MutantFailure(candidate, outcome, self._property_of(outcome))
             simpler = self._failure_without_fault(changed, failure) if failure.property else None
             if simpler:
                 # The student would name this simpler failure. If the program just stops, it is too obvious.
                 violated = self._property_of(simpler).replace(OTHER_ASSERTION, "")
-                failure = Failure(candidate, simpler, violated, Weakness.NEEDS_NO_FAULT)
+                failure = MutantFailure(candidate, simpler, violated, Weakness.NEEDS_NO_FAULT)
             if failure.property:
                 self._reserve.append(self._harm_search.investigate(changed, failure))
         return True
 
-    def _failure_without_fault(self, changed: MeteredProgram, failure: Failure) -> Outcome | None:
+    def _failure_without_fault(
+        self, changed: MeteredProgram, failure: MutantFailure
+    ) -> ScenarioResult | None:
         """Return a failure of the changed program that needs no fault, if a few runs find one."""
         scenario = failure.outcome.scenario
         if scenario.is_whole_check:
@@ -207,7 +209,7 @@ class Search:
         repeated = changed.run(replace(scenario, tries_without_faults=True), DOUBLE_RUN_EVENTS_MAX)
         return repeated if repeated.violation and not repeated.faults else None
 
-    def _property_of(self, outcome: Outcome) -> str:
+    def _property_of(self, outcome: ScenarioResult) -> str:
         """Return the property that a run violates, or "" if the program raised or exceeded a limit."""
         verdict = outcome.verdict
         violation = outcome.violation
@@ -227,7 +229,7 @@ class Search:
     def _overlaps(self, candidate: Candidate) -> bool:
         return any(candidate.overlaps(failure.candidate) for failure in self._chosen)
 
-    def _add_finding(self, failure: Failure) -> None:
+    def _add_finding(self, failure: MutantFailure) -> None:
         """Add a finding if the failure's cause can be shown. Put it back if its explanation is long."""
         if failure.candidate in self._explained:
             self.found.append(self._explained[failure.candidate])
@@ -252,7 +254,7 @@ class Search:
             self._explained[failure.candidate] = finding
             self._reserve.append(failure.weakened(Weakness.LONG_STORY))
 
-    def _observe(self, program: MeteredProgram, failure: Failure) -> Observation:
+    def _observe(self, program: MeteredProgram, failure: MutantFailure) -> Observation:
         """Repeat a failure's run with some version of the program."""
         if failure.sequel:
             schedule, continuation = failure.sequel
@@ -265,13 +267,13 @@ class Search:
         return Observation(calls, run, fails=fails_alike, passes=outcome.passed)
 
 
-def _runs_between(runs: Sequence[Outcome], low: float, high: float) -> list[Outcome]:
+def _runs_between(runs: Sequence[ScenarioResult], low: float, high: float) -> list[ScenarioResult]:
     """Return the runs that would start between `low` and `high` events, if all ran one after another."""
     starts = accumulate((run.events for run in runs), initial=0)
     return [run for run, start in zip(runs, starts, strict=False) if low <= start < high]
 
 
-def _first_failure(program: MeteredProgram, runs: Sequence[Outcome]) -> Outcome | None:
+def _first_failure(program: MeteredProgram, runs: Sequence[ScenarioResult]) -> ScenarioResult | None:
     """Repeat the original's `runs` with a changed program, and return the first that it does not pass."""
     for original in runs:
         outcome = program.run(original.scenario, original.events + EXTRA_EVENTS_MAX)

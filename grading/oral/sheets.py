@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
-from grading.authoring.mutants import Kind
+from grading.authoring.mutants import MutationKind
 from grading.classroom.explanation import counterexample_of
 from grading.classroom.record import CheckResult
 from grading.classroom.report import replacing
-from grading.oral.bank import Question
-from grading.oral.diff_lines import Code, marked
+from grading.oral.bank import BankQuestion
+from grading.oral.diff_lines import CodeLine, marked
 from grading.oral.layout import fitted
 from grading.oral.preparation import Prepared, attempt_names
 from grading.teaching.feedback import Failure, file_of
@@ -24,11 +24,11 @@ from labkit.figures.failure import failure_html
 
 TEMPLATES = Path(__file__).with_name("templates")
 HEADINGS = {
-    Kind.SAVE_REMOVED: "Less is saved",
-    Kind.SAVE_DELAYED: "A save is moved",
-    Kind.GUARD_DROPPED: "A condition is dropped",
-    Kind.COMPARISON_CHANGED: "A comparison is changed",
-    Kind.STATEMENT_REMOVED: "A statement is removed",
+    MutationKind.SAVE_REMOVED: "Less is saved",
+    MutationKind.SAVE_DELAYED: "A save is moved",
+    MutationKind.GUARD_DROPPED: "A condition is dropped",
+    MutationKind.COMPARISON_CHANGED: "A comparison is changed",
+    MutationKind.STATEMENT_REMOVED: "A statement is removed",
 }
 
 
@@ -43,13 +43,13 @@ def write_sheets(
     name: str,
     lab: str,
     prepared: Prepared,
-    questions: Sequence[Question],
+    questions: Sequence[BankQuestion],
     attempt: int = 1,
 ) -> None:
     """Write both sheets. The student's template never receives an answer or a seed."""
     changes = [
         {
-            "heading": HEADINGS[Kind(change["kind"])],
+            "heading": HEADINGS[MutationKind(change["kind"])],
             "place": change["place"],
             "function": change["function"],
             "diff": marked(change["diff"]),
@@ -76,8 +76,8 @@ def write_sheets(
             file.write(text)
 
 
-def _numbered(source: str) -> list[Code]:
-    return [Code(" ", number, text) for number, text in enumerate(source.split("\n"), 1)]
+def _numbered(source: str) -> list[CodeLine]:
+    return [CodeLine(" ", number, text) for number, text in enumerate(source.split("\n"), 1)]
 
 
 def _failure(check: CheckResult) -> Failure:

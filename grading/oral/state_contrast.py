@@ -3,7 +3,8 @@
 The texts are for the examiner's sheet of an oral check. If the change makes a counter add a duplicate
 request, the sheet says "ends with total = 3" for one version and "ends with total = 6" for the other.
 
-A ``Change`` is one difference between two states: a path such as ``("log", 3)``, and an old and a new value.
+A ``StateChange`` is one difference between two states: a path such as ``("log", 3)``, and an old and a new
+value.
 """
 
 from __future__ import annotations
@@ -12,12 +13,12 @@ from collections import Counter
 from collections.abc import Sequence
 from itertools import chain
 
-from grading.oral.runs import Call
+from grading.oral.runs import HandlerCall
 from grading.oral.wording import SheetWording
 from labkit.nodes.background import Background
 from labkit.nodes.plain import counted
 from labkit.state.declaration import Snapshot
-from labkit.state.diff import Change, differences
+from labkit.state.diff import StateChange, differences
 from labkit.state.text import brief
 from labkit.state.values import MISSING, is_private, is_same
 
@@ -26,8 +27,8 @@ DIFFERENCES_MAX = 3
 
 
 def state_differences(
-    changed: Call, submitted: Call, wording: SheetWording, background: Background | None
-) -> list[Change]:
+    changed: HandlerCall, submitted: HandlerCall, wording: SheetWording, background: Background | None
+) -> list[StateChange]:
     """Return how the states after two handler calls differ. The new values are those of `changed`.
 
     Differences in the write that the failure is about come first. Private attributes are left out, and so is
@@ -45,7 +46,7 @@ def state_differences(
     return _alternating_attributes(visible)
 
 
-def describe_final_state(changes: Sequence[Change], wording: SheetWording) -> str:
+def describe_final_state(changes: Sequence[StateChange], wording: SheetWording) -> str:
     """Describe the new values of `changes`, as in "ends with total = 6"."""
     text = ", ".join(_describe_new_value(change, wording) for change in changes[:DIFFERENCES_MAX])
     omitted = len(changes) - DIFFERENCES_MAX
@@ -54,7 +55,7 @@ def describe_final_state(changes: Sequence[Change], wording: SheetWording) -> st
     return f"ends with {text}"
 
 
-def _describe_new_value(change: Change, wording: SheetWording) -> str:
+def _describe_new_value(change: StateChange, wording: SheetWording) -> str:
     if change.new is MISSING:
         return f"no {change.name}"
     if not change.is_items:
@@ -77,10 +78,10 @@ def lasting_differences(submitted: Snapshot, changed: Snapshot, final: Snapshot)
     return texts
 
 
-def _alternating_attributes(state_changes: Sequence[Change]) -> list[Change]:
+def _alternating_attributes(state_changes: Sequence[StateChange]) -> list[StateChange]:
     """Put each attribute's first change before any attribute's second, so that none hides another."""
     counts: Counter[object] = Counter()
-    rounds: dict[int, list[Change]] = {}
+    rounds: dict[int, list[StateChange]] = {}
     for change in state_changes:
         attribute = change.path[0]
         counts[attribute] += 1

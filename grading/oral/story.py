@@ -16,7 +16,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TypedDict
 
-from grading.oral.cause import Cause
+from grading.oral.cause import DecisiveStep
 from grading.oral.faults import FaultGroup, fault_text
 from grading.oral.relevance import EventRanking, StepOrFaults
 from grading.oral.results import has_states, results_of
@@ -36,7 +36,7 @@ FINAL_VALUES_MAX = 2
 """The largest number of attributes that describe the end of a stall."""
 
 
-class Row(TypedDict):
+class TimelineRow(TypedDict):
     """One row of the table: a step, or simultaneous faults."""
 
     step: str
@@ -54,7 +54,7 @@ class Row(TypedDict):
 class Story:
     """The events that explain a failure. `violation` is the first one that the check saw in the same run."""
 
-    def __init__(self, cause: Cause, violation: Violation | None) -> None:
+    def __init__(self, cause: DecisiveStep, violation: Violation | None) -> None:
         timeline = FailureTimeline(cause, violation)
         self._timeline = timeline
         self._ranking = EventRanking(timeline)
@@ -67,7 +67,7 @@ class Story:
         self.rows_min = self._ranking.essential_count()
         """The number of rows that are printed even if they need another page."""
 
-    def rows(self) -> list[Row]:
+    def rows(self) -> list[TimelineRow]:
         """Return the most relevant events, in the order of the run."""
         rows = {_position(item): self._row(item, rank) for rank, item in enumerate(self._chosen)}
         return [rows[position] for position in sorted(rows)]
@@ -99,11 +99,13 @@ class Story:
             return ""
         return f"Servers in this run: {', '.join(servers)}."
 
-    def _row(self, item: StepOrFaults, rank: int) -> Row:
+    def _row(self, item: StepOrFaults, rank: int) -> TimelineRow:
         if isinstance(item, FaultGroup):
             time = _milliseconds(item.events[0].time_us)
-            return Row(step="", time=time, event=fault_text(item.events), results=[], mark="fault", rank=rank)
-        return Row(
+            return TimelineRow(
+                step="", time=time, event=fault_text(item.events), results=[], mark="fault", rank=rank
+            )
+        return TimelineRow(
             step=str(item.number),
             time=_milliseconds(item.event.time_us),
             event=self._describe_input(item) + self._timing_note(item),

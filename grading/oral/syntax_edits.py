@@ -9,7 +9,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Iterator
 
-from grading.authoring.mutants import Kind, Mutant, Span
+from grading.authoring.mutants import Mutant, MutationKind, SourceSpan
 
 Block = list[ast.stmt]
 
@@ -26,7 +26,7 @@ def replace_expression(
 
     class Replacer(ast.NodeTransformer):
         def visit(self, node: ast.AST) -> ast.AST:
-            if isinstance(node, ast.expr) and Span.of(node) == mutant.span:
+            if isinstance(node, ast.expr) and SourceSpan.of(node) == mutant.span:
                 return combine(node, parse_expression(mutant.after))
             return self.generic_visit(node)
 
@@ -36,25 +36,25 @@ def replace_expression(
 def replace_statements(tree: ast.Module, mutant: Mutant, combine: Callable[[Block, Block], Block]) -> None:
     """Replace the statements that `mutant` changes by ``combine(old, new)``, in place."""
     for block in _blocks(tree):
-        old = [statement for statement in block if _contains(mutant.span, Span.of(statement))]
+        old = [statement for statement in block if _contains(mutant.span, SourceSpan.of(statement))]
         if old:
             first = block.index(old[0])
             block[first : first + len(old)] = combine(old, _new_statements(old, mutant))
             return
 
 
-def function_around(tree: ast.Module, span: Span) -> ast.FunctionDef | None:
+def function_around(tree: ast.Module, span: SourceSpan) -> ast.FunctionDef | None:
     """Return the innermost function in which `span` starts."""
     functions = [node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)]
     for function in reversed(functions):
-        extent = Span.of(function)
+        extent = SourceSpan.of(function)
         if _start(extent) <= _start(span) <= _end(extent):
             return function
     return None
 
 
 def _new_statements(old: Block, mutant: Mutant) -> Block:
-    if mutant.kind == Kind.SAVE_DELAYED:
+    if mutant.kind == MutationKind.SAVE_DELAYED:
         save, *following = old
         return [*following, save]
     return ast.parse(mutant.after).body
@@ -69,13 +69,13 @@ def _blocks(tree: ast.Module) -> Iterator[Block]:
                 yield block
 
 
-def _contains(outer: Span, inner: Span) -> bool:
+def _contains(outer: SourceSpan, inner: SourceSpan) -> bool:
     return _start(outer) <= _start(inner) and _end(inner) <= _end(outer)
 
 
-def _start(span: Span) -> tuple[int, int]:
+def _start(span: SourceSpan) -> tuple[int, int]:
     return span.line, span.column
 
 
-def _end(span: Span) -> tuple[int, int]:
+def _end(span: SourceSpan) -> tuple[int, int]:
     return span.end_line, span.end_column

@@ -18,10 +18,10 @@ from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 
-from grading.oral.cause import Cause
+from grading.oral.cause import DecisiveStep
 from grading.oral.harm import NO_PROGRESS
 from grading.oral.results import has_states
-from grading.oral.runs import Call, Observation
+from grading.oral.runs import HandlerCall, Observation
 from grading.oral.wording import SheetWording
 from labkit.diagnosis.run_step import Applied, RunStep
 from labkit.diagnosis.step_recorder import Watched, steps_of
@@ -39,7 +39,7 @@ UNFINISHED_STEPS = 10
 class FailureTimeline:
     """The steps of a failed run. `violation` is the first one that the check saw in the same run."""
 
-    def __init__(self, cause: Cause, violation: Violation | None) -> None:
+    def __init__(self, cause: DecisiveStep, violation: Violation | None) -> None:
         self.cause = cause
         self.harm = cause.run.harm
         self.simulation = cause.run.simulation
@@ -194,7 +194,7 @@ def _steps_of(run: Observation) -> list[RunStep]:
     return steps_of(run.simulation.trace, watched)
 
 
-def _steps_without_trace(calls: Sequence[Call]) -> list[RunStep]:
+def _steps_without_trace(calls: Sequence[HandlerCall]) -> list[RunStep]:
     """Build the steps of a test of one node, which has no trace."""
     steps = []
     latest: dict[NodeId, RunStep] = {}

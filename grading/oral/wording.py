@@ -25,7 +25,7 @@ from labkit.nodes.effect_lines import Describer, EffectLine, effect_lines
 from labkit.nodes.plain import counted
 from labkit.nodes.trace import Event
 from labkit.nodes.wording import Wording, is_report
-from labkit.state.diff import Change
+from labkit.state.diff import StateChange
 from labkit.state.text import readable
 
 MESSAGE_MAX = 90
@@ -52,7 +52,7 @@ class SheetWording:
             return 0
         return self._occurrences_in_text(readable(value, is_exact=True))
 
-    def occurrences_gained(self, change: Change) -> int:
+    def occurrences_gained(self, change: StateChange) -> int:
         """Return how many occurrences of the written value a change of state adds. A loss is negative."""
         return self.occurrences_in(change.new) - self.occurrences_in(change.old)
 

@@ -5,8 +5,8 @@ Lamport (1985) for snapshots.
 
 For exams and practice, ``catalog.py`` calls the generators `vector_clocks` and `consistent_cuts`. Each draws
 a random scenario, and returns a question with parts (a), (b), ... and their worked answers. If the scenario
-would make a poor question, it returns None and is called again. A `Rule` is a paragraph that an exam may
-omit.
+would make a poor question, it returns None and is called again. A `RuleParagraph` is a paragraph that an exam
+may omit.
 
 `draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
 values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
@@ -21,8 +21,8 @@ from operator import itemgetter
 from typing import Any
 
 from grading.questions import figures
-from grading.questions.drafting import Draft, Draw, Rule, integer, listing, subset, table, vector
-from grading.questions.kind import Case, Kind
+from grading.questions.drafting import Draft, Draw, RuleParagraph, integer, listing, subset, table, vector
+from grading.questions.kind import Kind, QuestionCase
 from labkit.notebook.study.question_format import Figure, Part, Question
 
 EVENTS = "abcdefghijk"
@@ -183,7 +183,7 @@ def vector_clocks(draw: Draw) -> Draft | None:
             *run.body(),
             "All clocks start at 0. A process increments its Lamport clock, and its own entry of its vector "
             "clock, by 1 at every event, including sends and receives.",
-            Rule(
+            RuleParagraph(
                 "A message carries the timestamps of its send event. At a receive event, the process takes "
                 "the maximum of its clock and the message's timestamp (entry by entry for vectors), and then "
                 "increments."
@@ -290,7 +290,9 @@ def consistent_cuts(draw: Draw) -> Draft | None:
             *run.body(),
             "A cut includes a prefix of each process's events. The table gives the last included event of "
             "each process.",
-            Rule("A cut is consistent if it includes the send of every message whose receive it includes."),
+            RuleParagraph(
+                "A cut is consistent if it includes the send of every message whose receive it includes."
+            ),
             table(["cut", *run.processes], ([name, *run.frontier(cut)] for name, cut in cuts.items())),
         ],
         parts=[
@@ -385,9 +387,7 @@ def _cut_without_senders(question: Question) -> dict[str, Any]:
     return {"c": list(_run_of(question).shortest_prefixes(question.data["including"]))}
 
 
-# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
-# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
-# hard.
+# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
 KINDS = (
     Kind(
         lab="02",
@@ -400,13 +400,13 @@ KINDS = (
             "a lower Lamport timestamp means happens-before": _lamport_order_is_causal,
         },
         cases=(
-            Case("an order follows only from a chain of messages", losses=(2, 2), hard=True),
-            Case(
+            QuestionCase("an order follows only from a chain of messages", losses=(2, 2), hard=True),
+            QuestionCase(
                 "a chain of messages decides both the timestamp and the concurrent events",
                 losses=(3, 2),
                 hard=True,
             ),
-            Case("direct messages explain every order", losses=(0, 2)),
+            QuestionCase("direct messages explain every order", losses=(0, 2)),
         ),
     ),
     Kind(
@@ -421,8 +421,8 @@ KINDS = (
             "a cut can include a receive without its send": _cut_without_senders,
         },
         cases=(
-            Case("several consistent cuts have a message in flight", losses=(2, 0.5), hard=True),
-            Case("one consistent cut has a message in flight", losses=(1, 0.5)),
+            QuestionCase("several consistent cuts have a message in flight", losses=(2, 0.5), hard=True),
+            QuestionCase("one consistent cut has a message in flight", losses=(1, 0.5)),
         ),
     ),
 )

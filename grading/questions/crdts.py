@@ -2,8 +2,8 @@
 
 For exams and practice, ``catalog.py`` calls the generators `counter_merge` and `or_set_merge`. Each draws a
 random scenario, and returns a question with parts (a), (b), ... and their worked answers. If the scenario
-would make a poor question, it returns None and is called again. A `Rule` is a paragraph that an exam may
-omit.
+would make a poor question, it returns None and is called again. A `RuleParagraph` is a paragraph that an exam
+may omit.
 
 `draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
 values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
@@ -16,8 +16,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from grading.questions.drafting import Draft, Draw, Rule, integer, listing, numbered, subset, vector
-from grading.questions.kind import Case, Kind
+from grading.questions.drafting import Draft, Draw, RuleParagraph, integer, listing, numbered, subset, vector
+from grading.questions.kind import Kind, QuestionCase
 from labkit.notebook.study.question_format import Part, Question
 
 REPLICAS = ["A", "B", "C"]
@@ -100,7 +100,7 @@ def counter_merge(draw: Draw) -> Draft | None:
             "Replicas A, B and C share a PN-counter. Each keeps two vectors in the order (A, B, C), "
             "initially all 0: P for increments and N for decrements. A merge changes only the replica that "
             "merges.",
-            Rule(
+            RuleParagraph(
                 "A replica adds its own updates to its own entry. A merge takes the maximum of each entry. "
                 "The counter's value is the sum of P minus the sum of N."
             ),
@@ -241,7 +241,7 @@ def or_set_merge(draw: Draw) -> Draft | None:
         body=[
             "Replicas A, B and C share an observed-remove set (OR-set). An add takes effect even if the "
             "element is already present. A merge changes only the replica that merges.",
-            Rule(
+            RuleParagraph(
                 "Every add creates a new unique tag. A remove deletes the element's tags that its replica "
                 "has observed at that moment, and a deleted tag never returns. An element is in the set if "
                 "it has a tag that is not deleted. A merge gives the merging replica all adds and removes "
@@ -301,9 +301,7 @@ def _answers_with_presence_rule(
     return {"b": present}
 
 
-# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
-# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
-# hard.
+# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
 KINDS = (
     Kind(
         lab="06",
@@ -317,13 +315,13 @@ KINDS = (
             "a merge passes on only the sender's own updates": _merge_copies_senders_entry,
         },
         cases=(
-            Case("an update travels through a third replica", losses=(2.5, 1.5), hard=True),
-            Case(
+            QuestionCase("an update travels through a third replica", losses=(2.5, 1.5), hard=True),
+            QuestionCase(
                 "every answer depends on an update that travels through a third replica",
                 losses=(1, 2.5),
                 hard=True,
             ),
-            Case("the same update is merged twice", losses=(2.5, 0)),
+            QuestionCase("the same update is merged twice", losses=(2.5, 0)),
         ),
     ),
     Kind(
@@ -341,9 +339,9 @@ KINDS = (
             ),
         },
         cases=(
-            Case("an add survives a later, concurrent remove", losses=(1, 2), hard=True),
-            Case("several adds survive later, concurrent removes", losses=(2, 2), hard=True),
-            Case("an element is added again after a remove", losses=(0, 1)),
+            QuestionCase("an add survives a later, concurrent remove", losses=(1, 2), hard=True),
+            QuestionCase("several adds survive later, concurrent removes", losses=(2, 2), hard=True),
+            QuestionCase("an element is added again after a remove", losses=(0, 1)),
         ),
     ),
 )

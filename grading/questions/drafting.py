@@ -98,7 +98,7 @@ class Draft(NamedTuple):
     """The scenario as JSON-compatible values, used to detect duplicates and to work out wrong answers."""
 
 
-class Rule(str):
+class RuleParagraph(str):
     """A paragraph that states a rule which students should know. An exam can omit it.
 
     The question must remain unambiguous without it, so conventions and assumptions are ordinary paragraphs.

@@ -10,7 +10,7 @@ from __future__ import annotations
 from functools import partial
 
 from grading.questions.drafting import Draft, Draw, choice, free_text
-from grading.questions.kind import Case, Kind
+from grading.questions.kind import Kind, QuestionCase
 from grading.schedules import bank
 from grading.schedules.checking import solutions
 from labkit.notebook.study.practice_schedule import Schedule
@@ -75,7 +75,7 @@ def _renaming(protocol: str, draw: Draw) -> dict[str, str]:
     return renaming
 
 
-def _proof_part(change: bank.Change) -> Part:
+def _proof_part(change: bank.ProtocolChange) -> Part:
     """Return the written part for a harmless change. Each criterion is (points, requirement)."""
     criteria = [
         (4, f"Makes this observation, or another that also settles the question: {change.idea}"),
@@ -88,7 +88,7 @@ def _proof_part(change: bank.Change) -> Part:
     return free_text(JUSTIFICATION, f"{change.idea} {change.proof}", criteria, notes)
 
 
-def _counterexample_part(change: bank.Change, schedules: dict[str, Schedule]) -> Part:
+def _counterexample_part(change: bank.ProtocolChange, schedules: dict[str, Schedule]) -> Part:
     """Return the written part for an unsafe change. `schedules` has one for each violated property."""
     first, *others = (
         "\n".join([f"“{violated}” is violated by this shortest schedule:", *schedule.lines()])
@@ -110,7 +110,7 @@ def _counterexample_part(change: bank.Change, schedules: dict[str, Schedule]) ->
 
 
 def _kind(name: str) -> Kind:
-    """Return a protocol's entry for the question catalog. An exam picks one of its changes as the `Case`."""
+    """Return a protocol's entry for the question catalog. An exam picks one of its changes as the case."""
     protocol = bank.load(name)
     topic = name.removeprefix("exam/")
     return Kind(
@@ -120,7 +120,7 @@ def _kind(name: str) -> Kind:
         minutes=12,
         points=8,
         cases=tuple(
-            Case(title, hard=not change.is_easy, harmless=change.is_harmless)
+            QuestionCase(title, hard=not change.is_easy, harmless=change.is_harmless)
             for title, change in protocol.changes.items()
         ),
         also_for=tuple(protocol.labs[1:]),

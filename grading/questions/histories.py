@@ -1,8 +1,8 @@
 """Questions for lab 07: the strongest consistency model that a history satisfies.
 
 For exams and practice, ``catalog.py`` calls the generator `consistency_models`. It draws a random scenario,
-and returns a question with parts (a), (b), ... and their worked answers. A `Rule` is a paragraph that an exam
-may omit.
+and returns a question with parts (a), (b), ... and their worked answers. A `RuleParagraph` is a paragraph
+that an exam may omit.
 
 `draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
 values for the same scenario.
@@ -14,10 +14,10 @@ from functools import partial
 from typing import Any
 
 from grading.questions import figures
-from grading.questions.drafting import Draft, Draw, Rule, choice
+from grading.questions.drafting import Draft, Draw, RuleParagraph, choice
 from grading.questions.history_analysis import CLIENTS, Analysis, Op
 from grading.questions.history_analysis import Edges as Edges
-from grading.questions.kind import Case, Kind
+from grading.questions.kind import Kind, QuestionCase
 from labkit.notebook.study.question_format import Question
 
 MODELS = ["linearizable", "sequential", "causal", "none of these"]
@@ -127,13 +127,13 @@ def consistency_models(draw: Draw) -> Draft:
             "start at 0. Each bar spans an operation from its start to its end. A read shows the value "
             "that it returned.",
             *(figures.history(name, histories[name]) for name in names),
-            Rule(
+            RuleParagraph(
                 "A history is sequential (sequentially consistent) if some total order of its operations "
                 "keeps each client's program order, and every read returns the latest write to its register "
                 "in that order. It is linearizable if some such order also puts each operation before all "
                 "those that start after it ends."
             ),
-            Rule(
+            RuleParagraph(
                 "The causal order is the transitive closure of program order and of the order from a write "
                 "to each read that returns its value. The initial values count as writes that precede "
                 "everything. A history is causal (causally consistent) unless some read returns the value of "
@@ -151,15 +151,13 @@ def _answers_with_wrong_model(right: str, wrong: str, question: Question) -> dic
     return {letter: wrong for letter, part in zip("ab", question.parts, strict=True) if part.answer == right}
 
 
-def _case(name: str, models: tuple[str, str]) -> Case:
+def _case(name: str, models: tuple[str, str]) -> QuestionCase:
     """A misconception loses the 2 points of the history whose model it fails to recognize."""
     losses = tuple(2 if unrecognized in models else 0 for unrecognized, _ in MISTAKEN.values())
-    return Case(name, losses=losses, hard=models != ("linearizable", "none of these"))
+    return QuestionCase(name, losses=losses, hard=models != ("linearizable", "none of these"))
 
 
-# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
-# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
-# hard.
+# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
 KINDS = (
     Kind(
         lab="07",

@@ -2,7 +2,7 @@
 
 For exams and practice, ``catalog.py`` calls the generator `isolation_anomalies`. It draws a random scenario,
 and returns a question with parts (a), (b), ... and their worked answers. If the scenario would make a poor
-question, it returns None and is called again. A `Rule` is a paragraph that an exam may omit.
+question, it returns None and is called again. A `RuleParagraph` is a paragraph that an exam may omit.
 
 `draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
 values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
@@ -15,8 +15,8 @@ from collections.abc import Callable
 from itertools import combinations, pairwise, permutations, product
 from typing import Any, NamedTuple
 
-from grading.questions.drafting import Draft, Draw, Rule, choice, listing, numbered, subset
-from grading.questions.kind import Case, Kind
+from grading.questions.drafting import Draft, Draw, RuleParagraph, choice, listing, numbered, subset
+from grading.questions.kind import Kind, QuestionCase
 from labkit.notebook.study.question_format import Part, Question
 
 TRANSACTIONS = ["T1", "T2", "T3"]
@@ -148,12 +148,12 @@ def isolation_anomalies(draw: Draw) -> Draft | None:
             "The keys x, y and z have numbered versions: x0 is the initial version of x, x1 is the next "
             "one, and so on. Use Adya's graph of direct dependencies, and name the most specific anomaly.",
             numbered(["step", *TRANSACTIONS], rows),
-            Rule(
+            RuleParagraph(
                 "The dependency graph has an edge from transaction A to another transaction B in three "
                 "cases. ww: B writes the version that directly follows one that A wrote. wr: B reads a "
                 "version that A wrote. rw: B writes the version that directly follows one that A read."
             ),
-            Rule(
+            RuleParagraph(
                 "A cycle is G0 if it has only ww edges, G1c if it has a wr edge and no rw edge, G-single if "
                 "it has exactly one rw edge, and G2 (write skew) if it has two consecutive rw edges."
             ),
@@ -195,9 +195,7 @@ def _has_anomaly(*anomalies: str) -> Callable[[Question], bool]:
     return lambda question: question.parts[1].answer in anomalies
 
 
-# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
-# listed, would cost a student exactly the points in `losses`, and which passes the test `fits`, if there is
-# one. This keeps the versions of an exam equally hard.
+# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
 KINDS = (
     Kind(
         lab="12",
@@ -210,10 +208,10 @@ KINDS = (
             "every conflict is a direct dependency": _every_conflict_is_an_edge,
         },
         cases=(
-            Case("write skew", losses=(4, 0), fits=_has_anomaly("G2"), hard=True),
-            Case("a cycle with one rw edge", losses=(3, 1), fits=_has_anomaly("G-single"), hard=True),
-            Case("rw edges but no cycle", losses=(1, 0), fits=_has_anomaly("no anomaly"), hard=True),
-            Case("a cycle without an rw edge", losses=(0, 1), fits=_has_anomaly("G0", "G1c")),
+            QuestionCase("write skew", losses=(4, 0), fits=_has_anomaly("G2"), hard=True),
+            QuestionCase("a cycle with one rw edge", losses=(3, 1), fits=_has_anomaly("G-single"), hard=True),
+            QuestionCase("rw edges but no cycle", losses=(1, 0), fits=_has_anomaly("no anomaly"), hard=True),
+            QuestionCase("a cycle without an rw edge", losses=(0, 1), fits=_has_anomaly("G0", "G1c")),
         ),
     ),
 )

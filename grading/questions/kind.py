@@ -25,7 +25,7 @@ The parts that it omits are answered correctly.
 
 
 @dataclass(frozen=True)
-class Case:
+class QuestionCase:
     """A named situation that a question can present. All versions of an exam use the same one.
 
     A question belongs to the case if it matches both `losses` and `fits`.
@@ -55,7 +55,7 @@ class Kind:
     title: str
     minutes: int
     points: int
-    cases: tuple[Case, ...] = ()
+    cases: tuple[QuestionCase, ...] = ()
     misconceptions: Mapping[str, WrongSolver] = field(default_factory=dict, compare=False)
     also_for: tuple[str, ...] = ()
     """The other labs and projects that teach this topic."""

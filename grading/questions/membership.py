@@ -4,8 +4,8 @@ SWIM is the membership protocol of Das, Gupta and Motivala (2002).
 
 For exams and practice, ``catalog.py`` calls the generators `swim_updates` and `view_changes`. Each draws a
 random scenario, and returns a question with parts (a), (b), ... and their worked answers. If the scenario
-would make a poor question, it returns None and is called again. A `Rule` is a paragraph that an exam may
-omit.
+would make a poor question, it returns None and is called again. A `RuleParagraph` is a paragraph that an exam
+may omit.
 
 `draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
 values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
@@ -18,8 +18,18 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from grading.questions.drafting import Draft, Draw, Rule, choice, integer, listing, numbered, numbers, subset
-from grading.questions.kind import Case, Kind
+from grading.questions.drafting import (
+    Draft,
+    Draw,
+    RuleParagraph,
+    choice,
+    integer,
+    listing,
+    numbered,
+    numbers,
+    subset,
+)
+from grading.questions.kind import Kind, QuestionCase
 from labkit.notebook.study.question_format import Part, Question
 
 STATUSES = ["alive", "suspect", "dead"]
@@ -115,7 +125,7 @@ def swim_updates(draw: Draw) -> Draft | None:
             "As in the lab, an update with a higher incarnation overrides even the status dead, and one "
             "with a lower incarnation is always ignored. A member increments its own incarnation by 1, and "
             "only when it must.",
-            Rule(
+            RuleParagraph(
                 "An update about another member overrides the table's entry if it has a higher incarnation, "
                 "or the same incarnation and a worse status. Dead is worse than suspect, which is worse than "
                 "alive. If an update says that n1 itself is suspect or dead in its current incarnation, n1 "
@@ -284,7 +294,7 @@ def view_changes(draw: Draw) -> Draft | None:
             "the backup in a new view if it knows that this is safe; otherwise nothing changes. The backup "
             "of a new view is the idle server with the lowest number, or nobody if none is idle. A new view "
             "starts unacknowledged, and its primary acknowledges it after any state transfer has finished.",
-            Rule(
+            RuleParagraph(
                 "A promotion is safe only if the backup is alive and the current view has been acknowledged."
             ),
             numbered(
@@ -349,9 +359,7 @@ def _answers_with_wrong_waiting(question: Question, *, always_wait: bool) -> dic
     return {"a": changes, "b": service.primary, "c": service.backup or "nobody"}
 
 
-# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
-# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
-# hard.
+# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
 KINDS = (
     Kind(
         lab="03",
@@ -371,11 +379,13 @@ KINDS = (
             "a member refutes even an outdated suspicion": _refuting_everything,
         },
         cases=(
-            Case("a dead member returns, and a suspicion is outdated", losses=(2, 1, 2, 1), hard=True),
-            Case(
+            QuestionCase(
+                "a dead member returns, and a suspicion is outdated", losses=(2, 1, 2, 1), hard=True
+            ),
+            QuestionCase(
                 "a dead member returns, and an outdated update arrives last", losses=(3, 1, 2, 1), hard=True
             ),
-            Case("an outdated update arrives last", losses=(3, 1, 0, 1)),
+            QuestionCase("an outdated update arrives last", losses=(3, 1, 0, 1)),
         ),
     ),
     Kind(
@@ -394,13 +404,13 @@ KINDS = (
             ),
         },
         cases=(
-            Case("the primary crashes before it acknowledges a view", losses=(3, 2), hard=True),
-            Case(
+            QuestionCase("the primary crashes before it acknowledges a view", losses=(3, 2), hard=True),
+            QuestionCase(
                 "the service is stuck in an unacknowledged view, despite a later event",
                 losses=(4, 2),
                 hard=True,
             ),
-            Case("a backup is replaced in an unacknowledged view", losses=(0, 2)),
+            QuestionCase("a backup is replaced in an unacknowledged view", losses=(0, 2)),
         ),
     ),
 )

@@ -14,7 +14,7 @@ from __future__ import annotations
 from typing import Any, TypedDict
 
 from grading.questions.drafting import Draft, Draw, choice, listing, subset, table
-from grading.questions.kind import Case, Kind
+from grading.questions.kind import Kind, QuestionCase
 from labkit.notebook.study.question_format import Part, Question
 
 ACCEPTORS = ["A1", "A2", "A3", "A4", "A5"]
@@ -205,9 +205,7 @@ def _ignoring_promises(question: Question) -> dict[str, Any]:
     return {"c": [name for name in ACCEPTORS if states[name]["ballot"] <= question.data["late"]]}
 
 
-# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
-# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
-# hard.
+# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
 KINDS = (
     Kind(
         lab="08",
@@ -231,9 +229,13 @@ KINDS = (
             "only an accepted ballot blocks an Accept": _ignoring_promises,
         },
         cases=(
-            Case("the promises miss the highest accepted ballot", losses=(1, 1, 0, 1, 1, 1), hard=True),
-            Case("the highest promise belongs to an older value", losses=(1, 1, 1, 0, 1, 1), hard=True),
-            Case("none of the promises reports a value", losses=(1, 0, 0, 1, 1, 1)),
+            QuestionCase(
+                "the promises miss the highest accepted ballot", losses=(1, 1, 0, 1, 1, 1), hard=True
+            ),
+            QuestionCase(
+                "the highest promise belongs to an older value", losses=(1, 1, 1, 0, 1, 1), hard=True
+            ),
+            QuestionCase("none of the promises reports a value", losses=(1, 0, 0, 1, 1, 1)),
         ),
     ),
 )

@@ -2,7 +2,7 @@
 
 For exams and practice, ``catalog.py`` calls the generator `pbft_quorums`. It draws a random scenario, and
 returns a question with parts (a), (b), ... and their worked answers. If the scenario would make a poor
-question, it returns None and is called again. A `Rule` is a paragraph that an exam may omit.
+question, it returns None and is called again. A `RuleParagraph` is a paragraph that an exam may omit.
 
 `draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
 values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 from grading.questions.drafting import (
     Draft,
     Draw,
-    Rule,
+    RuleParagraph,
     integer,
     listing,
     numbered,
@@ -24,7 +24,7 @@ from grading.questions.drafting import (
     table,
     vector,
 )
-from grading.questions.kind import Case, Kind
+from grading.questions.kind import Kind, QuestionCase
 from labkit.notebook.study.question_format import Question
 
 # The PBFT cluster has 7 replicas, of which f = 2 may be Byzantine.
@@ -186,7 +186,7 @@ def pbft_quorums(draw: Draw) -> Draft | None:
             "correctly signed Prepare messages.",
             numbered(["message", "sender", "view", "sequence number", "digest"], prepare_rows),
             f"The pre-prepare counts as the primary's vote, and {backup}'s own Prepare counts too.",
-            Rule(
+            RuleParagraph(
                 "A request is prepared once a quorum of 2f + 1 replicas agrees on its view, sequence number "
                 "and digest."
             ),
@@ -263,9 +263,7 @@ def _quorums_of_2f_plus_1(question: Question) -> dict[str, Any]:
     return {"c": (f, 2 * f + 1)}
 
 
-# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
-# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
-# hard.
+# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
 KINDS = (
     Kind(
         lab="11",
@@ -279,9 +277,11 @@ KINDS = (
             "a quorum is 2f + 1 in a cluster of any size": _quorums_of_2f_plus_1,
         },
         cases=(
-            Case("senders repeat themselves, and n is not 3f + 1", losses=(3, 2, 1), hard=True),
-            Case("only a repeated Prepare can mislead, and n is not 3f + 1", losses=(2, 2, 1), hard=True),
-            Case("senders repeat themselves, and n is 3f + 1", losses=(3, 2, 0)),
+            QuestionCase("senders repeat themselves, and n is not 3f + 1", losses=(3, 2, 1), hard=True),
+            QuestionCase(
+                "only a repeated Prepare can mislead, and n is not 3f + 1", losses=(2, 2, 1), hard=True
+            ),
+            QuestionCase("senders repeat themselves, and n is 3f + 1", losses=(3, 2, 0)),
         ),
     ),
 )

@@ -2,7 +2,7 @@
 
 For exams and practice, ``catalog.py`` calls the generator `quorum_reads`. It draws a random scenario, and
 returns a question with parts (a), (b), ... and their worked answers. If the scenario would make a poor
-question, it returns None and is called again. A `Rule` is a paragraph that an exam may omit.
+question, it returns None and is called again. A `RuleParagraph` is a paragraph that an exam may omit.
 
 `draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
 values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
@@ -16,13 +16,13 @@ from typing import Any
 from grading.questions.drafting import (
     Draft,
     Draw,
-    Rule,
+    RuleParagraph,
     integer,
     listing,
     subset,
     table,
 )
-from grading.questions.kind import Case, Kind
+from grading.questions.kind import Kind, QuestionCase
 from grading.questions.pbft import pbft_quorums as pbft_quorums  # also public under this module
 from labkit.notebook.study.question_format import Part, Question
 
@@ -108,7 +108,7 @@ def quorum_reads(draw: Draw) -> Draft | None:
             table(["tag", "value", "replicas that received it", "outcome"], rows),
             "A read takes the replies of any R replicas, and ignores the others. Each part starts from the "
             "state after the four writes.",
-            Rule("A read returns the value with the highest tag among its R replies."),
+            RuleParagraph("A read returns the value with the highest tag among its R replies."),
         ],
         parts=[
             _possible_reads_part(
@@ -163,9 +163,7 @@ def _has_stale_replica(question: Question) -> bool:
     return question.parts[1].answer != 1  # part (b) asks for the smallest sufficient R
 
 
-# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
-# listed, would cost a student exactly the points in `losses`, and which passes the test `fits`, if there is
-# one. This keeps the versions of an exam equally hard.
+# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
 KINDS = (
     Kind(
         lab="05",
@@ -180,19 +178,19 @@ KINDS = (
             "a fresh read needs R + W > N in every state": lambda q: {"b": len(REPLICAS) + 1 - q.data["w"]},
         },
         cases=(
-            Case(
+            QuestionCase(
                 "a later read can return an older value despite read repair",
                 losses=(2, 1, 1, 1),
                 fits=_has_stale_replica,
                 hard=True,
             ),
-            Case(
+            QuestionCase(
                 "a later read can go back, and N - W replicas lack the latest completed write",
                 losses=(2, 1, 1, 0),
                 fits=_has_stale_replica,
                 hard=True,
             ),
-            Case(
+            QuestionCase(
                 "read repair keeps the next read from going back",
                 losses=(2, 0, 1, 1),
                 fits=_has_stale_replica,

@@ -2,8 +2,8 @@
 
 For exams and practice, ``catalog.py`` calls the generators `rpc_retries` and `client_sessions`. Each draws a
 random scenario, and returns a question with parts (a), (b), ... and their worked answers. If the scenario
-would make a poor question, it returns None and is called again. A `Rule` is a paragraph that an exam may
-omit.
+would make a poor question, it returns None and is called again. A `RuleParagraph` is a paragraph that an exam
+may omit.
 
 `draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
 values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
@@ -15,8 +15,17 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, NamedTuple, TypedDict
 
-from grading.questions.drafting import Draft, Draw, Rule, addition, integer, numbered, numbers, subset
-from grading.questions.kind import Case, Kind
+from grading.questions.drafting import (
+    Draft,
+    Draw,
+    RuleParagraph,
+    addition,
+    integer,
+    numbered,
+    numbers,
+    subset,
+)
+from grading.questions.kind import Kind, QuestionCase
 from labkit.notebook.study.question_format import Question
 
 FATES = {
@@ -98,7 +107,7 @@ def rpc_retries(draw: Draw) -> Draft | None:
             numbered(["step", "the client sends", "outcome"], rows),
             "A server can detect duplicates with a reply table. Give the final value of the counter for each "
             "of the three servers below.",
-            Rule(
+            RuleParagraph(
                 "The reply table holds the sequence number and the reply of the client's latest request. "
                 "The server executes a request only if the table is empty or the request has a higher number."
             ),
@@ -197,7 +206,7 @@ def client_sessions(draw: Draw) -> Draft | None:
             "the log more than once. All of these entries are committed, and are applied in order.",
             numbered(["index", "client", "sequence number", "command"], rows),
             "The state machine uses client sessions to detect duplicates, both of adds and of gets.",
-            Rule(
+            RuleParagraph(
                 "A session holds the client's highest executed sequence number and that command's result. "
                 "Only commands with a higher number are executed. A duplicate of the latest command returns "
                 "the saved result, and an older command returns nothing."
@@ -246,9 +255,7 @@ def _answers_with_filter(
     return {"a": executed, "c": question.data["start"] + sum(entry["amount"] for entry in executed.values())}
 
 
-# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
-# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
-# hard.
+# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
 KINDS = (
     Kind(
         lab="01",
@@ -265,13 +272,15 @@ KINDS = (
             },
         },
         cases=(
-            Case("a retry follows the restart, and one request never arrives", losses=(1, 1, 1), hard=True),
-            Case(
+            QuestionCase(
+                "a retry follows the restart, and one request never arrives", losses=(1, 1, 1), hard=True
+            ),
+            QuestionCase(
                 "a retry follows the restart, and the only unanswered request never arrives",
                 losses=(1, 0, 1),
                 hard=True,
             ),
-            Case("a retry follows the restart, and every request arrives", losses=(1, 1, 0)),
+            QuestionCase("a retry follows the restart, and every request arrives", losses=(1, 1, 0)),
         ),
     ),
     Kind(
@@ -290,9 +299,9 @@ KINDS = (
             ),
         },
         cases=(
-            Case("an old add and a get are both duplicated", losses=(2, 0.5), hard=True),
-            Case("one duplicate is an old add, and two are gets", losses=(2, 1), hard=True),
-            Case("an old add is duplicated after a newer command", losses=(1.5, 0)),
+            QuestionCase("an old add and a get are both duplicated", losses=(2, 0.5), hard=True),
+            QuestionCase("one duplicate is an old add, and two are gets", losses=(2, 1), hard=True),
+            QuestionCase("an old add is duplicated after a newer command", losses=(1.5, 0)),
         ),
     ),
 )

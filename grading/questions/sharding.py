@@ -2,8 +2,8 @@
 
 For exams and practice, ``catalog.py`` calls the generators `hash_ring` and `two_phase_commit`. Each draws a
 random scenario, and returns a question with parts (a), (b), ... and their worked answers. If the scenario
-would make a poor question, it returns None and is called again. A `Rule` is a paragraph that an exam may
-omit.
+would make a poor question, it returns None and is called again. A `RuleParagraph` is a paragraph that an exam
+may omit.
 
 `draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
 values for the same scenario.
@@ -15,8 +15,8 @@ from collections.abc import Callable
 from typing import Any
 
 from grading.questions import figures
-from grading.questions.drafting import Draft, Draw, Rule, listing, subset, table
-from grading.questions.kind import Case, Kind
+from grading.questions.drafting import Draft, Draw, RuleParagraph, listing, subset, table
+from grading.questions.kind import Kind, QuestionCase
 from labkit.notebook.study.question_format import Question
 
 _RING_SIZE = 100
@@ -83,7 +83,7 @@ def hash_ring(draw: Draw) -> Draft | None:
         body=[
             "A consistent-hashing ring has the positions 0 to 99. Servers A, B and C have two tokens each. "
             "Each part starts from this ring.",
-            Rule(
+            RuleParagraph(
                 "A key belongs to the server with the first token clockwise from it, wrapping around from "
                 "99 to 0."
             ),
@@ -300,9 +300,7 @@ def _commit_needs_no_abort(question: Question) -> dict[str, Any]:
     return {"c": [name for name, log in question.data["logs"].items() if "aborted" not in log.values()]}
 
 
-# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
-# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
-# hard.
+# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
 KINDS = (
     Kind(
         lab="12",
@@ -316,13 +314,15 @@ KINDS = (
             "one server inherits all keys of a server that leaves": _one_server_inherits,
         },
         cases=(
-            Case("the keys of a leaving server depend on both of its tokens", losses=(3, 0.5), hard=True),
-            Case(
+            QuestionCase(
+                "the keys of a leaving server depend on both of its tokens", losses=(3, 0.5), hard=True
+            ),
+            QuestionCase(
                 "the nearest token misleads in every part, and both tokens of a leaving server matter",
                 losses=(4, 0.5),
                 hard=True,
             ),
-            Case("all keys of a leaving server go to the same server", losses=(3, 0)),
+            QuestionCase("all keys of a leaving server go to the same server", losses=(3, 0)),
         ),
     ),
     Kind(
@@ -339,13 +339,13 @@ KINDS = (
             "a commit is possible unless a participant has aborted": _commit_needs_no_abort,
         },
         cases=(
-            Case("a peer that never voted ends the wait", losses=(3, 1, 0.5, 1), hard=True),
-            Case(
+            QuestionCase("a peer that never voted ends the wait", losses=(3, 1, 0.5, 1), hard=True),
+            QuestionCase(
                 "a peer that never voted ends the wait of several transactions",
                 losses=(3, 2, 0.5, 1),
                 hard=True,
             ),
-            Case("only a peer's decision ends the wait", losses=(3, 0, 0.5, 0.5)),
+            QuestionCase("only a peer's decision ends the wait", losses=(3, 0, 0.5, 0.5)),
         ),
     ),
 )

@@ -4,8 +4,8 @@ See Gray and Cheriton (1989) for leases, and Ghemawat, Gobioff and Leung (2003) 
 
 For exams and practice, ``catalog.py`` calls the generators `fencing_tokens`, `cache_leases` and
 `record_append`. Each draws a random scenario, and returns a question with parts (a), (b), ... and their
-worked answers. If the scenario would make a poor question, it returns None and is called again. A `Rule` is a
-paragraph that an exam may omit.
+worked answers. If the scenario would make a poor question, it returns None and is called again. A
+`RuleParagraph` is a paragraph that an exam may omit.
 
 `draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
 values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 from grading.questions.drafting import (
     Draft,
     Draw,
-    Rule,
+    RuleParagraph,
     integer,
     listing,
     numbered,
@@ -29,7 +29,7 @@ from grading.questions.drafting import (
     table,
     vector,
 )
-from grading.questions.kind import Case, Kind
+from grading.questions.kind import Kind, QuestionCase
 from labkit.notebook.study.question_format import Question
 
 CHUNK_SIZE = 16
@@ -70,7 +70,7 @@ def fencing_tokens(draw: Draw) -> Draft | None:
             table(["client", *tokens], [["sequence number", *tokens.values()]]),
             "The server stores one value, initially 0, and never contacts ZooKeeper. It treats the tokens of "
             "reads and writes alike. After various delays, the requests arrive in the order of the table.",
-            Rule(
+            RuleParagraph(
                 "The server rejects a request exactly if it has already served a read or a write from a "
                 "later holder of the lock."
             ),
@@ -138,7 +138,9 @@ def cache_leases(draw: Draw) -> Draft | None:
             "Clients A, B and C cache one key, and their caches start empty. A client contacts the server "
             f"only when it must, and then gets the value and a new lease of {term} s. Clocks are exact, and "
             "messages take no time. A lease is no longer valid at the moment at which it ends.",
-            Rule("A client with an unexpired lease reads from its cache, without contacting the server."),
+            RuleParagraph(
+                "A client with an unexpired lease reads from its cache, without contacting the server."
+            ),
             numbered(["read", "time (s)", "client"], reads),
         ],
         parts=[
@@ -232,7 +234,7 @@ def record_append(draw: Draw) -> Draft | None:
             "chunk has a primary and the secondaries S1 and S2. If a secondary misses a write, the attempt "
             "fails and the client retries. Moving on to a new chunk does not count as an attempt. File "
             "offsets start at 0, and records have no headers.",
-            Rule(
+            RuleParagraph(
                 "The primary writes each attempt at the end of its own replica, and tells the secondaries to "
                 "write at the same offset. A failed attempt is not undone. If a record does not fit into "
                 "the rest of a chunk, all replicas pad that chunk, and the attempt takes place in the next "
@@ -338,9 +340,7 @@ def _every_retry_is_a_duplicate(question: Question) -> dict[str, Any]:
     return {"b": sorted(retried)}
 
 
-# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
-# listed, would cost a student exactly the points in `losses`. This keeps the versions of an exam equally
-# hard.
+# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
 KINDS = (
     Kind(
         lab="27",
@@ -354,13 +354,13 @@ KINDS = (
             "the last write wins": _last_write_wins,
         },
         cases=(
-            Case("a read fences off an earlier holder", losses=(2, 2, 1), hard=True),
-            Case(
+            QuestionCase("a read fences off an earlier holder", losses=(2, 2, 1), hard=True),
+            QuestionCase(
                 "a read fences off an earlier holder, and the last write served reuses a token",
                 losses=(2, 3, 1),
                 hard=True,
             ),
-            Case("writes fence off the earlier holders", losses=(0, 2, 1)),
+            QuestionCase("writes fence off the earlier holders", losses=(0, 2, 1)),
         ),
     ),
     Kind(
@@ -377,17 +377,17 @@ KINDS = (
             ),
         },
         cases=(
-            Case(
+            QuestionCase(
                 "the write waits for an unreachable client, but not for a later lease",
                 losses=(1, 1, 1),
                 hard=True,
             ),
-            Case(
+            QuestionCase(
                 "the write waits for the latest lease, and cache hits extend no lease",
                 losses=(1, 0, 2),
                 hard=True,
             ),
-            Case("the leases of the unreachable clients have expired", losses=(0, 1, 1)),
+            QuestionCase("the leases of the unreachable clients have expired", losses=(0, 1, 1)),
         ),
     ),
     Kind(
@@ -403,13 +403,17 @@ KINDS = (
             "all replicas hold the same bytes": _every_retry_is_a_duplicate,
         },
         cases=(
-            Case("the replica that is read has missed a failed attempt", losses=(2.5, 2, 0.5), hard=True),
-            Case(
+            QuestionCase(
+                "the replica that is read has missed a failed attempt", losses=(2.5, 2, 0.5), hard=True
+            ),
+            QuestionCase(
                 "the replica that is read has missed the failed attempts of several records",
                 losses=(2.5, 2, 1),
                 hard=True,
             ),
-            Case("the replica that is read has a duplicate of every retried record", losses=(3, 2, 0)),
+            QuestionCase(
+                "the replica that is read has a duplicate of every retried record", losses=(3, 2, 0)
+            ),
         ),
     ),
 )

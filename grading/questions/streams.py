@@ -2,8 +2,8 @@
 
 For exams and practice, ``catalog.py`` calls the generators `high_watermark` and `event_time_windows`. Each
 draws a random scenario, and returns a question with parts (a), (b), ... and their worked answers. If the
-scenario would make a poor question, it returns None and is called again. A `Rule` is a paragraph that an exam
-may omit.
+scenario would make a poor question, it returns None and is called again. A `RuleParagraph` is a paragraph
+that an exam may omit.
 
 `draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
 values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 from grading.questions.drafting import (
     Draft,
     Draw,
-    Rule,
+    RuleParagraph,
     addition,
     integer,
     listing,
@@ -29,7 +29,7 @@ from grading.questions.drafting import (
     table,
     vector,
 )
-from grading.questions.kind import Case, Kind
+from grading.questions.kind import Kind, QuestionCase
 from labkit.notebook.study.question_format import Part, Question
 
 FOLLOWERS = ["B2", "B3", "B4"]
@@ -94,7 +94,7 @@ def high_watermark(draw: Draw) -> Draft | None:
             table(["follower", *start], [["fetched from offset", *start.values()]]),
             "The high watermark is the number of committed records. The leader learns of the numbered "
             "events in order, and no broker joins the ISR.",
-            Rule("A record is committed once the leader knows that every broker in the ISR has it."),
+            RuleParagraph("A record is committed once the leader knows that every broker in the ISR has it."),
             numbered(["event", "description"], rows),
         ],
         parts=[
@@ -230,7 +230,7 @@ def event_time_windows(draw: Draw) -> Draft | None:
             f"minus {bound}. It first publishes a window's sum when the watermark reaches or passes the "
             f"window's end, and publishes it again whenever it changes. The allowed lateness is {lateness} "
             "minutes.",
-            Rule(
+            RuleParagraph(
                 "An event is dropped if, when it arrives, the watermark is past the end of its window by "
                 "more than the allowed lateness. Any other event is added to its window."
             ),
@@ -302,9 +302,7 @@ def _answers_with_deadline(question: Question, deadline: Callable[[int], int]) -
     return {"a": dropped, "c": total}
 
 
-# The catalog's entries. An exam asks for a `Case`: a scenario in which the `misconceptions`, in the order
-# listed, would cost a student exactly the points in `losses`, and which passes the test `fits`, if there is
-# one. This keeps the versions of an exam equally hard.
+# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
 KINDS = (
     Kind(
         lab="13",
@@ -320,9 +318,11 @@ KINDS = (
             "a new leader keeps only committed records": _new_leader_truncates,
         },
         cases=(
-            Case("the slowest follower leaves the ISR", losses=(2, 2, 1), hard=True),
-            Case("a removal from the ISR changes exactly one of the watermarks", losses=(2, 1, 1), hard=True),
-            Case("a slow follower stays in the ISR", losses=(2, 0, 0)),
+            QuestionCase("the slowest follower leaves the ISR", losses=(2, 2, 1), hard=True),
+            QuestionCase(
+                "a removal from the ISR changes exactly one of the watermarks", losses=(2, 1, 1), hard=True
+            ),
+            QuestionCase("a slow follower stays in the ISR", losses=(2, 0, 0)),
         ),
     ),
     Kind(
@@ -340,14 +340,14 @@ KINDS = (
             ),
         },
         cases=(
-            Case("a late event changes the published sum", losses=(3, 3), hard=True),
-            Case(
+            QuestionCase("a late event changes the published sum", losses=(3, 3), hard=True),
+            QuestionCase(
                 "only one late event is counted, and it changes the published sum",
                 losses=(2, 2),
                 fits=lambda q: q.parts[1].answer != q.parts[2].answer,
                 hard=True,
             ),
-            Case("the late events leave the published sum unchanged", losses=(2, 0)),
+            QuestionCase("the late events leave the published sum unchanged", losses=(2, 0)),
         ),
     ),
 )

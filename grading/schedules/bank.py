@@ -25,7 +25,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from labkit.notebook.study.practice_model import Model
+from labkit.notebook.study.practice_model import ProtocolModel
 
 FOLDER = Path(__file__).parent
 RENAMED = re.compile(r"\b(?:[A-Z]\d|tea|jam|[12]\d\d)\b")
@@ -36,10 +36,10 @@ A model may rely on their order, and on differences within one hundred: 100 and 
 
 
 @dataclass(frozen=True)
-class Change:
+class ProtocolChange:
     """A changed protocol, with the explanation of its verdict. Exams prefer changes that are not easy."""
 
-    model: Model
+    model: ProtocolModel
     idea: str
     proof: str = ""
     is_easy: bool = False
@@ -55,7 +55,7 @@ class Protocol:
 
     title: str
     labs: list[str]
-    changes: dict[str, Change]
+    changes: dict[str, ProtocolChange]
 
 
 def protocol_names(use: str) -> list[str]:
@@ -79,10 +79,12 @@ def load(name: str, renaming: Mapping[str, str] | None = None) -> Protocol:
     return Protocol(stored["title"], stored["labs"], changes)
 
 
-def _change(stored: dict[str, Any], old: str, new: str, **explanation: Any) -> Change:
-    """Apply one change to a protocol's parsed file. `explanation` holds the other fields of `Change`."""
+def _change(stored: dict[str, Any], old: str, new: str, **explanation: Any) -> ProtocolChange:
+    """Apply one change to a protocol's parsed file. `explanation` holds the result's other fields."""
     code = stored["code"]
     if code.count(old) != 1:
         raise ValueError(f"{stored['title']}: {old!r} must occur exactly once in the code.")
-    model = Model(stored["summary"], stored["nodes"], code, code.replace(old, new), stored["properties"])
-    return Change(model, **explanation)
+    model = ProtocolModel(
+        stored["summary"], stored["nodes"], code, code.replace(old, new), stored["properties"]
+    )
+    return ProtocolChange(model, **explanation)

@@ -1,7 +1,8 @@
 """Compute the answer keys of "find the failing schedule" questions with the kit's model checker.
 
-Such a question shows a small protocol (a `Model`) with one change, and asks for a *schedule*: a sequence of
-events and message deliveries that violates a safety property. The question generators call `solutions`:
+Such a question shows a small protocol (a `ProtocolModel`) with one change, and asks for a *schedule*: a
+sequence of events and message deliveries that violates a safety property. The question generators call
+`solutions`:
 
     solutions("exam/lock", "serve any read")
     # {"No lost update": [("fire", "C1", "acquire"), ...]}
@@ -17,9 +18,9 @@ from contextlib import closing
 from functools import cache
 
 from grading.schedules.bank import load
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.garbage_collection import without_collection
-from labkit.notebook.study.practice_model import Model
+from labkit.notebook.study.practice_model import ProtocolModel
 from labkit.notebook.study.practice_schedule import Move, Schedule
 from labkit.runs.frozen import thaw
 from labkit.runs.search import Goal, Search
@@ -30,19 +31,19 @@ STATES_MAX = 100_000
 STATES_IF_UNSAFE = 5_000
 """Once a model is known to be unsafe, the search for violations of its other properties ends at this size."""
 
-Schedules = dict[str, tuple[Step, ...]]
+Schedules = dict[str, tuple[ScheduleStep, ...]]
 """A schedule for each property that it violates."""
 
 
 class _PropertySearch(Search):
     """A breadth-first search that records the first schedule to violate each property.
 
-    The base class explores `space`, the graph of the model's states, and calls `_add_successor` for each new one. A
-    `Global` state is a pair: the `Local` state of each node, and the messages sent so far. The search can end
-    once all `wanted` properties have been violated.
+    The base class explores `space`, the graph of the model's states, and calls `_add_successor` for each new
+    one. A `Global` state is a pair: the `Local` state of each node, and the messages sent so far. The search
+    can end once all `wanted` properties have been violated.
     """
 
-    def __init__(self, space: Space, model: Model, wanted: Collection[str]) -> None:
+    def __init__(self, space: Space, model: ProtocolModel, wanted: Collection[str]) -> None:
         initial_state, _ = space.start()
         super().__init__(space, initial_state)
         self._model = model
@@ -121,7 +122,7 @@ class _ShortestSearch(_PropertySearch):
 
 
 @without_collection()
-def shortest_violations(model: Model) -> Schedules:
+def shortest_violations(model: ProtocolModel) -> Schedules:
     """Return a shortest schedule for each violated property, or {} if a complete search finds none.
 
     A fast search finds which properties are violated. A slower one then finds their shortest schedules.
@@ -147,7 +148,7 @@ def solutions(protocol: str, name: str) -> dict[str, list[Move]]:
     return {violated: _moves(change.model, steps) for violated, steps in violations.items()}
 
 
-def _moves(model: Model, steps: tuple[Step, ...]) -> list[Move]:
+def _moves(model: ProtocolModel, steps: tuple[ScheduleStep, ...]) -> list[Move]:
     """Translate the model checker's steps into a student's moves: fire a timer, or deliver a message."""
     schedule = Schedule(model)
     for step in steps:

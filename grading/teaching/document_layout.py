@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from grading.classroom.record import Record
-from labkit.notebook.course.document import CODE_BLOCK, Figure
+from labkit.notebook.course.document import CODE_BLOCK, DocumentFigure
 
 TABLE = re.compile(
     CODE_BLOCK
@@ -31,7 +31,7 @@ ROW = re.compile(r"^[ \t]*\|?(.*\S|)", re.MULTILINE)
 TABLE_CELL = re.compile(r"(?!$)((?:\\.|[^|])*)\|?")
 """Captures the text up to the next pipe that is not escaped."""
 
-Content = list[str | Figure]
+Content = list[str | DocumentFigure]
 
 
 class Block(NamedTuple):
@@ -56,14 +56,14 @@ def blocks_of(record: Record) -> Iterator[Block]:
         yield Block(content=_content(text, figures, start, len(text)), rows=[])
 
 
-def _rows(text: str, figures: Sequence[Figure], start: int, end: int) -> Iterator[list[Content]]:
+def _rows(text: str, figures: Sequence[DocumentFigure], start: int, end: int) -> Iterator[list[Content]]:
     """Yield the cells of each row of the table in ``text[start:end]``."""
     for row in ROW.finditer(text, start, end):
         cells = TABLE_CELL.finditer(text, *row.span(1))
         yield [_content(text, figures, *cell.span(1)) for cell in cells]
 
 
-def _content(text: str, figures: Sequence[Figure], start: int, end: int) -> Content:
+def _content(text: str, figures: Sequence[DocumentFigure], start: int, end: int) -> Content:
     """Split ``text[start:end]`` into its figures and the text between them."""
     parts: Content = []
     first = bisect_left(figures, start, key=lambda figure: figure["start"])

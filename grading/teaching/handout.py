@@ -30,7 +30,7 @@ from grading.teaching.handout_solutions import release_solutions as release_solu
 from grading.teaching.handout_solutions import solutions_to_release, write_solutions
 from grading.teaching.handout_solutions import solved_by as solved_by
 from grading.teaching.handout_source import (
-    Source,
+    HandoutSource,
     require_no_conflict,
     source_of,
     store_source,
@@ -198,7 +198,9 @@ def _fill_stage(stage: Path, plan: _HandoutPlan) -> None:
     (stage / HANDOUT).write_text(MARKER_TEXT, encoding="utf-8")
 
 
-def _publish(stage: Path, folder: Path, source: Source, hints: HintPolicy, *, replace: bool) -> Iterator[str]:
+def _publish(
+    stage: Path, folder: Path, source: HandoutSource, hints: HintPolicy, *, replace: bool
+) -> Iterator[str]:
     """Update the handout from `stage`, and report what that means for students.
 
     `source` identifies the clone or package that the labs come from.

@@ -5,8 +5,8 @@ them to detect conflicts::
 
     changed labs/09_raft/given.py (edited in the handout)
 
-The handout's ``Record`` has the digests of all file versions that updates have written (``known``), and of
-the latest ones (``delivered``). A file with any other digest was edited in the handout.
+The handout's ``UpdateRecord`` has the digests of all file versions that updates have written (``known``), and
+of the latest ones (``delivered``). A file with any other digest was edited in the handout.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from labkit.command.update.cells import cell_digest
 from labkit.command.update.cells import mark as digest_of
 from labkit.command.update.folder import learners_files
 from labkit.command.update.notes import lab_of_notes
-from labkit.command.update.record import WHOLE_FILE, Record, read_record
+from labkit.command.update.record import WHOLE_FILE, UpdateRecord, read_record
 from labkit.command.update.stamp import read_stamp
 from labkit.command.update.unreleased import lab_of
 from labkit.notebook.course.cells import exercise_of, kind_of
@@ -120,7 +120,7 @@ def _is_compared(name: str, common_labs: set[str]) -> bool:
     return not is_generated
 
 
-def _change(name: str, old: bytes, new: bytes, record: Record) -> FileChange | None:
+def _change(name: str, old: bytes, new: bytes, record: UpdateRecord) -> FileChange | None:
     """Compare two versions of a file. Return None if the update would change nothing that matters."""
     if old == new:
         return None
@@ -144,7 +144,7 @@ def _changed_exercises(old_notebook: bytes, new_notebook: bytes) -> list[str]:
     return sorted(exercises, key=lambda exercise: (len(exercise), exercise))
 
 
-def _is_edited(name: str, content: bytes, record: Record) -> bool:
+def _is_edited(name: str, content: bytes, record: UpdateRecord) -> bool:
     """Whether the record shows that a file was edited. A notebook is merged, so its edits do not count."""
     if name.endswith(".ipynb") or not record.known:
         return False

@@ -40,7 +40,7 @@ class HandoutConflict(CourseError):
 
 
 @dataclass(frozen=True)
-class Source:
+class HandoutSource:
     """The origin of a handout's labs. Students can read it, so it holds no path or URL."""
 
     description: str = field(compare=False)
@@ -48,14 +48,14 @@ class Source:
     """The digest of the clone's path or of the repository's address."""
 
 
-PACKAGE_FILE = Source("a package installed from a wheel or archive", "")
+PACKAGE_FILE = HandoutSource("a package installed from a wheel or archive", "")
 """All wheels and archives count as this one source, because their file names change with every version."""
 
 
-def source_of(root: Path) -> Source:
+def source_of(root: Path) -> HandoutSource:
     """Identify the course in `root`. A clone differs from its installed package, which lacks later edits."""
     if not is_in_package(root):
-        return Source(CLONE, digest_of(str(root.resolve())))
+        return HandoutSource(CLONE, digest_of(str(root.resolve())))
 
     # The installer records where a package came from in this file (PEP 610).
     origin = json.loads(metadata.distribution("labkit").read_text("direct_url.json") or "{}")
@@ -63,29 +63,31 @@ def source_of(root: Path) -> Source:
     path = Path(url2pathname(url.path))
     is_from_git = "vcs_info" in origin
     if url.scheme == "file" and (is_from_git or (path / ".git").exists()):
-        return Source("a package installed from a clone", digest_of(f"installed from {path.resolve()}"))
+        return HandoutSource(
+            "a package installed from a clone", digest_of(f"installed from {path.resolve()}")
+        )
     if is_from_git:
         repository = re.sub(r"(\.git)?/*$", "", url.path)
-        return Source("a package installed from a Git URL", digest_of(f"{url.hostname}{repository}"))
+        return HandoutSource("a package installed from a Git URL", digest_of(f"{url.hostname}{repository}"))
     return PACKAGE_FILE
 
 
-def stored_source(folder: Path) -> Source | None:
+def stored_source(folder: Path) -> HandoutSource | None:
     """Return the source of the handout in `folder`, or None if its record is missing or damaged."""
     try:
         stored = json.loads((folder / SOURCE_FILE).read_bytes())
-        return Source(stored["description"], stored["digest"])
+        return HandoutSource(stored["description"], stored["digest"])
     except (OSError, ValueError, KeyError, TypeError):
         return None
 
 
-def store_source(folder: Path, source: Source) -> None:
+def store_source(folder: Path, source: HandoutSource) -> None:
     """Record the source of the handout in `folder`."""
     files.write(folder / SOURCE_FILE, json.dumps(asdict(source)).encode())
 
 
 def require_no_conflict(
-    stage: Path, folder: Path, source: Source, version: str, changes: Sequence[FileChange]
+    stage: Path, folder: Path, source: HandoutSource, version: str, changes: Sequence[FileChange]
 ) -> None:
     """Raise HandoutConflict unless `changes`, which lead from `folder` to `stage`, are an ordinary update."""
     previous_source = stored_source(folder)
@@ -111,7 +113,7 @@ def require_no_conflict(
         _require_known_cells(stage, folder, replaced)
 
 
-def _require_no_edits(folder: Path, source: Source, changes: Sequence[FileChange]) -> None:
+def _require_no_edits(folder: Path, source: HandoutSource, changes: Sequence[FileChange]) -> None:
     edited = [change for change in changes if change.is_edited]
     if edited:
         raise _conflict(folder, "has edits that this update would replace", edited, _advice_on_edits(source))
@@ -137,7 +139,7 @@ def _require_known_cells(stage: Path, folder: Path, replaced: Sequence[FileChang
         raise _conflict(folder, problem, customised, _USE_SAME_SOURCE)
 
 
-def _advice_on_edits(source: Source) -> str:
+def _advice_on_edits(source: HandoutSource) -> str:
     if source.description == CLONE:
         return "To keep the edits, make them in this clone before you replace the files."
     return "To keep the edits, make them in a clone of the course, and run the command from there."

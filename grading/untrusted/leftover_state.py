@@ -73,8 +73,6 @@ class LeftoverState:
         except Exception:  # a name now refers to an object whose ``==`` raises
             return False
 
-    nothing = prepare_reuse  # its name in earlier releases
-
     def _record_reachable(self, names: Mapping[str, Any]) -> References | None:
         """Walk the object graph. Each ``_record`` method below returns the objects to visit next."""
         unvisited = []

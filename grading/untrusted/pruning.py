@@ -10,7 +10,7 @@ keeps whatever they need. Every other statement becomes ``pass``::
         timeout = TIMEOUT
 
 Each top-level statement is wrapped in a ``Uses``, which has the global names that the statement defines
-(``made``) and those that it reads when it runs (``needed``).
+(``defined_names``) and those that it reads when it runs (``read_immediately``).
 """
 
 from __future__ import annotations

@@ -172,8 +172,6 @@ class RemoteProgram:
         for node in incarnations:
             node.owner = _no_owner
 
-    rest = mark_idle  # its name in earlier releases
-
     def node(self, slot: str) -> RemoteNode:
         """Fork a new node process. `slot` is the node's id for error messages, or ""."""
         try:

@@ -21,7 +21,7 @@ from typing import Any
 from labkit.cluster.host.fork_server import FORK, PID_BYTES, PRELOAD
 from labkit.cluster.host.machine import start_time
 from labkit.cluster.process import ClusterError
-from labkit.cluster.session import Session, kill_processes
+from labkit.cluster.session import ClusterSession, kill_processes
 
 RESPONSE_TIMEOUT_S = 120
 EXIT_POLL_INTERVAL_S = 0.002
@@ -35,7 +35,7 @@ def is_enabled() -> bool:
 class ForkServer:
     """A running fork server. The hosts that it forks inherit `environment`."""
 
-    def __init__(self, session: Session, environment: Mapping[str, str]) -> None:
+    def __init__(self, session: ClusterSession, environment: Mapping[str, str]) -> None:
         self._socket, server_socket = socket.socketpair()
         self._socket.settimeout(RESPONSE_TIMEOUT_S)
         self._lock = threading.Lock()

@@ -37,7 +37,7 @@ from labkit.cluster.ray_refusals import (
     run_preflight_checks,
     shut_down_ray,
 )
-from labkit.cluster.session import Session, kill_processes
+from labkit.cluster.session import ClusterSession, kill_processes
 
 UV_HOOK = "RAY_ENABLE_UV_RUN_RUNTIME_ENV"
 """The environment variable that controls Ray's uv integration, which labkit turns off.
@@ -88,7 +88,7 @@ class RayLauncher:
     A *place* identifies a machine. It is "" for a local Ray, or else "0", "1", ... in order of discovery.
     """
 
-    def __init__(self, session: Session, address: str | None) -> None:
+    def __init__(self, session: ClusterSession, address: str | None) -> None:
         run_preflight_checks(address)  # preflight checks
         self.is_borrowed = "ray" in sys.modules and sys.modules["ray"].is_initialized()
         """Whether other code had already connected this process to Ray."""
@@ -179,7 +179,7 @@ class RayLauncher:
         return RayProcess(actor, place, machine)
 
 
-def _start_or_connect(session: Session, address: str | None) -> Any:
+def _start_or_connect(session: ClusterSession, address: str | None) -> Any:
     """Start a local Ray or connect to `address`, and print the progress. Return the ``ray`` module."""
     activity = f"connecting to Ray at {address}" if address else "starting Ray (5 to 15 s)"
     print(f"{activity} ...", end="", flush=True)
@@ -208,7 +208,7 @@ def _import_ray() -> Any:
     return ray
 
 
-def _start_local(session: Session) -> Any:
+def _start_local(session: ClusterSession) -> Any:
     """Start a private, local Ray instance, retrying once after a timeout. Return the ``ray`` module."""
     os.environ.update(LOCAL_SETTINGS)
     os.environ["RAY_AUTH_TOKEN"] = TOKEN
@@ -227,7 +227,7 @@ def _start_local(session: Session) -> Any:
     return ray
 
 
-def _shut_down(session: Session) -> None:
+def _shut_down(session: ClusterSession) -> None:
     """Shut down Ray, and kill any processes left by a failed start. Ray would keep them until we exit."""
     shut_down_ray()
     kill_processes([*users_of(session.folder / RAY_FOLDER), *users_of(session.folder / RETRY_FOLDER)])

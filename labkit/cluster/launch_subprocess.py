@@ -23,7 +23,7 @@ from labkit.cluster.host import windows
 from labkit.cluster.host.machine import remove, send_signal, start_time
 from labkit.cluster.host.record import read
 from labkit.cluster.process import KILLED, LOOPBACK, HostError, ProcessDied, Spares
-from labkit.cluster.session import Session
+from labkit.cluster.session import ClusterSession
 
 EXIT_TIMEOUT_S = 5
 STDERR_LINES_SHOWN = 3
@@ -44,7 +44,7 @@ def _environment() -> dict[str, str]:
     return {**os.environ, "PYTHONPATH": os.pathsep.join(path)}
 
 
-def _start_host(session: Session, stderr: IO[bytes]) -> subprocess.Popen[bytes]:
+def _start_host(session: ClusterSession, stderr: IO[bytes]) -> subprocess.Popen[bytes]:
     return _start_python(
         ["-P", "-m", "labkit.cluster.host.piped", str(session.folder)],
         stdout=subprocess.PIPE,
@@ -63,7 +63,7 @@ class Piped:
 
     place = ""  # the local machine
 
-    def __init__(self, session: Session, server: forking.ForkServer | None = None) -> None:
+    def __init__(self, session: ClusterSession, server: forking.ForkServer | None = None) -> None:
         import msgpack
 
         self._stderr_path = session.folder / f"errors{id(self)}"
@@ -162,7 +162,7 @@ class Piped:
 class SubprocessLauncher:
     """A ``Launcher`` that creates child processes."""
 
-    def __init__(self, session: Session) -> None:
+    def __init__(self, session: ClusterSession) -> None:
         self._folder = session.folder
         self._fork_server = forking.ForkServer(session, _environment()) if forking.is_enabled() else None
         self._spares = Spares(lambda _place: Piped(session, self._fork_server))

@@ -46,7 +46,7 @@ START_TIME_DIGITS = 8
 NAMESPACE_DIGITS = 4
 
 
-class Session:
+class ClusterSession:
     """The owner's temporary folder and process list. They last from the first cluster until exit."""
 
     def __init__(self) -> None:
@@ -81,14 +81,14 @@ class Session:
 
 
 _cluster_numbers = count(1)
-_sessions: list[Session] = []
+_sessions: list[ClusterSession] = []
 """The sessions that this process has created. The last one is current."""
 
 
-def session() -> Session:
+def session() -> ClusterSession:
     """Return this process's session. It is created on first use, and again if its folder was deleted."""
     if not _sessions or not _sessions[-1].folder.is_dir():
-        _sessions.append(Session())
+        _sessions.append(ClusterSession())
     return _sessions[-1]
 
 
@@ -236,7 +236,7 @@ def _ensure_private_folder(root: Path) -> bool:
 
 
 def _registered_processes(folder: Path) -> list[tuple[int, str]]:
-    """Return the pid and start time of each process that ``Session.register_process`` has recorded."""
+    """Return the pid and start time of each process that ``ClusterSession.register_process`` has recorded."""
     try:
         lines = (folder / "processes").read_text().splitlines()
     except OSError:

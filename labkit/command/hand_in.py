@@ -30,7 +30,7 @@ from labkit.notebook.course.cells import Cell, answered_in, lab_in
 from labkit.notebook.course.lab import CourseError, Lab, is_in_package, is_strict
 from labkit.notebook.display.shell import notebook_file, notebook_shell
 from labkit.notebook.program.exercise import current_code, recorder
-from labkit.notebook.program.hand_in_file import ARCHIVE_BYTES_MAX, Member, Results, packed
+from labkit.notebook.program.hand_in_file import ARCHIVE_BYTES_MAX, ArchivedFile, Results, packed
 from labkit.notebook.program.newer_syntax import OLDEST, RUNNING
 from labkit.notebook.program.project import project_of
 from labkit.notebook.program.warnings import Ran, unsaved
@@ -239,7 +239,7 @@ def _write_archive(
         raise CourseError(f"{target} is inside the installed package. Name another folder with to= or --to.")
 
     members = (
-        Member(notebook.name, notebook.path.name, without_widget_state(notebook.data))
+        ArchivedFile(notebook.name, notebook.path.name, without_widget_state(notebook.data))
         for notebook in submitted
     )
     data = packed(lab.id, members, results)

@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from labkit.consistency import formats
-from labkit.consistency.formats.result import Result
+from labkit.consistency.formats.result import HistoryResult
 from labkit.consistency.models import same
 from labkit.nodes.history import History, Operation
 
@@ -28,7 +28,7 @@ def main(argv: list[str]) -> int:
     return formats.main(argv, draw=save_picture)
 
 
-def save_picture(result: Result, path: Path) -> None:
+def save_picture(result: HistoryResult, path: Path) -> None:
     """Draw the history, or an excerpt if it is long. Timestamps are omitted, because their unit varies."""
     from labkit.figures import history_figure
 
@@ -46,7 +46,7 @@ def save_picture(result: Result, path: Path) -> None:
     history_figure(History(_renumbered(shown)), judgement, title=title, highlight=notes).save(path)
 
 
-def _excerpt(result: Result) -> list[Operation]:
+def _excerpt(result: HistoryResult) -> list[Operation]:
     """Choose the operations to draw: in a long history, the counterexample and others on its keys."""
     operations = result.history.operations
     counterexample = result.counterexample[-OPERATIONS_MAX:]

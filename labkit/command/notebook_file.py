@@ -13,7 +13,7 @@ from labkit.notebook.course.cells import (
     kind_of,
     written_in,
 )
-from labkit.notebook.program.project import Code
+from labkit.notebook.program.project import ProjectCode
 
 
 @dataclass(frozen=True)
@@ -26,7 +26,7 @@ class NotebookFile:
     data: bytes
     """The content to hand in."""
     cells: Sequence[Cell]
-    program: Code | None = None
+    program: ProjectCode | None = None
     """The code of a *project*, a lab that asks for one whole program. Its files are embedded in `data`."""
     classes: str = ""
     """The source of the cells that define a project lab's required node classes."""

@@ -23,7 +23,7 @@ from labkit.notebook.display.report import Report
 from labkit.notebook.program.answers import bases
 from labkit.notebook.program.earlier import with_earlier
 from labkit.notebook.program.portability import portability_warnings
-from labkit.notebook.program.project import Code, project_of
+from labkit.notebook.program.project import ProjectCode, project_of
 from labkit.notebook.program.run_order import RunOrder, without_scratch_code
 
 QUESTION_CALL = re.compile(r"""(?m)^[^#\n]*\b(?:check|exercise)\(["'](\d{1,2}\.\w+)["'](.*should="fail")?""")
@@ -45,7 +45,7 @@ class SavedNotebook:
         lab: Lab,
         cells: Sequence[Cell],
         add_earlier_answers: AddEarlierAnswers | None = None,
-        code: Code | None = None,
+        code: ProjectCode | None = None,
     ) -> None:
         self._lab = lab
         self._bases = bases(lab.given_source, lab.root)

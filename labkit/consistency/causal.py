@@ -25,7 +25,7 @@ from dataclasses import replace
 from typing import Any
 
 from labkit.consistency.linearizability.judgement import Judgement, needs_complete_run
-from labkit.consistency.order import Order, by
+from labkit.consistency.order import Order, describe_with_process
 from labkit.consistency.reads_from import READS, Anomaly, CannotJudge, ReadsFrom, reads_from
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
@@ -137,10 +137,15 @@ def _add_implied_edges(order: Order, read: Operation, relation: ReadsFrom) -> in
     for preceding in order.last_writes(read):
         if write is None:
             raise Anomaly(
-                f"{by(read)} returned the initial value, but {by(preceding)} precedes it", preceding, read
+                f"{describe_with_process(read)} returned the initial value, "
+                f"but {describe_with_process(preceding)} precedes it",
+                preceding,
+                read,
             )
         if preceding is not write and not order.is_before(preceding, write):
-            is_new = order.add(preceding, write, f"{by(read)} follows both and returned the second")
+            is_new = order.add(
+                preceding, write, f"{describe_with_process(read)} follows both and returned the second"
+            )
             if is_new:
                 new_edges += 1
     return new_edges

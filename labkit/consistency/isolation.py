@@ -30,7 +30,7 @@ from labkit.consistency.linearizability.judgement import (
 )
 from labkit.consistency.reads_from import Anomaly, CannotJudge
 from labkit.consistency.transactions import Transactions
-from labkit.consistency.version_order import Budget, BudgetExceeded, unavoidable_cycle
+from labkit.consistency.version_order import BudgetExceeded, StepBudget, unavoidable_cycle
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
 
@@ -75,7 +75,7 @@ def check_isolation(
     if level not in LEVELS:
         raise ValueError(f"unknown isolation level {level!r}; choose one of: {', '.join(LEVELS)}")
     operations = list(history)
-    steps = Budget(budget)
+    steps = StepBudget(budget)
 
     try:
         for op in operations:
@@ -127,7 +127,9 @@ def _with_valid_reads(transactions: Transactions, level: str) -> Transactions:
     return clean
 
 
-def _find_forbidden_cycle(transactions: Transactions, level: str, budget: Budget) -> _ForbiddenCycle | None:
+def _find_forbidden_cycle(
+    transactions: Transactions, level: str, budget: StepBudget
+) -> _ForbiddenCycle | None:
     """Find a cycle that `level` forbids, trying the most severe anomalies first."""
     edges = transactions.compact_dependencies()
 
@@ -164,7 +166,7 @@ def _cycle_of_kinds(edges: list[Dependency], *kinds: str) -> EdgePath:
 
 
 def _cycle_of_unread_appends(
-    transactions: Transactions, edges: list[Dependency], budget: Budget
+    transactions: Transactions, edges: list[Dependency], budget: StepBudget
 ) -> _ForbiddenCycle | None:
     """Return an example cycle if no order of the appends that nobody read satisfies snapshot isolation."""
     cycle, keys = unavoidable_cycle(edges, transactions.unread_appends(), budget)

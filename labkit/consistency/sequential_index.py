@@ -15,7 +15,7 @@ from collections.abc import Sequence
 from itertools import chain
 from typing import Any, NamedTuple
 
-from labkit.consistency.linearizability.steps import INITIAL_STATE, Steps
+from labkit.consistency.linearizability.steps import INITIAL_STATE, TransitionTable
 from labkit.consistency.models import KeyValue, Model, Register, canonical
 from labkit.consistency.reads_from import READS, WRITES
 from labkit.nodes.history import Operation
@@ -39,7 +39,7 @@ class IndexedHistory:
     """Each process's completed operations, in program order."""
     indeterminate: list[_IndeterminateWrite]
     """The writes without a response, in order of invocation."""
-    tables: list[Steps]
+    tables: list[TransitionTable]
     """A transition table for each key: ``rows[state][call]`` is the next state."""
     key_and_call: dict[int, tuple[int, int]]
     """By operation id: its key, and its call in that key's table."""
@@ -72,7 +72,7 @@ class IndexedHistory:
             key_name = canonical(op.key) if model.per_key else None
             if key_name not in key_numbers:
                 key_numbers[key_name] = len(self.tables)
-                self.tables.append(Steps(model, model.initial_for(op.key)))
+                self.tables.append(TransitionTable(model, model.initial_for(op.key)))
             key = key_numbers[key_name]
             self.key_and_call[op.id] = key, self.tables[key].call_id(op)
 

@@ -22,7 +22,7 @@ from typing import Any
 
 from labkit.consistency.linearizability.judgement import Judgement, needs_complete_run
 from labkit.consistency.models import canonical
-from labkit.consistency.order import Order, by
+from labkit.consistency.order import Order, describe_with_process
 from labkit.consistency.reads_from import READS, Anomaly, CannotJudge, ReadsFrom, reads_from
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
@@ -75,15 +75,18 @@ def _write_order(relation: ReadsFrom, guarantees: tuple[str, ...]) -> Order:
             if guarantee not in guarantees:
                 continue
             if newer is None:
-                problem = f"{by(op)} returned the initial value after {by(older)}"
+                read_text = describe_with_process(op)
+                problem = f"{read_text} returned the initial value after {describe_with_process(older)}"
                 raise Anomaly(f"{GUARANTEES[guarantee]}: {problem}", older, op)
 
             if older is not newer:
                 if (guarantee, op.id) not in reasons:
-                    reasons[guarantee, op.id] = f"{GUARANTEES[guarantee]}, {by(op)}"
+                    reasons[guarantee, op.id] = f"{GUARANTEES[guarantee]}, {describe_with_process(op)}"
                 order.add(older, newer, reasons[guarantee, op.id])
             elif guarantee == "WFR":  # the write would have to follow itself
-                raise Anomaly(f"{by(older)} was read by the same process before it was issued", older)
+                raise Anomaly(
+                    f"{describe_with_process(older)} was read by the same process before it was issued", older
+                )
     return order
 
 

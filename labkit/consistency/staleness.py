@@ -18,7 +18,7 @@ from typing import Any
 
 from labkit.consistency.linearizability.judgement import Judgement, needs_complete_run
 from labkit.consistency.models import canonical
-from labkit.consistency.order import by
+from labkit.consistency.order import describe_with_process
 from labkit.consistency.reads_from import READS, Anomaly, CannotJudge, reads_from
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
@@ -106,7 +106,7 @@ def _check_bounds(measurement: Staleness, versions: int | None, ms: float | None
     if versions is not None and measurement.versions > versions:
         behind = counted(measurement.versions, "version")
         raise Anomaly(
-            f"{by(measurement.read)} was {behind} behind; the bound is {versions}",
+            f"{describe_with_process(measurement.read)} was {behind} behind; the bound is {versions}",
             *measurement.newer[-1:],
             measurement.read,
         )
@@ -114,10 +114,13 @@ def _check_bounds(measurement: Staleness, versions: int | None, ms: float | None
     if ms is None:
         return
     if measurement.ms is None:
-        raise CannotJudge(f"{by(measurement.read)} has no timestamps; record the history with time_us")
+        raise CannotJudge(
+            f"{describe_with_process(measurement.read)} has no timestamps; record the history with time_us"
+        )
     if measurement.ms > ms:
         raise Anomaly(
-            f"{by(measurement.read)} was stale by {measurement.ms:g} ms; the bound is {ms:g} ms",
+            f"{describe_with_process(measurement.read)} was stale by {measurement.ms:g} ms; "
+            f"the bound is {ms:g} ms",
             *measurement.newer[:1],
             measurement.read,
         )

@@ -35,7 +35,7 @@ class BudgetExceeded(Exception):
     """Raised when a check exceeds its step budget."""
 
 
-class Budget:
+class StepBudget:
     """Counts the steps of a check."""
 
     def __init__(self, limit: int) -> None:
@@ -49,7 +49,7 @@ class Budget:
 
 
 def unavoidable_cycle(
-    edges: Sequence[Dependency], unread: Mapping[Any, Mapping[int, Any]], budget: Budget
+    edges: Sequence[Dependency], unread: Mapping[Any, Mapping[int, Any]], budget: StepBudget
 ) -> tuple[EdgePath, list[Any]]:
     """Return ((), []) if some order of the `unread` appends satisfies snapshot isolation.
 
@@ -79,7 +79,7 @@ def unavoidable_cycle(
     return (), []
 
 
-def _search(edges: list[Dependency], appends: Appends, budget: Budget) -> tuple[EdgePath, list[Any]]:
+def _search(edges: list[Dependency], appends: Appends, budget: StepBudget) -> tuple[EdgePath, list[Any]]:
     """Search one component: whenever two writers conflict in `_Schedule`, try both of their orders."""
     example: EdgePath = ()
     keys: dict[Any, None] = {}  # an ordered set of the keys whose orders were tried
@@ -111,7 +111,7 @@ class _Schedule:
     In `graph`, node 2T is the start of transaction T, and node 2T + 1 is its commit.
     """
 
-    def __init__(self, graph: Graph, appends: Appends, budget: Budget) -> None:
+    def __init__(self, graph: Graph, appends: Appends, budget: StepBudget) -> None:
         self._graph = graph
         self._appends = appends
         self._budget = budget

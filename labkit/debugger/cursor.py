@@ -15,7 +15,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.node_state import RULES
 from labkit.nodes.trace import Event, Trace
 from labkit.state.replicas import Replica
-from labkit.state.tables import Origin
+from labkit.state.tables import ValueOrigin
 from labkit.state.text import text
 from labkit.state.values import snapshot
 
@@ -68,7 +68,7 @@ class Cursor:
         return self.timeline.violation
 
     @property
-    def origins(self) -> Lines[Origin]:
+    def origins(self) -> Lines[ValueOrigin]:
         """The steps at which the values that violate the invariant were set. ``goto`` takes each of them."""
         return Lines(self.timeline.evidence.origins)
 
@@ -146,7 +146,7 @@ class Cursor:
 
     # -- moving ---------------------------------------------------------------------------------
 
-    def goto(self, step: Number | Step | Origin) -> Self:
+    def goto(self, step: Number | Step | ValueOrigin) -> Self:
         """Go to `step`, which is a step number, or an item of ``steps``, ``search`` or ``origins``."""
         self.position = self.timeline.index(_number(step))
         return self
@@ -248,8 +248,8 @@ class Cursor:
         return [index for index, step in enumerate(steps) if getattr(step, TARGET_PROPERTIES[to])]
 
 
-def _number(step: Number | Step | Origin) -> Number:
-    if isinstance(step, Origin):
+def _number(step: Number | Step | ValueOrigin) -> Number:
+    if isinstance(step, ValueOrigin):
         return step.step
     return step.number if isinstance(step, Step) else step
 

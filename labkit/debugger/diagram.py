@@ -3,8 +3,8 @@
 Each step (an event with its effects) has a column, and each node has a horizontal *lane*. The *window* is the
 range of steps that are drawn. Horizontal positions are step indexes, and may lie between two columns.
 
-This module builds a ``Scene``: a ``Moment`` for each step, an ``Arrow`` for each message, and a ``Span`` for
-each outage or period as leader. The base class ``Picture`` draws it as SVG.
+This module builds a ``Scene``: a ``SceneEvent`` for each step, an ``Arrow`` for each message, and a ``Span``
+for each outage or period as leader. The base class ``ScenePicture`` draws it as SVG.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from itertools import groupby
 
 from labkit.debugger.steps import Step
 from labkit.debugger.timeline import Timeline
-from labkit.figures.picture import TOP, WIDTH, Picture
-from labkit.figures.scene import Arrow, Moment, Scene, Span
+from labkit.figures.picture import TOP, WIDTH, ScenePicture
+from labkit.figures.scene import Arrow, Scene, SceneEvent, Span
 from labkit.figures.svg import rect, text_at
 from labkit.figures.theme import HIGHLIGHT
 from labkit.nodes.formatting import brief
@@ -33,7 +33,7 @@ EDGE_OFFSET = 0.6
 """Arrows and spans are clipped this far before the window's ``start`` and ``stop``."""
 
 
-class Diagram(Picture):
+class Diagram(ScenePicture):
     """A diagram that highlights the step at `position`. ``window`` holds the indexes of the steps drawn."""
 
     def __init__(self, timeline: Timeline, position: int) -> None:
@@ -72,7 +72,7 @@ def _scene(timeline: Timeline, window: range) -> Scene:
         marks = _marks(step)
         if index == timeline.failed_at:
             marks += "V"  # a violation
-        scene.moments.append(Moment(index, lane, step.event.kind, "", marks))
+        scene.moments.append(SceneEvent(index, lane, step.event.kind, "", marks))
     scene.arrows += _arrows(timeline, window, lanes)
     scene.spans += _spans(timeline, window, lanes)
     scene.leaders += _leaders(timeline, window, lanes)

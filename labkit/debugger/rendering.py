@@ -1,8 +1,8 @@
 """Build the data that the debugger widget draws for the current *step*: one event with its effects.
 
-``View`` calls ``PageRenderer.page`` after each command. The page has the run's verdict, a diagram and a list
-of the nearby steps, the current step's details, each node's state, and buttons for what-if actions such as
-dropping a message. ``view_data`` documents every key. The browser treats strings as text, never as HTML.
+``ViewState`` calls ``PageRenderer.page`` after each command. The page has the run's verdict, a diagram and a
+list of the nearby steps, the current step's details, each node's state, and buttons for what-if actions such
+as dropping a message. ``view_data`` documents every key. The browser treats strings as text, never as HTML.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ from labkit.nodes.plain import counted
 from labkit.nodes.trace import Event
 from labkit.nodes.wording import background_left_out
 from labkit.runs.replica_state import protocol_tables
-from labkit.state.conflicts import Evidence
+from labkit.state.conflicts import ConflictEvidence
 from labkit.state.replicas import comparison
 from labkit.state.tables import Table
 from labkit.state.text import cut_message, text
@@ -126,11 +126,11 @@ class PageRenderer:
         tables = comparison(title, self.debugger.replicas(), about, lab_tables, self._evidence())
         return elements(tables) if tables else None
 
-    def _evidence(self) -> Evidence:
+    def _evidence(self) -> ConflictEvidence:
         """Return the values to highlight as violating the invariant. Before the violation, there are none."""
         timeline = self.debugger.timeline
         if self.debugger.position < _violation_position(timeline):
-            return Evidence()
+            return ConflictEvidence()
         return timeline.evidence
 
     def _step_list(self) -> StepList:

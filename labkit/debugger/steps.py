@@ -24,7 +24,7 @@ from labkit.nodes.system import Call
 from labkit.nodes.trace import FAULTS, HANDLERS, Event, Trace
 from labkit.nodes.wording import CRASHES_IN_HANDLER, Wording, background_left_out
 from labkit.state.declaration import Display, Snapshot
-from labkit.state.diff import Change, differences
+from labkit.state.diff import StateChange, differences
 from labkit.state.text import UNLIMITED, text
 
 
@@ -60,8 +60,8 @@ class NodeState(NamedTuple):
 class StepResults(NamedTuple):
     """The results of a step. `background` counts a given log's changes and effects that are left out."""
 
-    changes: Sequence[Change]
-    storage_changes: Sequence[Change]
+    changes: Sequence[StateChange]
+    storage_changes: Sequence[StateChange]
     effects: Sequence[Event]
     background: int
 
@@ -110,12 +110,12 @@ class Step:
         return [event.data for event in self.effects if event.kind == "print"]
 
     @property
-    def changes(self) -> list[Change]:
+    def changes(self) -> list[StateChange]:
         """The step's changes to its node's attributes."""
         return [] if self.after.attributes is None else differences(self.before.snapshot, self.after.snapshot)
 
     @property
-    def storage_changes(self) -> list[Change]:
+    def storage_changes(self) -> list[StateChange]:
         """The step's changes to its node's storage."""
         before = Snapshot(self.before.storage, self.before.display)
         after = Snapshot(self.after.storage, self.after.display)

@@ -28,7 +28,7 @@ from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import HANDLERS, Event, Trace
 from labkit.runs.runtime import Ends
-from labkit.state.conflicts import Evidence, Moment, evidence_for
+from labkit.state.conflicts import ConflictEvidence, Moment, evidence_for
 from labkit.state.values import MISSING, Path, is_unchanged, lookup
 
 MessageKey = tuple[NodeId | None, int]
@@ -127,7 +127,7 @@ class Timeline:
         return [node for node in self.nodes if node not in clients and self.of_node(node)]
 
     @cached_property
-    def evidence(self) -> Evidence:
+    def evidence(self) -> ConflictEvidence:
         """The values that violate the invariant, and the steps at which they were set."""
         rows = self.rows or [step.row for step in self.steps]
         steps = (

@@ -27,7 +27,7 @@ STATIC_TEXT_STYLE = "max-height: 24em; overflow: auto; white-space: pre-wrap; wo
 """The CSS for the static text that is shown when the widget is not available."""
 
 
-class View:
+class ViewState:
     """The state of one debugger widget.
 
     Opening the widget calls `open_debugger`. The view then works on a copy of the returned debugger.
@@ -148,7 +148,7 @@ def mimebundle(debugger: Session) -> Any:
         from labkit.figures.live import debugger_view
     except ImportError:  # no anywidget
         return other_formats
-    view = View(lambda: debugger)
+    view = ViewState(lambda: debugger)
     view.apply({"name": "open"})
     static_html = (
         image(svg, f"Space-time diagram. {diagram.scene.title}.")
@@ -163,4 +163,4 @@ def button_html(open_debugger: Callable[[], Session]) -> str:
         from labkit.figures.live import debugger_view, place_in_html
     except ImportError:  # no anywidget
         return ""
-    return place_in_html(lambda: debugger_view(View(open_debugger)))
+    return place_in_html(lambda: debugger_view(ViewState(open_debugger)))

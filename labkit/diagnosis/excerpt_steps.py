@@ -86,7 +86,7 @@ def _changes(step: RunStep, excerpt: Excerpt) -> StateChanges | None:
     subjects = excerpt.subjects
     subject_attributes = subjects.held_in(step.before) | subjects.held_in(step.after)
 
-    def is_private_to_client(change: diff.Change) -> bool:
+    def is_private_to_client(change: diff.StateChange) -> bool:
         return step.node not in excerpt.servers and str(change.path[0]).startswith("_")
 
     def relevance(change: Change) -> tuple[bool, bool]:

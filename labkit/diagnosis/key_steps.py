@@ -10,7 +10,7 @@ from itertools import islice
 
 from labkit.diagnosis.run_step import RunStep
 from labkit.diagnosis.suspicion import Suspicion
-from labkit.state.diff import Change, differences
+from labkit.state.diff import StateChange, differences
 from labkit.state.values import MISSING, Path, lookup
 
 KEY_STEPS_MAX = 5
@@ -55,7 +55,7 @@ def _loses_appended_text(step: RunStep) -> bool:
     return any(map(_is_reverted, differences(step.state_before, step.state)))
 
 
-def _is_reverted(change: Change) -> bool:
+def _is_reverted(change: StateChange) -> bool:
     """True for "a;b;c;" to "a;b;" or to "a;b;d;". False for an append, or for an unrelated string."""
     if type(change.old) is not str or type(change.new) is not str:
         return False

@@ -39,7 +39,7 @@ Table = tuple[str, ...]
 """
 
 
-class Entry(NamedTuple):
+class StateEntry(NamedTuple):
     """A dict's item, a member of a set or a list, or the value of an attribute.
 
     `name` is the table's path as the student would write it. A member has only a `key`, and an attribute has
@@ -61,7 +61,7 @@ class Entry(NamedTuple):
         """The innermost attribute on the entry's path."""
         return next(filter(None, reversed(self.table)))
 
-    def overlaps(self, other: Entry) -> bool:
+    def overlaps(self, other: StateEntry) -> bool:
         """Whether the two entries' tables are the same, or one is inside the other."""
         return all(ours == theirs for ours, theirs in zip(self.table, other.table, strict=False))
 
@@ -76,7 +76,7 @@ class Entry(NamedTuple):
 class Leftover(NamedTuple):
     """An `entry` that a server holds, with the steps that `added` it and that last `changed` it."""
 
-    entry: Entry
+    entry: StateEntry
     added: RunStep
     changed: RunStep
     is_unusual: bool = False
@@ -105,7 +105,7 @@ class _Tables:
 
     def __init__(self) -> None:
         self._held: dict[NodeId, dict[Any, Leftover]] = defaultdict(dict)
-        """Each server's current entries, by ``Entry.identity``. Any of them may end up as a leftover."""
+        """Each server's current entries, by ``StateEntry.identity``. Any of them may end up as a leftover."""
         self._lifetimes_us: dict[Table, list[int]] = defaultdict(list)
         """How long each removed entry had stayed."""
         self._emptied: set[Table] = set()
@@ -154,13 +154,13 @@ class _Tables:
         return held.added.input.kind == "start" and is_attribute and not was_ever_cleared
 
 
-def _object_entries(fields: Mapping[str, Any], table: Table, prefix: str) -> Iterator[Entry]:
+def _object_entries(fields: Mapping[str, Any], table: Table, prefix: str) -> Iterator[StateEntry]:
     """Yield the entries in an object's public `fields`. Their names begin with `prefix`."""
     for field, value in public(fields).items():
         path = (*table, field)
         is_container = isinstance(value, dict | set | list) and not isinstance(value, Instance)
         if not is_container and _is_in_use(value):
-            yield Entry(path, prefix + field, MISSING, value)
+            yield StateEntry(path, prefix + field, MISSING, value)
         yield from _nested_entries(value, path, prefix + field)
 
 
@@ -170,7 +170,7 @@ def _is_in_use(value: Any) -> bool:
     return value is not None and value is not False
 
 
-def _nested_entries(value: Any, table: Table, name: str) -> Iterator[Entry]:
+def _nested_entries(value: Any, table: Table, name: str) -> Iterator[StateEntry]:
     """Yield the entries of a container or an object, and of those that are nested in it."""
     if len(table) > DEPTH_MAX or not isinstance(value, dict | set | list) or len(value) > ENTRIES_MAX:
         return
@@ -185,8 +185,8 @@ def _nested_entries(value: Any, table: Table, name: str) -> Iterator[Entry]:
             yield from _nested_entries(item, (*table, ""), name + subscript(value, key))
 
 
-def _direct_entries(value: Any, table: Table, name: str) -> list[Entry]:
+def _direct_entries(value: Any, table: Table, name: str) -> list[StateEntry]:
     if isinstance(value, dict):
-        return [Entry(table, name, key, item) for key, item in value.items()]
+        return [StateEntry(table, name, key, item) for key, item in value.items()]
     members = ordered(value) if isinstance(value, set) else value
-    return [Entry(table, name, Text(readable(member, SHOWN_MAX)), MISSING) for member in members]
+    return [StateEntry(table, name, Text(readable(member, SHOWN_MAX)), MISSING) for member in members]

@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from itertools import chain, zip_longest
 from typing import Any, NamedTuple
 
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.message import NodeId, is_message
 from labkit.nodes.node import Effect
 from labkit.nodes.trace import Event
@@ -132,11 +132,11 @@ class RunStep:
         return self.event.time_us or 0
 
     @property
-    def call(self) -> Step:
+    def call(self) -> ScheduleStep:
         """The handler call, as a step of a counterexample."""
         event = self.event
         is_first_boot = event.kind == "start" and not self.is_restart
-        return Step(event.kind, event.node, event.peer, () if is_first_boot else event.data, self.cut)
+        return ScheduleStep(event.kind, event.node, event.peer, () if is_first_boot else event.data, self.cut)
 
     @property
     def message_id(self) -> int:

@@ -21,7 +21,7 @@ from labkit.figures.spacetime import counterexample_picture
 from labkit.nodes.counterexample import FINAL_STATE, MINIMIZED, Counterexample, FormattedStep
 from labkit.nodes.plain import counted
 from labkit.nodes.step_listing import Numbered, heads
-from labkit.state.tables import Comparison, Origin
+from labkit.state.tables import Comparison, ValueOrigin
 
 HEADINGS = "Step", "Input", "What the node did"
 STATE_MAX = 240
@@ -108,7 +108,7 @@ def _state_tables(comparison: Comparison) -> str:
     return f'<div class="lk-caption">{escape(comparison.title)}</div>{tables_html(comparison)}'
 
 
-def _origin(example: Counterexample, origin: Origin) -> str:
+def _origin(example: Counterexample, origin: ValueOrigin) -> str:
     """Say when a conflicting value was set. A click shows that step, if the counterexample has it."""
     text = f"{origin.when.capitalize()}: {origin.text}"
     position = example.position_of(origin.step)

@@ -38,33 +38,33 @@ class Graph(Figure):
     def __init__(
         self, edges: Iterable[Sequence[Any]], ring: Iterable[Sequence[Any]] = (), title: str = ""
     ) -> None:
-        self.cycle = list(ring)
+        self.ring = list(ring)
         self.title = title
-        self.edges = list(dict.fromkeys([*self.cycle, *edges]))
-        if self.cycle and len(_nodes_of(self.edges)) > NODES_MAX:
-            self.edges = self.cycle
+        self.edges = list(dict.fromkeys([*self.ring, *edges]))
+        if self.ring and len(_nodes_of(self.edges)) > NODES_MAX:
+            self.edges = self.ring
         self.nodes = _nodes_of(self.edges)
         self.kinds = sorted({kind for _source, _target, kind, *_ in self.edges})
         self.nothing = "" if self.edges else "Nothing to draw: there are no dependencies."
 
     def text(self) -> str:
-        captions = [f"  {edge}" for edge in self.cycle or self.edges]
+        captions = [f"  {edge}" for edge in self.ring or self.edges]
         return "\n".join([self.title or "Dependency graph", *captions])
 
     def alt(self) -> str:
-        return f"Dependency graph of {len(self.nodes)} transactions, {len(self.cycle)} of them in a cycle"
+        return f"Dependency graph of {len(self.nodes)} transactions, {len(self.ring)} of them in a cycle"
 
     def svg(self) -> str:
         legend_y = 2 * ELLIPSE_RADIUS + 2 * NODE_RADIUS + 60
         parts = [heading(self.title, WIDTH), *self._legend(legend_y)]
 
-        cycle_last = sorted(self.edges, key=lambda edge: edge in self.cycle)  # so that it is drawn on top
-        parts += [self._arrow(edge, is_thick=edge in self.cycle) for edge in cycle_last]
+        cycle_last = sorted(self.edges, key=lambda edge: edge in self.ring)  # so that it is drawn on top
+        parts += [self._arrow(edge, is_thick=edge in self.ring) for edge in cycle_last]
         parts += [self._node(node) for node in self.nodes]
-        for row, edge in enumerate(self.cycle, 2):
+        for row, edge in enumerate(self.ring, 2):
             parts.append(text_at(8, legend_y + LINE_HEIGHT * row, clip(str(edge), 92)))
 
-        height = legend_y + LINE_HEIGHT * len(self.cycle) + 26
+        height = legend_y + LINE_HEIGHT * len(self.ring) + 26
         return picture(parts, WIDTH, height, self.title or "Graph", self.text())
 
     def _centre(self, node: Any) -> tuple[float, float]:
@@ -75,7 +75,7 @@ class Graph(Figure):
 
     def _node(self, node: Any) -> str:
         x, y = self._centre(node)
-        rim = VIOLATION if node in _nodes_of(self.cycle) else FAINT
+        rim = VIOLATION if node in _nodes_of(self.ring) else FAINT
         name = node if isinstance(node, str) else f"T{node}"
         disc = circle(x, y, NODE_RADIUS, PAPER, stroke=rim, stroke_width=2)
         return disc + text_at(x, y + 4, cut(name, 6), "middle")

@@ -6,7 +6,7 @@ candidate positions for a label, and the layout takes the first that touches not
 >>> arrow = Segment(0, 0, 100, 0, radius=3)
 >>> on_arrow = Label("Ping", Segment(30, 0, 60, 0, radius=5))
 >>> below_arrow = Label("Ping", Segment(30, 9, 60, 9, radius=5))
->>> layout = Layout([arrow], left=0, right=100)
+>>> layout = LabelLayout([arrow], left=0, right=100)
 >>> layout.add_first([on_arrow, below_arrow])
 True
 >>> layout.labels == [below_arrow]
@@ -37,7 +37,7 @@ class Label(NamedTuple):
     area: Segment
 
 
-class Layout:
+class LabelLayout:
     """Places labels between the x coordinates `left` and `right`, avoiding obstacles and each other."""
 
     def __init__(self, obstacles: Iterable[Segment], left: float, right: float) -> None:

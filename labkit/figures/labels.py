@@ -1,11 +1,11 @@
 """The texts of a space-time diagram's labels, and the candidate positions for each.
 
 Space is scarce, so a label has several *forms*, such as "Vote(term=3)", "Vote(3)" and "Vote", and several
-positions. picture_text.py offers these candidates to a ``Layout``, which takes one that overlaps nothing.
-js/labels.js does the same for the interactive diagram.
+positions. picture_text.py offers these candidates to a ``LabelLayout``, which takes one that overlaps
+nothing. js/labels.js does the same for the interactive diagram.
 
-Three things are labelled: a message's arrow, a *step* (an event, or ``Moment``, in a diagram whose events are
-numbered instead of timed), and an event to which a lab's author has attached a *note*.
+Three things are labelled: a message's arrow, a *step* (an event, or ``SceneEvent``, in a diagram whose events
+are numbered instead of timed), and an event to which a lab's author has attached a *note*.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
 from typing import NamedTuple
 
-from labkit.figures.label_layout import Label, Layout, Segment
-from labkit.figures.scene import NETWORK, Arrow, Change, Moment, Scene
+from labkit.figures.label_layout import Label, LabelLayout, Segment
+from labkit.figures.scene import NETWORK, Arrow, Change, Scene, SceneEvent
 from labkit.nodes.formatting import as_words
 from labkit.state.text import POSITIONAL_MAX
 
@@ -86,7 +86,7 @@ def step_labels(scene: Scene) -> list[StepLabel]:
     return [final, *earlier]
 
 
-def _label_versions(moment: Moment, max_length: int) -> list[list[str]]:
+def _label_versions(moment: SceneEvent, max_length: int) -> list[list[str]]:
     """Return the lines of a step's label twice: each in its longest form that fits, and in its shortest."""
     forms_per_line = [[moment.label]]
     forms_per_line += [_long_and_short_form(change) for change in moment.sent + moment.changes]
@@ -116,7 +116,7 @@ def outward_direction(scene: Scene, node: int) -> int:
 
 
 def place_note(
-    layout: Layout, only_notes: Layout, text: str, x: float, y: float, outward: int
+    layout: LabelLayout, only_notes: LabelLayout, text: str, x: float, y: float, outward: int
 ) -> Segment | None:
     """Reserve an area near (x, y) for a note in both layouts. Return it, or None if there is no room.
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from labkit.figures.scene import NETWORK, Arrow, MarkerCode, Moment, Scene
+from labkit.figures.scene import NETWORK, Arrow, MarkerCode, Scene, SceneEvent
 from labkit.figures.theme import clip
 from labkit.nodes.formatting import as_words, cut
 
@@ -26,7 +26,7 @@ SIGNS = {
     MarkerCode.FAILED: "✗",
     MarkerCode.OUTCOME_UNKNOWN: "?",
 }
-"""The symbol for each letter of ``Moment.marks``."""
+"""The symbol for each letter of ``SceneEvent.marks``."""
 
 
 def as_text(scene: Scene) -> str:
@@ -89,7 +89,7 @@ def _ending(scene: Scene, arrow: Arrow) -> str:
     return f"  arrives at {arrival}"
 
 
-def _moment_row(scene: Scene, moment: Moment, width: int) -> str:
+def _moment_row(scene: Scene, moment: SceneEvent, width: int) -> str:
     cells = _lane_signs(scene, moment.at)
     if moment.node != NETWORK:
         cells[moment.node] = "".join(SIGNS.get(mark, "") for mark in dict.fromkeys(moment.marks)) or "·"

@@ -18,8 +18,8 @@ HANG = 4
 """The hanging indent of a wrapped line, in columns."""
 
 
-class Listing(Code):
-    """A highlighted code listing for a notebook. Create one with ``Listing(text, language="python")``."""
+class HighlightedCode(Code):
+    """A highlighted code listing for a notebook, such as ``HighlightedCode(text, language="python")``."""
 
     def __init__(
         self,

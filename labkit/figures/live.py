@@ -199,7 +199,7 @@ class DebuggerView(Linked):
 
 
 def debugger_view(view: _WidgetModel) -> DebuggerView:
-    """Return the widget for a ``labkit.debugger.view.View``."""
+    """Return the widget for a ``labkit.debugger.view.ViewState``."""
     widget = DebuggerView(state=view.look())
     _answer_commands(widget, view)
     return widget

@@ -27,7 +27,7 @@ from labkit.figures.panel_refresh import Refreshing
 from labkit.figures.panel_state import FLIGHTS_MAX, PanelState, RecentActivity
 from labkit.figures.presets import preset_labels
 from labkit.figures.replicas import Element, replica_of
-from labkit.figures.ring import Snapshot, ring_layout
+from labkit.figures.ring import ClusterFigure, ring_layout
 from labkit.figures.theme import node_colours
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import ProgramError
@@ -35,7 +35,7 @@ from labkit.nodes.system import Call
 from labkit.nodes.trace import Event
 from labkit.state.replicas import Replica
 
-__all__ = ["NEWS_MAX", "Panel", "Snapshot", "panel"]
+__all__ = ["NEWS_MAX", "ClusterFigure", "Panel", "panel"]
 
 NEWS_MAX = 100
 """The number of recent events that a refresh asks a real cluster for."""
@@ -240,19 +240,19 @@ class Panel(Refreshing):
 
     # -- display ------------------------------------------------------------------------------
 
-    def stop(self) -> Snapshot:
+    def stop(self) -> ClusterFigure:
         """Stop refreshing, and return a static snapshot that remains in the saved notebook."""
         self._stop_refreshing()
-        return Snapshot(self.look())
+        return ClusterFigure(self.look())
 
     def _new_widget(self) -> Any:
         from labkit.figures.live import panel_view
 
         return panel_view(self)
 
-    def _picture(self) -> Snapshot:
+    def _picture(self) -> ClusterFigure:
         """Return what the output shows without its widget."""
-        return Snapshot(self.look())
+        return ClusterFigure(self.look())
 
     def _repr_mimebundle_(self, **_: Any) -> Any:
         picture = self._picture()
@@ -263,7 +263,7 @@ class Panel(Refreshing):
         return widget.bundle(picture.still(), picture._repr_mimebundle_())
 
     def __repr__(self) -> str:
-        return Snapshot(self.look()).text()
+        return ClusterFigure(self.look()).text()
 
 
 # Notebooks of earlier releases import ``panel`` from this package.

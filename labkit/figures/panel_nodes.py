@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from labkit.figures.replicas import Element, elements
-from labkit.state.conflicts import Conflict, Evidence
+from labkit.state.conflicts import Conflict, ConflictEvidence
 from labkit.state.declaration import VALUE
 from labkit.state.replicas import Replica, comparison
 from labkit.state.text import brief
@@ -66,7 +66,7 @@ def state_tables(
     """Return tables that compare the replicas, or None. The cells in `marked` are highlighted as wrong."""
     readable = {node_id: _readable(replica, members) for node_id, replica in replicas.items()}
     conflicts = [_readable_conflict(cell, members) for cell in marked]
-    compared = comparison(heading, readable, evidence=Evidence(conflicts))
+    compared = comparison(heading, readable, evidence=ConflictEvidence(conflicts))
     if compared is None:
         return None
     if any(table.is_essential for table in compared.tables):

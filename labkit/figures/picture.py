@@ -1,8 +1,8 @@
 """Draw a space-time diagram as static SVG, for notebooks, failure reports and the debugger.
 
-Each node has a horizontal line, its *lane*, and time runs to the right. ``Picture(scene, scene).svg()`` draws
-a dot for each event (``Moment``) of the scene, an arrow for each message, and a shading or a gap for each
-interval (``Span``) of a fault or of leadership.
+Each node has a horizontal line, its *lane*, and time runs to the right. ``ScenePicture(scene, scene).svg()``
+draws a dot for each event (``SceneEvent``) of the scene, an arrow for each message, and a shading or a gap
+for each interval (``Span``) of a fault or of leadership.
 
 picture_geometry.py computes the positions, and picture_text.py places the labels. The drawing methods return
 SVG markup, and the small numbers in them are offsets in pixels.
@@ -27,7 +27,7 @@ from labkit.figures.picture_geometry import (
     DiagramGeometry,
 )
 from labkit.figures.picture_text import draw_text
-from labkit.figures.scene import NETWORK, Arrow, Moment, Scene, Span
+from labkit.figures.scene import NETWORK, Arrow, Scene, SceneEvent, Span
 from labkit.figures.signs import SIGN_NAMES, SIGNS
 from labkit.figures.svg import (
     arrow_head,
@@ -44,7 +44,7 @@ from labkit.figures.svg import (
 from labkit.figures.theme import DASHES, FAINT, INK, PAPER, TINT, WASH, message_lines, node_colours
 from labkit.nodes.formatting import cut
 
-__all__ = ["TOP", "WIDTH", "Picture"]
+__all__ = ["TOP", "WIDTH", "ScenePicture"]
 
 THIN_ARROWS_FROM = 100
 """A diagram with at least this many messages has thinner arrows."""
@@ -63,7 +63,7 @@ class _LegendEntry(NamedTuple):
     width: float
 
 
-class Picture:
+class ScenePicture:
     """Renders `scene` as SVG. `whole` is the full run, of which `scene` may be only an excerpt.
 
     A compact picture has no heading, and its lanes are closer together. The debugger's subclass overrides
@@ -173,7 +173,7 @@ class Picture:
             return shaft + path(arrow_head(*ends), width=1.2, fill=PAPER, stroke=colour)
         return shaft + path(arrow_head(*ends), width=0, fill=colour)
 
-    def _event(self, moment: Moment) -> str:
+    def _event(self, moment: SceneEvent) -> str:
         """Draw an event's dot and its markers, such as a cross for a crash."""
         if moment.node == NETWORK:  # a link change has no lane
             return ""

@@ -1,7 +1,7 @@
 """The pixel positions in a static space-time diagram, shared by its drawing and its label placement.
 
-Each node has a horizontal line, its *lane*, and time runs to the right. An event (a ``Moment``) is a dot at
-``(x(moment.at), y(moment.node))``, and may have *markers*, such as a cross for a crash.
+Each node has a horizontal line, its *lane*, and time runs to the right. An event (a ``SceneEvent``) is a dot
+at ``(x(moment.at), y(moment.node))``, and may have *markers*, such as a cross for a crash.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from labkit.figures.axis import Axis
 from labkit.figures.labels import (
     outward_direction,
 )
-from labkit.figures.scene import Arrow, Moment, Scene
+from labkit.figures.scene import Arrow, Scene, SceneEvent
 from labkit.figures.signs import ON_LANE, ROUTINE, SIGNS
 from labkit.nodes.formatting import cut
 
@@ -45,7 +45,7 @@ class ArrowEnds(NamedTuple):
 
 
 class PlacedMarker(NamedTuple):
-    """A marker's letter in ``Moment.marks``, and its centre."""
+    """A marker's letter in ``SceneEvent.marks``, and its centre."""
 
     mark: str
     x: float
@@ -75,7 +75,7 @@ class DiagramGeometry:
     def y(self, node: int) -> float:
         return TOP + 16.0 + self._lane_spacing * node
 
-    def centre(self, moment: Moment) -> tuple[float, float]:
+    def centre(self, moment: SceneEvent) -> tuple[float, float]:
         """Return the position of an event's dot."""
         return self.x(moment.at), self.y(moment.node)
 
@@ -94,7 +94,7 @@ class DiagramGeometry:
     def is_drawn(self, mark: str) -> bool:
         return mark in SIGNS and not (self.is_dense and mark in ROUTINE)
 
-    def markers(self, moment: Moment) -> list[PlacedMarker]:
+    def markers(self, moment: SceneEvent) -> list[PlacedMarker]:
         """Place an event's markers: those in ON_LANE on its dot, and the others stacked above or below it."""
         x, y = self.centre(moment)
         marks = [mark for mark in dict.fromkeys(moment.marks) if self.is_drawn(mark)]

@@ -6,7 +6,7 @@ The texts compete for space, and are placed in this order:
 2. The labels of a counterexample's steps, such as "role = leader".
 3. The labels of messages, such as "Vote(3)".
 
-A ``Layout`` keeps track of the occupied space. A label that would cover anything is left out.
+A ``LabelLayout`` keeps track of the occupied space. A label that would cover anything is left out.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import math
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from labkit.figures.label_layout import Label, Layout, Segment
+from labkit.figures.label_layout import Label, LabelLayout, Segment
 from labkit.figures.labels import (
     ARROW_RADIUS,
     LINE_HEIGHT,
@@ -54,7 +54,7 @@ class DiagramText(NamedTuple):
 
 def draw_text(geometry: DiagramGeometry) -> DiagramText:
     """Draw the notes and labels for which there is room."""
-    layout = Layout(_obstacles(geometry), left=geometry.left - 6, right=WIDTH - 2)
+    layout = LabelLayout(_obstacles(geometry), left=geometry.left - 6, right=WIDTH - 2)
     notes = _place_and_draw_notes(layout, geometry)
     if len(geometry.scene.arrows) <= LABELLED_ARROWS_MAX:
         _place_step_labels(layout, geometry)
@@ -79,9 +79,9 @@ def _marker_area(x: float, y: float) -> Segment:
     return Segment(x, y, x, y, SIGN_RADIUS)
 
 
-def _place_and_draw_notes(layout: Layout, geometry: DiagramGeometry) -> list[str]:
+def _place_and_draw_notes(layout: LabelLayout, geometry: DiagramGeometry) -> list[str]:
     """Reserve space for the notes in `layout`, and draw each with a line to its event."""
-    only_notes = Layout([], layout.left, layout.right)
+    only_notes = LabelLayout([], layout.left, layout.right)
     parts = []
     for index, outward, text in notes_of(geometry.scene):
         x, y = geometry.centre(geometry.scene.moments[index])
@@ -96,7 +96,7 @@ def _place_and_draw_notes(layout: Layout, geometry: DiagramGeometry) -> list[str
     return parts
 
 
-def _place_step_labels(layout: Layout, geometry: DiagramGeometry) -> None:
+def _place_step_labels(layout: LabelLayout, geometry: DiagramGeometry) -> None:
     """Try the long and the short version of each label around its step, and take the best fit."""
     moments = geometry.scene.moments
     for label in step_labels(geometry.scene):
@@ -111,7 +111,7 @@ def _place_step_labels(layout: Layout, geometry: DiagramGeometry) -> None:
         layout.add_best(candidates)
 
 
-def _place_message_labels(layout: Layout, geometry: DiagramGeometry) -> None:
+def _place_message_labels(layout: LabelLayout, geometry: DiagramGeometry) -> None:
     """Label each arrow. If that fails and the sender is the top or bottom node, label the send event."""
     scene = geometry.scene
     # An ordered set of (source, time, message type). The arrows of a broadcast share one entry.

@@ -149,7 +149,7 @@ def as_table(state: dict[str, Any]) -> str:
     return "\n".join(lines)
 
 
-class Snapshot(Figure):
+class ClusterFigure(Figure):
     """A static figure of a cluster. `state` is a result of ``Panel.look``."""
 
     def __init__(self, state: dict[str, Any]) -> None:

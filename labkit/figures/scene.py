@@ -1,6 +1,6 @@
 """The data model of a space-time diagram: events (moments), messages (arrows) and faults (spans).
 
-Handlers are atomic, so an event and its effects form one ``Moment``. Moments from a trace have times in
+Handlers are atomic, so an event and its effects form one ``SceneEvent``. Moments from a trace have times in
 milliseconds; those from a counterexample have only step numbers. The static image, the text form and the
 interactive view are all rendered from the ``Scene`` alone.
 """
@@ -46,7 +46,7 @@ class MarkerCode:
 
 
 @dataclass(slots=True)
-class Moment:
+class SceneEvent:
     """An event, such as a delivery, together with the effects of its handler."""
 
     at: float  # the time, in ``Scene.unit``
@@ -106,7 +106,7 @@ class Scene:
     title: str
     unit: str
     nodes: tuple[str, ...]
-    moments: list[Moment] = field(default_factory=list)
+    moments: list[SceneEvent] = field(default_factory=list)
     arrows: list[Arrow] = field(default_factory=list)
     spans: list[Span] = field(default_factory=list)
     leaders: list[Span] = field(default_factory=list)

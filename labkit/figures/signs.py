@@ -38,7 +38,7 @@ SIGN_NAMES = {
     "u": "outcome unknown",
     "f": "fact recorded",
 }
-"""The legend's label for each letter of ``Moment.marks`` that is drawn."""
+"""The legend's label for each letter of ``SceneEvent.marks`` that is drawn."""
 
 SIGNS: dict[str, DrawSign] = {
     "V": lambda x, y: circle(x, y, 9, "none", stroke=VIOLATION, stroke_width=3),

@@ -15,9 +15,9 @@ from labkit.figures.axis import Axis
 from labkit.figures.display import Figure, nothing_yet
 from labkit.figures.labels import notes_of, step_labels
 from labkit.figures.lanes import as_text
-from labkit.figures.picture import Picture
+from labkit.figures.picture import ScenePicture
 from labkit.figures.reading import Notes, scene_of
-from labkit.figures.scene import Arrow, MarkerCode, Moment, Scene, Span
+from labkit.figures.scene import Arrow, MarkerCode, Scene, SceneEvent, Span
 from labkit.figures.theme import message_lines, node_colours
 from labkit.nodes.trace import Trace
 
@@ -44,7 +44,7 @@ class SpaceTime(Figure):
         return f"{self.title}. Space-time diagram of {self.scene.summary()}."
 
     def svg(self) -> str:
-        return Picture(_part_that_fits(self.scene), self.scene).svg()
+        return ScenePicture(_part_that_fits(self.scene), self.scene).svg()
 
     def data(self) -> dict[str, Any]:
         """Return the scene for the JavaScript view. ``Scene`` describes the keys that are its fields."""
@@ -70,7 +70,7 @@ class SpaceTime(Figure):
         }
 
 
-def _moment_data(moment: Moment) -> list[object]:
+def _moment_data(moment: SceneEvent) -> list[object]:
     """Return an event's fields, in the order in which the interactive view unpacks them."""
     time = round(moment.at, 3)
     return [time, moment.node, moment.kind, moment.text, moment.marks, moment.changes, moment.effects]
@@ -132,7 +132,7 @@ def counterexample_picture(source: Any, last: int = 12) -> str:
     ending = "The violating step" if MarkerCode.VIOLATION in final.marks else "The last step"
     leading = "".join(f" {span.text}." for span in part.leaders if span.end >= final.at)
     alt = f"Space-time diagram of {part.summary()}. {ending}: {final.text}.{leading}"
-    return themed_image(Picture(part, scene, is_compact=True).svg(), alt)
+    return themed_image(ScenePicture(part, scene, is_compact=True).svg(), alt)
 
 
 def _part_that_fits(scene: Scene) -> Scene:

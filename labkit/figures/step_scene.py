@@ -1,6 +1,6 @@
 """Convert a counterexample, the numbered steps that made a check fail, to a space-time diagram's ``Scene``.
 
-Each step is one handler call, and becomes a ``Moment`` (a dot) whose time is the step's number. If step 2
+Each step is one handler call, and becomes a ``SceneEvent`` (a dot) whose time is the step's number. If step 2
 sends a message that step 5 delivers, an ``Arrow`` runs from time 2 to time 5. Anything that happens between
 two steps gets a fractional time.
 
@@ -18,8 +18,8 @@ from labkit.figures.scene import (
     Arrow,
     Change,
     MarkerCode,
-    Moment,
     Scene,
+    SceneEvent,
     Span,
     arrow_type,
 )
@@ -109,7 +109,9 @@ def _add_step(
             effects.append(f"the message is {readable(step.data, DETAIL_MAX, is_exact=True)}")
 
     sentence, label = _sentence_and_label(formatted)
-    moment = Moment(time, node_index, step.kind, sentence, _step_marks(formatted), changes, effects, label)
+    moment = SceneEvent(
+        time, node_index, step.kind, sentence, _step_marks(formatted), changes, effects, label
+    )
     if is_unit_test:
         moment.sent = [("→", "", f"{', '.join(line.peers)} {line.message}") for line in formatted.sendings]
     scene.moments.append(moment)
@@ -155,7 +157,7 @@ def _sentence_and_label(formatted: FormattedStep) -> tuple[str, str]:
 
 
 def _step_marks(formatted: FormattedStep) -> str:
-    """Return a step's markers: see ``Moment.marks``."""
+    """Return a step's markers: see ``SceneEvent.marks``."""
     step = formatted.step
     marks = "" if step.is_first_start else _STEP_MARKS.get(step.kind, "")
     if formatted.application:

@@ -11,7 +11,7 @@ from typing import Any
 
 from labkit.figures.assets import NO_MATH, TOUR_SCRIPTS, TOUR_STYLES
 from labkit.figures.display import Figure
-from labkit.figures.ring import Snapshot, ring
+from labkit.figures.ring import ClusterFigure, ring
 from labkit.figures.theme import clean
 
 
@@ -38,7 +38,7 @@ class Slides(Figure):
         return {"snapshots": self._snapshots}
 
 
-class Transcript(Snapshot):
+class Transcript(ClusterFigure):
     """A tour's `narration` so far, above a picture of the cluster's `state`."""
 
     def __init__(self, state: dict[str, Any], narration: str) -> None:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
-from labkit.nodes.counterexample import FormattedStep, Step
+from labkit.nodes.counterexample import FormattedStep, ScheduleStep
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.state.declaration import Snapshot
@@ -28,7 +28,7 @@ class HarnessStep(NamedTuple):
     counts the node's starts.
     """
 
-    step: Step
+    step: ScheduleStep
     role: str
     peers: tuple[NodeId, ...]
     system: tuple[NodeId, ...]
@@ -68,7 +68,7 @@ def last_case(taken: Sequence[Taken]) -> list[FormattedStep]:
     return [formatted for formatted in formatted_steps if not _is_boot_with_empty_storage(formatted.step)]
 
 
-def _is_boot_with_empty_storage(step: Step) -> bool:
+def _is_boot_with_empty_storage(step: ScheduleStep) -> bool:
     return step.kind == "start" and step.data == ()
 
 

@@ -12,7 +12,7 @@ from contextlib import ContextDecorator
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from labkit.judging.evidence import Cause, Outcome
+from labkit.judging.evidence import Cause, EvidenceOutcome
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.program import Program
 from labkit.state.text import cut_message
@@ -133,7 +133,7 @@ class Verdict:
     """The unwritten exercise that the check depends on, if the status is "waits"."""
     causes: Mapping[Cause, str] = field(default_factory=dict, compare=False)
     """The known causes of a failure, each with the part of ``what`` that describes it."""
-    outcomes: frozenset[Outcome] = field(default=frozenset(), compare=False)
+    outcomes: frozenset[EvidenceOutcome] = field(default=frozenset(), compare=False)
     """The outcomes of the tests that ``evidence`` lists."""
     blame: str = field(default="", compare=False)
     """Advice that names the exercise at fault. It replaces all other advice."""

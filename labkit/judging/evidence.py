@@ -35,7 +35,7 @@ class Cause(StrEnum):
     PARTLY_LOADED = auto()  # a cell or file failed to load, which may be unrelated to the failure
 
 
-class Outcome(StrEnum):
+class EvidenceOutcome(StrEnum):
     """How one of a passing check's tests ended."""
 
     SEARCH_COMPLETE = auto()
@@ -45,29 +45,29 @@ class Outcome(StrEnum):
     NO_LONGER_FAILS = auto()  # a replayed counterexample now passes
 
 
-class Evidence(str):
+class EvidenceItem(str):
     """An item of ``Trial.evidence`` that has an ``outcome``. The other items are plain strings."""
 
-    outcome: Outcome
+    outcome: EvidenceOutcome
 
-    def __new__(cls, text: str, outcome: Outcome) -> Evidence:
+    def __new__(cls, text: str, outcome: EvidenceOutcome) -> EvidenceItem:
         evidence = super().__new__(cls, text)
         evidence.outcome = outcome
         return evidence
 
-    def __reduce__(self) -> tuple[type[Evidence], tuple[str, Outcome]]:
-        return Evidence, (str(self), self.outcome)
+    def __reduce__(self) -> tuple[type[EvidenceItem], tuple[str, EvidenceOutcome]]:
+        return EvidenceItem, (str(self), self.outcome)
 
 
-NO_LONGER_FAILS = Evidence("this counterexample no longer fails", Outcome.NO_LONGER_FAILS)
+NO_LONGER_FAILS = EvidenceItem("this counterexample no longer fails", EvidenceOutcome.NO_LONGER_FAILS)
 
 
-def searched(found: Found, about: str = "") -> Evidence:
+def searched(found: Found, about: str = "") -> EvidenceItem:
     """Return the evidence for a model checker's result. `about` describes the scenario."""
-    outcome = Outcome.SEARCH_COMPLETE if found.is_complete else Outcome.SEARCH_INCOMPLETE
-    return Evidence(f"{about}: {found}" if about else str(found), outcome)
+    outcome = EvidenceOutcome.SEARCH_COMPLETE if found.is_complete else EvidenceOutcome.SEARCH_INCOMPLETE
+    return EvidenceItem(f"{about}: {found}" if about else str(found), outcome)
 
 
-def search_skipped(reason: Exception) -> Evidence:
+def search_skipped(reason: Exception) -> EvidenceItem:
     """Return the evidence for model checking that could not be done."""
-    return Evidence(f"model checking skipped: {reason}", Outcome.SEARCH_SKIPPED)
+    return EvidenceItem(f"model checking skipped: {reason}", EvidenceOutcome.SEARCH_SKIPPED)

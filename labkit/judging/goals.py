@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from labkit.judging.evidence import Evidence, Outcome
+from labkit.judging.evidence import EvidenceItem, EvidenceOutcome
 from labkit.runs.simulation import Simulation
 
 MISSED = "some goals not exercised"
@@ -45,4 +45,4 @@ def goals_line(goals: Mapping[tuple[str, bool], int]) -> str:
     line = f"{reached} of {sum(goals.values())} goals reached"
     if not never_reached:
         return line
-    return Evidence(f"{line}; {MISSED}: {', '.join(never_reached)}", Outcome.GOALS_MISSED)
+    return EvidenceItem(f"{line}; {MISSED}: {', '.join(never_reached)}", EvidenceOutcome.GOALS_MISSED)

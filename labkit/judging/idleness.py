@@ -26,8 +26,10 @@ class ThreadUsage(NamedTuple):
 
     def was_blocked_since(self, earlier: ThreadUsage) -> bool:
         hardly_ran = self.cpu_s - earlier.cpu_s < IDLE_S
-        was_only_preempted = self.preemptions > earlier.preemptions and self.waits == earlier.waits
-        return hardly_ran and not was_only_preempted
+        are_switches_counted = self.waits > 0 or self.preemptions > 0
+        if are_switches_counted:
+            return hardly_ran and self.waits > earlier.waits
+        return hardly_ran
 
 
 def thread_usage() -> ThreadUsage:

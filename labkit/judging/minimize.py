@@ -51,7 +51,7 @@ progress: ContextVar[Callable[[int], None] | None] = ContextVar("progress", defa
 """A callback that runs before each attempt. It receives the percentage of the budget used so far."""
 
 
-class Outcome(NamedTuple):
+class FinishedRun(NamedTuple):
     """A finished run and its violation. Two runs with the same `signature` fail in the same way."""
 
     run: ScriptedSimulation
@@ -78,7 +78,11 @@ class Minimizer:
     """
 
     def __init__(
-        self, attempt: Callable[[Sequence[Omission]], Outcome], first: Outcome, events: int, reducible: bool
+        self,
+        attempt: Callable[[Sequence[Omission]], FinishedRun],
+        first: FinishedRun,
+        events: int,
+        reducible: bool,
     ) -> None:
         self.best = first
         self._attempt = attempt
@@ -87,7 +91,7 @@ class Minimizer:
         self._deadline = time.thread_time() + CPU_S_MAX
         self.is_exhausted = False
 
-    def minimize(self) -> Outcome:
+    def minimize(self) -> FinishedRun:
         """Return the smallest failing run found. Faults are minimized first, as they explain the failure."""
         # In a *directed* run, a ``Driver`` injects each fault on purpose, and the assertions rely on it. With
         # only some of the faults, a correct program may fail too, with a message about a fault that is gone.
@@ -189,7 +193,7 @@ class Minimizer:
         self.best = outcome
         return True
 
-    def _rerun_with(self, omissions: Sequence[Omission]) -> Outcome | None:
+    def _rerun_with(self, omissions: Sequence[Omission]) -> FinishedRun | None:
         """Repeat the best run with further omissions. Return None if the search must stop."""
         if self._events_left < self.best.run.cost + SETUP_EVENTS or time.thread_time() >= self._deadline:
             self.is_exhausted = True
@@ -214,5 +218,5 @@ class Minimizer:
         return sorted({injected.time_us for injected in self._injected(group)})
 
 
-def _size(outcome: Outcome, group: str) -> int:
+def _size(outcome: FinishedRun, group: str) -> int:
     return len(outcome.run.injected_of(group))

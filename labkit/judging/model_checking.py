@@ -12,7 +12,7 @@ from dataclasses import replace
 from labkit.judging.evidence import NO_LONGER_FAILS, search_skipped, searched
 from labkit.judging.replayed import Replayed
 from labkit.judging.verdict import CheckViolation, failure_of, trial
-from labkit.nodes.counterexample import Counterexample, Step
+from labkit.nodes.counterexample import Counterexample, ScheduleStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import LocalProgram, Program, Unwritten
 from labkit.nodes.system import System
@@ -90,7 +90,7 @@ def _replay(experiment: Experiment, saved: Counterexample) -> None:
     trial().evidence[:] = [NO_LONGER_FAILS]
 
 
-def _fail(experiment: Experiment, schedule: Sequence[Step], violation: Violation) -> None:
+def _fail(experiment: Experiment, schedule: Sequence[ScheduleStep], violation: Violation) -> None:
     """Fail the check, with a shrunk counterexample unless only its status is wanted."""
     if not trial().explains:
         raise failure_of(violation)

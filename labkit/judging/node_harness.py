@@ -19,7 +19,7 @@ from typing import Any
 
 from labkit.judging.cases import HarnessStep, Taken
 from labkit.judging.verdict import CheckViolation, Requirement, trial
-from labkit.nodes.counterexample import FormattedStep, Step
+from labkit.nodes.counterexample import FormattedStep, ScheduleStep
 from labkit.nodes.effect_lines import Describer, effect_lines
 from labkit.nodes.formatting import StateChanges, as_words, changes, first_state, state_changes
 from labkit.nodes.history import Operation
@@ -112,7 +112,7 @@ class NodeHarness:
         # The step of a first boot has the initial storage as its data, and that of a restart has None.
         is_restart = self._is_restart()
         initial_storage = None if is_restart else tuple(sorted(storage.items()))
-        self._boot(Step("start", id, None, initial_storage))
+        self._boot(ScheduleStep("start", id, None, initial_storage))
 
         # Keep the handles alive, or the grader could reuse this node's process for its next incarnation.
         reserved = trial().reserved
@@ -121,7 +121,7 @@ class NodeHarness:
 
     def deliver(self, source: NodeId, message: Any) -> list[Any]:
         """Deliver `message` from `source`. Return the messages that the node sends, in order."""
-        step = Step("deliver", self.id, source, message)
+        step = ScheduleStep("deliver", self.id, source, message)
         return self._run_step(step, lambda: self._handle.deliver(source, message, self.now_us))
 
     def fire(self, timer: Any = None) -> list[Any]:
@@ -134,7 +134,7 @@ class NodeHarness:
             problem = f"the check cannot fire {self.id}'s {timer_name}; pending timers: {pending}"
             raise CheckViolation(problem, rule=Requirement(f"the {timer_name} is pending when it is needed"))
         del self.timers[timer]
-        step = Step("timer", self.id, None, timer)
+        step = ScheduleStep("timer", self.id, None, timer)
         return self._run_step(step, lambda: self._handle.fire(timer, self.now_us))
 
     def invoke(self, f: str, key: Any = None, value: Any = None) -> Operation:
@@ -142,15 +142,15 @@ class NodeHarness:
         operation = Operation(self._next_operation_id, self.id, self.id, f, key, value)
         self._next_operation_id += 1
         self._transcript.calls[operation.id] = f, key, value
-        step = Step("invoke", self.id, None, (f, key, value))
+        step = ScheduleStep("invoke", self.id, None, (f, key, value))
         self._run_step(step, lambda: self._handle.invoke(operation, self.now_us))
         return operation
 
     def restart(self) -> list[Any]:
         """Crash and restart the node. It loses its attributes and timers, and keeps its storage."""
-        return self._boot(Step("start", self.id))
+        return self._boot(ScheduleStep("start", self.id))
 
-    def _boot(self, step: Step) -> list[Any]:
+    def _boot(self, step: ScheduleStep) -> list[Any]:
         self._incarnation += 1
         self.timers = {}
         return self._run_step(
@@ -208,7 +208,7 @@ class NodeHarness:
         predecessor = next(with_same_id, None)
         return bool(self.storage) and predecessor is not None and predecessor.storage == self.storage
 
-    def _run_step(self, step: Step, handler: Callable[[], list[Effect]]) -> list[Any]:
+    def _run_step(self, step: ScheduleStep, handler: Callable[[], list[Effect]]) -> list[Any]:
         """Run one handler, record the step and apply its effects. Return the messages that it sent."""
         storage_before = self.storage.copy()
         self._transcript.storage = self.storage  # the check may have replaced it

@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from labkit.nodes.counterexample import Counterexample, Step
+from labkit.nodes.counterexample import Counterexample, ScheduleStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Program
 from labkit.runs.explorer import Experiment
@@ -27,7 +27,7 @@ class Replayed(NamedTuple):
     rerun: Callable[[Program], Runtime]
 
     @classmethod
-    def of_schedule(cls, experiment: Experiment, schedule: Sequence[Step]) -> Replayed:
+    def of_schedule(cls, experiment: Experiment, schedule: Sequence[ScheduleStep]) -> Replayed:
         """Run an untimed schedule."""
         world, _, violation = experiment.replay(schedule)
 

@@ -24,7 +24,7 @@ from labkit.judging.cases import HarnessStep, last_case_steps
 from labkit.judging.replayed import Replayed, base_seed_of
 from labkit.judging.verdict import Check, Trial, Verdict, run_trial
 from labkit.judging.watchdog import watched
-from labkit.nodes.counterexample import Counterexample, Step
+from labkit.nodes.counterexample import Counterexample, ScheduleStep
 from labkit.nodes.events import row_of
 from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.history import History
@@ -64,7 +64,7 @@ class FailingRun:
     harness_steps: tuple[HarnessStep, ...] = ()
 
     @property
-    def schedule(self) -> tuple[Step, ...]:
+    def schedule(self) -> tuple[ScheduleStep, ...]:
         """The steps of the whole run, without their times."""
         return tuple(schedule_of(self.trace))
 

@@ -24,14 +24,14 @@ from typing import NamedTuple, NoReturn
 
 from labkit.diagnosis.step_recorder import Watched
 from labkit.diagnosis.storm import storm_in
-from labkit.judging.minimize import EVENTS, Minimizer, Outcome
+from labkit.judging.minimize import EVENTS, FinishedRun, Minimizer
 from labkit.judging.replayed import Replayed
 from labkit.judging.timed_report import with_report
 from labkit.judging.timed_scenario import Play as Play
 from labkit.judging.timed_scenario import TimedScenario
 from labkit.judging.timed_scenario import assertion_text as assertion_text
 from labkit.judging.verdict import NotExercised, Trial, failure_of
-from labkit.nodes.counterexample import Counterexample, Step
+from labkit.nodes.counterexample import Counterexample, ScheduleStep
 from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.program import LocalProgram, Program, Unwritten
@@ -107,7 +107,7 @@ def _replay_minimized(scenario: TimedScenario, saved: Counterexample, signature:
         _store_for_debugger(scenario, outcome._replace(violation=None))
 
 
-def _shows_bug(scenario: TimedScenario, minimized: Outcome, original_signature: object) -> bool:
+def _shows_bug(scenario: TimedScenario, minimized: FinishedRun, original_signature: object) -> bool:
     """Whether a minimized run's failure counts. Omissions can make even a correct program fail."""
     if not minimized.signature:  # the scenario itself raised an unexpected exception
         return False
@@ -116,7 +116,7 @@ def _shows_bug(scenario: TimedScenario, minimized: Outcome, original_signature: 
     return scenario.reducible and all(group_of(kind) == FAULTS for kind, _, _ in minimized.omitted)
 
 
-def _store_for_debugger(scenario: TimedScenario, outcome: Outcome) -> None:
+def _store_for_debugger(scenario: TimedScenario, outcome: FinishedRun) -> None:
     """Store the run as the result of the check's replay, for the debugger."""
 
     def rerun(program: Program) -> Simulation:
@@ -132,7 +132,7 @@ def _shrink_and_fail(
     schedule = schedule_of(run.trace)
     untimed = _with_network_of(run, scenario.experiment)
     example = _shrunk_counterexample(scenario.current, untimed, violation, schedule)
-    outcome = Outcome(run, violation, signature, omitted=())  # type: ignore[arg-type]
+    outcome = FinishedRun(run, violation, signature, omitted=())  # type: ignore[arg-type]
     is_storm = violation.rule == STORM
     example = replace(example, is_unsafe=outcome.is_unsafe and not is_storm)
 
@@ -157,8 +157,8 @@ def _with_network_of(run: Simulation, experiment: Experiment) -> Experiment:
 
 
 def _minimized(
-    scenario: TimedScenario, example: Counterexample, outcome: Outcome
-) -> tuple[Counterexample, Outcome]:
+    scenario: TimedScenario, example: Counterexample, outcome: FinishedRun
+) -> tuple[Counterexample, FinishedRun]:
     """Return `example` with the run's original size, and the smallest run found that fails in the same way.
 
     Both are unchanged if the budget is too small, or if the failure does not recur.
@@ -214,7 +214,7 @@ def _described_storm(
     return replace(example, events=run.events)
 
 
-def _record_and_fail(scenario: TimedScenario, example: Counterexample, outcome: Outcome) -> NoReturn:
+def _record_and_fail(scenario: TimedScenario, example: Counterexample, outcome: FinishedRun) -> NoReturn:
     """Repeat the run to record the node states, and raise CheckViolation with the counterexample."""
     current = scenario.current
     recorder = _recording_program(scenario, outcome.run.events)
@@ -230,13 +230,15 @@ def _record_and_fail(scenario: TimedScenario, example: Counterexample, outcome: 
     raise failure_of(violation, example)
 
 
-def fail(current: Trial, experiment: Experiment, violation: Violation, schedule: Sequence[Step]) -> None:
+def fail(
+    current: Trial, experiment: Experiment, violation: Violation, schedule: Sequence[ScheduleStep]
+) -> None:
     """Fail the check with the shortest schedule found."""
     raise failure_of(violation, _shrunk_counterexample(current, experiment, violation, schedule))
 
 
 def _shrunk_counterexample(
-    current: Trial, experiment: Experiment, violation: Violation, schedule: Sequence[Step]
+    current: Trial, experiment: Experiment, violation: Violation, schedule: Sequence[ScheduleStep]
 ) -> Counterexample:
     """Shrink a failing schedule, and label it for replay. If no counterexample is needed, end the check."""
     if violation.is_unwritten:

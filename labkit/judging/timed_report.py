@@ -25,7 +25,7 @@ from labkit.diagnosis.stall import Stall
 from labkit.diagnosis.step_recorder import Watched, steps_of
 from labkit.diagnosis.subjects import Subjects
 from labkit.diagnosis.summary import storm_state_lines, whereabouts
-from labkit.judging.minimize import Outcome
+from labkit.judging.minimize import FinishedRun
 from labkit.judging.timed_scenario import TimedScenario
 from labkit.nodes.counterexample import AT_THE_END, STATE_THEN, Counterexample
 from labkit.nodes.facts import Violation
@@ -43,7 +43,7 @@ SCRIPT_CALLS_MAX = 5_000
 def with_report(
     scenario: TimedScenario,
     example: Counterexample,
-    outcome: Outcome,
+    outcome: FinishedRun,
     violation: Violation,
     recorder: Watched,
     storm_cycle: Sequence[int] = (),
@@ -90,7 +90,7 @@ def with_report(
 
 
 def _updated_setup(
-    example: Counterexample, outcome: Outcome, excerpt: Excerpt, recorder: Watched
+    example: Counterexample, outcome: FinishedRun, excerpt: Excerpt, recorder: Watched
 ) -> dict[str, Any]:
     """Return a copy of ``example.setup``, the JSON data that is saved with the steps, for this run.
 
@@ -140,7 +140,7 @@ def _nodes_with_lab_code(scenario: TimedScenario, run: ScriptedSimulation) -> li
     return [node_id for node_id, role in run.system.members if is_given_class(program.role(role))]
 
 
-def _trace_ignored_inputs(scenario: TimedScenario, outcome: Outcome, stall: Stall) -> Evaluated:
+def _trace_ignored_inputs(scenario: TimedScenario, outcome: FinishedRun, stall: Stall) -> Evaluated:
     """Find out why the servers of a stalled run ignored some inputs, such as a client's retries.
 
     This repeats the run under a tracer, which works only for nodes in this process. It returns the conditions

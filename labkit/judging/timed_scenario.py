@@ -22,7 +22,7 @@ from types import CodeType, FrameType
 from typing import Any
 
 from labkit.judging.goals import GoalMissed
-from labkit.judging.minimize import Outcome
+from labkit.judging.minimize import FinishedRun
 from labkit.judging.verdict import CheckViolation, Trial
 from labkit.nodes import printing, stops
 from labkit.nodes.facts import STORM, Violation
@@ -59,7 +59,7 @@ class TimedScenario:
         omitted: Sequence[Omission],
         program: Program | None = None,
         stop: tuple[int, Violation] | None = None,
-    ) -> Outcome:
+    ) -> FinishedRun:
         """Repeat the run without the `omitted` faults and operations.
 
         `program` replaces the scenario's own. `stop` ends the run after that many events with that violation.
@@ -85,7 +85,7 @@ class TimedScenario:
             signature = None
         finally:
             printing.sample.reset(token)
-        return Outcome(run, violation, signature, tuple(omitted))
+        return FinishedRun(run, violation, signature, tuple(omitted))
 
     def judge(self, run: Simulation) -> tuple[Violation | None, object]:
         """Run the scenario and return (violation, signature). Both values are None if the run passes."""

@@ -33,7 +33,7 @@ from labkit.judging.check_types import (
     Verdict,
 )
 from labkit.judging.error_attribution import describe_check_bug, describe_malformed_result
-from labkit.judging.evidence import NO_LONGER_FAILS, Cause, Evidence
+from labkit.judging.evidence import NO_LONGER_FAILS, Cause, EvidenceItem
 from labkit.judging.goals import goals_line
 from labkit.judging.inspector import ALWAYS_FAIL, EXPLAIN, Inspector
 from labkit.judging.replayed import base_seed_of
@@ -235,7 +235,7 @@ def _passed_verdict(current: Trial) -> Verdict:
         "passed",
         evidence="; ".join(text if count == 1 else f"{text} (in {count} setups)" for text, count in counts),
         drawn=current.drawn and not current.check.fixed_seed,
-        outcomes=frozenset(item.outcome for item, _ in counts if isinstance(item, Evidence)),
+        outcomes=frozenset(item.outcome for item, _ in counts if isinstance(item, EvidenceItem)),
     )
 
 

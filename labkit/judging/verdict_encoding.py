@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, TypedDict
 
-from labkit.judging.evidence import Cause, Outcome
+from labkit.judging.evidence import Cause, EvidenceOutcome
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.counterexample import Counterexample
 
@@ -24,7 +24,7 @@ class EncodedVerdict(TypedDict):
     sample: Sequence[tuple[str, Sequence[str]]]  # (step, lines) for the check's first steps that printed
     awaits: str  # an exercise that the check needs, and that has no answer yet
     causes: dict[str, str]  # a message for each ``Cause`` that was found
-    outcomes: list[str]  # values of ``Outcome``
+    outcomes: list[str]  # values of ``EvidenceOutcome``
 
 
 def encoded(verdict: Verdict) -> EncodedVerdict:
@@ -57,7 +57,7 @@ def decoded(check: Check, data: Mapping[str, Any], classes: Mapping[str, type]) 
         printed=tuple((step, tuple(lines)) for step, lines in data.get("sample", ())),
         awaits=data.get("awaits", ""),
         causes={Cause(cause): text for cause, text in data.get("causes", {}).items()},
-        outcomes=frozenset(map(Outcome, data.get("outcomes", ()))),
+        outcomes=frozenset(map(EvidenceOutcome, data.get("outcomes", ()))),
     )
 
 

@@ -41,7 +41,7 @@ RETRY_S = 0.002
 """The delay before retrying a postponed interrupt, in seconds."""
 
 BLOCKED_SAMPLES_MAX = 4
-"""A blocked call uses no CPU time, so it is interrupted after BLOCKED_SAMPLES_MAX samples have found it blocked."""
+"""A blocked call uses no CPU time, so it is interrupted after this many samples have found it blocked."""
 
 HANDLER_ADVICE = "no message arrives while a handler runs. Store what you are waiting for in self, and return"
 ENTRY_POINTS = (handle.LocalHandle._run.__code__, LocalProgram.call.__code__)

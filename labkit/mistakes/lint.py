@@ -73,7 +73,7 @@ MUTATING_METHODS = {
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class LintFinding:
     """A lint finding: its location, the problem, and a suggested alternative."""
 
     where: str  # such as "Raft.on_timer"
@@ -90,7 +90,7 @@ class Finding:
         return f"{self.where} {self.what} ({place} {self.line}). Use {self.instead}."
 
 
-def findings_in(cls: type) -> list[Finding]:
+def findings_in(cls: type) -> list[LintFinding]:
     """Lint the methods of `cls` and the functions that they call by name."""
     findings = list(_lint_class_attributes(cls))
     linter = _BytecodeLinter()
@@ -114,7 +114,7 @@ def _methods(owner: type) -> Iterator[tuple[str, types.FunctionType]]:
             yield name, function
 
 
-def _lint_class_attributes(cls: type) -> Iterator[Finding]:
+def _lint_class_attributes(cls: type) -> Iterator[LintFinding]:
     """Find mutable class attributes that a method modifies. Read-only tables are fine."""
     shared = {name: value for name, value in vars(cls).items() if isinstance(value, MUTABLE_TYPES)}
     file = file_of(getattr(sys.modules.get(cls.__module__), "__dict__", {}))
@@ -125,7 +125,7 @@ def _lint_class_attributes(cls: type) -> Iterator[Finding]:
             collection = shared.pop(name)  # each attribute is reported once
             problem = f"is one {type(collection).__name__} that all nodes would share"
             instead = f"self.{name} = ... in on_start"
-            yield Finding(f"{cls.__name__}.{name}", line, problem, instead, file, is_observable=True)
+            yield LintFinding(f"{cls.__name__}.{name}", line, problem, instead, file, is_observable=True)
 
 
 def _in_place_updates(cls: type) -> Iterator[tuple[str, int]]:
@@ -147,7 +147,7 @@ def _modified_collection(node: ast.AST) -> ast.expr | None:
     return None
 
 
-def advice_on(function: types.FunctionType) -> list[Finding]:
+def advice_on(function: types.FunctionType) -> list[LintFinding]:
     """Lint a single method before it is added to a class, and also report its loops over sets.
 
     Such a loop is harmless if the order does not matter, so the finding is advisory and never fails a check.
@@ -167,7 +167,7 @@ class _BytecodeLinter:
     def __init__(self) -> None:
         self._visited: set[types.CodeType] = set()
 
-    def lint(self, where: str, code: types.CodeType, scope: dict[str, Any]) -> Iterator[Finding]:
+    def lint(self, where: str, code: types.CodeType, scope: dict[str, Any]) -> Iterator[LintFinding]:
         """Yield the findings in a function, unless this linter has already visited it."""
         if code in self._visited:
             return
@@ -181,7 +181,7 @@ class _BytecodeLinter:
 
     def _lint_instructions(
         self, where: str, code: types.CodeType, scope: dict[str, Any]
-    ) -> Iterator[Finding]:
+    ) -> Iterator[LintFinding]:
         previous_global = None  # the value of the global that the previous instruction read, if it read one
         for instruction in dis.get_instructions(code):
             line = _line_of(instruction)
@@ -189,7 +189,7 @@ class _BytecodeLinter:
             reads_global = instruction.opname in ("LOAD_GLOBAL", "LOAD_NAME")
             if instruction.opname == "STORE_GLOBAL":
                 problem = f"changes the global {name!r}, which all nodes share"
-                yield Finding(where, line, problem, instead="self", is_observable=True)
+                yield LintFinding(where, line, problem, instead="self", is_observable=True)
             elif instruction.opname == "IMPORT_NAME" and _top_package(name) in FORBIDDEN_MODULES:
                 yield _forbidden_module_finding(where, line, f"imports {name}", module=name)
             elif reads_global:
@@ -199,11 +199,11 @@ class _BytecodeLinter:
                 yield from self._lint_global(where, name, line, vars(previous_global))
             previous_global = scope.get(name) if reads_global else None
 
-    def _lint_global(self, where: str, name: str, line: int, scope: dict[str, Any]) -> Iterator[Finding]:
+    def _lint_global(self, where: str, name: str, line: int, scope: dict[str, Any]) -> Iterator[LintFinding]:
         """Lint one use of a global or built-in name. If it is a learner's function, lint that function."""
         if name not in scope:
             if name in FORBIDDEN_BUILTINS and hasattr(builtins, name):
-                yield Finding(where, line, f"calls {name}()", instead=FORBIDDEN_BUILTINS[name])
+                yield LintFinding(where, line, f"calls {name}()", instead=FORBIDDEN_BUILTINS[name])
             return
 
         value = scope[name]
@@ -215,10 +215,10 @@ class _BytecodeLinter:
             yield from self.lint(f"{where}, through {name},", value.__code__, value.__globals__)
 
 
-def _forbidden_module_finding(where: str, line: int, problem: str, module: str) -> Finding:
+def _forbidden_module_finding(where: str, line: int, problem: str, module: str) -> LintFinding:
     package = _top_package(module)
     is_observable = package in CLOCK_MODULES or package in RANDOM_MODULES
-    return Finding(where, line, problem, instead=FORBIDDEN_MODULES[package], is_observable=is_observable)
+    return LintFinding(where, line, problem, instead=FORBIDDEN_MODULES[package], is_observable=is_observable)
 
 
 def _line_of(instruction: dis.Instruction) -> int:
@@ -264,12 +264,12 @@ def syntax_tree(code: types.CodeType) -> tuple[ast.Module, int]:
         return ast.Module([], []), 0
 
 
-def _lint_set_loops(where: str, function: types.FunctionType) -> Iterator[Finding]:
+def _lint_set_loops(where: str, function: types.FunctionType) -> Iterator[LintFinding]:
     tree, first_line = syntax_tree(function.__code__)
     for node in ast.walk(tree):
         if isinstance(node, ast.For | ast.comprehension) and _is_set(node.iter):
             line = first_line + node.iter.lineno - 1
-            yield Finding(where, line, "loops over a set, whose order is not fixed", "sorted(...)")
+            yield LintFinding(where, line, "loops over a set, whose order is not fixed", "sorted(...)")
 
 
 def _is_set(node: ast.expr) -> bool:

@@ -29,7 +29,7 @@ from labkit.nodes import step_listing
 from labkit.nodes.atomic_file import open_atomic
 from labkit.nodes.formatted_step import FormattedStep as FormattedStep
 from labkit.nodes.formatted_step import Results
-from labkit.nodes.formatted_step import Step as Step
+from labkit.nodes.formatted_step import ScheduleStep as ScheduleStep
 from labkit.nodes.message import canonical
 from labkit.nodes.plain import counted
 from labkit.nodes.step_listing import DETAILS_MAX as DETAILS_MAX
@@ -78,7 +78,7 @@ class Counterexample:
     """The (label, text) rows on why a run stopped making progress. Not hashed: they have line numbers."""
 
     @property
-    def schedule(self) -> tuple[Step, ...]:
+    def schedule(self) -> tuple[ScheduleStep, ...]:
         """The steps without their annotations, for a replay."""
         return tuple(formatted.step for formatted in self.steps)
 
@@ -291,3 +291,6 @@ def _with_results(step: FormattedStep, raw: Any) -> FormattedStep:
 
 # The name in earlier versions of the kit, which must stay importable.
 Told = FormattedStep
+
+
+Step = ScheduleStep  # the released name of the items of ``Counterexample.schedule``

@@ -1,8 +1,8 @@
 """One step of a counterexample, which is a list of handler calls that leads to a failure.
 
-A ``Step`` is the call itself, which a replay repeats:
+A ``ScheduleStep`` is the call itself, which a replay repeats:
 
->>> print(Step("timer", "n1", data="election", cut=1))
+>>> print(ScheduleStep("timer", "n1", data="election", cut=1))
 n1's timer 'election' fires, crashes after 1 effect and restarts
 
 A ``FormattedStep`` adds the text that a report shows for it: the node's state changes, and the handler's
@@ -39,7 +39,7 @@ INPUT = Wording(
 
 @fast_init
 @dataclass(frozen=True, slots=True)
-class Step:
+class ScheduleStep:
     """One handler call at `node`.
 
     If `cut` is set, the node crashes after the handler's first `cut` effects, such as sends and saves.
@@ -148,7 +148,7 @@ class FormattedStep:
     A legacy step has no `results`. It has some of its effects in `sent` and `note`, but not their order.
     """
 
-    step: Step
+    step: ScheduleStep
     changes: tuple[Change, ...] = ()
     """Each is (attribute, before, after) as text, such as ("term", "1", "2")."""
     sent: tuple[str, ...] = ()
@@ -165,7 +165,11 @@ class FormattedStep:
 
     @classmethod
     def of(
-        cls, step: Step, effects: Sequence[EffectLine], state: StateChanges | None, message_id: int = 0
+        cls,
+        step: ScheduleStep,
+        effects: Sequence[EffectLine],
+        state: StateChanges | None,
+        message_id: int = 0,
     ) -> FormattedStep:
         """Annotate a step with all its `effects`. `state` is None if the node's state was not recorded."""
         has_room = len(effects) <= EFFECTS_MAX
@@ -310,7 +314,7 @@ class FormattedStep:
             raise ValueError("a step has a field of the wrong type")
 
         return cls(
-            Step(kind, node, source, decode(data, classes), cut=crash_after),
+            ScheduleStep(kind, node, source, decode(data, classes), cut=crash_after),
             changes=tuple((name, before, after) for name, before, after in changes),
             sent=tuple(map(read_result, sent)),
             note=note,

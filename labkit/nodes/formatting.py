@@ -1,7 +1,7 @@
 """Describe the changes to a node's state and storage, for the steps (handler calls) of a failure report.
 
 ``labkit.state.diff`` compares two snapshots of a node. This module selects the differences to list, and turns
-each ``diff.Change``, which holds values, into a ``Change``, which holds text:
+each ``diff.StateChange``, which holds values, into a ``Change``, which holds text:
 
 >>> before, after = Snapshot({"term": 1, "locks": {}}), Snapshot({"term": 2, "locks": {"x": 7}})
 >>> [as_words(change) for change in changes(before, after)]
@@ -82,7 +82,7 @@ def state_changes(
     before: Snapshot,
     after: Snapshot,
     about: Iterable[Any] = (),
-    is_hidden: Callable[[diff.Change], bool] = lambda _: False,
+    is_hidden: Callable[[diff.StateChange], bool] = lambda _: False,
     *,
     received: Any = None,
 ) -> StateChanges:
@@ -104,7 +104,7 @@ def state_changes(
     return StateChanges(tuple(descriptions), hidden)
 
 
-def _referring_to(received: Any, change: diff.Change) -> diff.Change:
+def _referring_to(received: Any, change: diff.StateChange) -> diff.StateChange:
     """If the new value is the long message that was just received, replace it with a reference to that."""
     if is_message(received) and is_unchanged(change.new, received) and not fits(received, SHORT_MAX):
         return change._replace(new=Text(f"the received {type(received).__name__}"))
@@ -112,7 +112,7 @@ def _referring_to(received: Any, change: diff.Change) -> diff.Change:
 
 
 def _by_attribute(
-    shown: Iterable[diff.Change], before: Snapshot, after: Snapshot, about: Iterable[Any]
+    shown: Iterable[diff.StateChange], before: Snapshot, after: Snapshot, about: Iterable[Any]
 ) -> Iterator[tuple[str, StateChanges]]:
     """Yield each changed attribute's name with its changes.
 
@@ -147,11 +147,11 @@ def _by_relevance(texts: list[Change], about: Iterable[Any]) -> list[Change]:
     return sorted(texts, key=is_unrelated)
 
 
-def _is_private(change: diff.Change, before: Snapshot, after: Snapshot) -> bool:
+def _is_private(change: diff.StateChange, before: Snapshot, after: Snapshot) -> bool:
     return is_private(before.attributes, change.path) or is_private(after.attributes, change.path)
 
 
-def _describe_change(change: diff.Change) -> Iterator[Change]:
+def _describe_change(change: diff.StateChange) -> Iterator[Change]:
     """Describe one change. For a collection, describe its removed and its added items separately."""
     if lost := _lost_ending(change.old, change.new):
         yield change.name, "", f"loses its ending {readable(lost, VALUE_MAX)}"

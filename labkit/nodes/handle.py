@@ -33,8 +33,8 @@ from labkit.nodes.source_files import label_of
 from labkit.nodes.views import view, within_size_limit, without_module_numbers
 
 __all__ = [
-    "GIVEN", "KIT", "NON_LEARNER_PREFIXES", "Handle", "LocalHandle", "capture_print", "explain", "hashed", "is_given",
-    "origin", "view",
+    "GIVEN", "KIT", "NON_LEARNER_PREFIXES", "Handle", "LocalHandle", "capture_print", "explain", "hashed",
+    "is_given", "origin", "view",
 ]  # fmt: skip
 
 _INSTALL_FOLDER = Path(__file__).parents[2]

@@ -11,7 +11,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any
 
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.formatting import cut
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
@@ -80,9 +80,9 @@ def _describe(node: NodeId, arguments: tuple[Any, ...]) -> str:
     """Describe a handler call. Its `arguments` reveal which handler it is."""
     match arguments:
         case source, message:
-            return str(Step("deliver", node, source, message))
+            return str(ScheduleStep("deliver", node, source, message))
         case [Operation() as operation]:
-            return str(Step("invoke", node, None, (operation.f, operation.key, operation.value)))
+            return str(ScheduleStep("invoke", node, None, (operation.f, operation.key, operation.value)))
         case [timer]:
-            return str(Step("timer", node, None, timer))
+            return str(ScheduleStep("timer", node, None, timer))
     return f"{node} starts"

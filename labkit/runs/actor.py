@@ -1,8 +1,8 @@
 """The model checker's transition function for one *member* of a system: a node or a client.
 
-``Actor.run`` restores the node from a hashable snapshot (a ``Key``), runs one handler, and returns a new
-snapshot with the handler's *effects*: its sends, saves, timer changes and so on. No node state carries over
-between calls.
+``Actor.run`` restores the node from a hashable snapshot (an ``ActorState``), runs one handler, and returns a
+new snapshot with the handler's *effects*: its sends, saves, timer changes and so on. No node state carries
+over between calls.
 
 An effect is a tuple that begins with its kind, such as ``("save", {"term": 3})``.
 """
@@ -15,7 +15,7 @@ from contextlib import suppress
 from types import CodeType, FunctionType
 from typing import Any, NamedTuple
 
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.handle import LocalHandle
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
@@ -30,7 +30,7 @@ NO_CLOCK = None
 """The time that is passed to a handler: the model checker orders events, but gives them no times."""
 
 
-class Key(NamedTuple):
+class ActorState(NamedTuple):
     """A hashable snapshot of a member's local state. It determines how the member responds to any event."""
 
     attributes: tuple[Any, ...] = ()
@@ -52,10 +52,10 @@ class Key(NamedTuple):
     """The number of random draws in this incarnation."""
 
 
-class Done(NamedTuple):
+class StepResult(NamedTuple):
     """The result of a step: the new local state, and the effects that were applied."""
 
-    key: Key
+    key: ActorState
     effects: list[Effect]
 
 
@@ -73,12 +73,12 @@ class Actor:
         self.may_crash = id in system.node_ids
         self._uses_random = _may_use_random(handle.role)
 
-    def run(self, key: Key | None, step: Step) -> Done:
+    def run(self, key: ActorState | None, step: ScheduleStep) -> StepResult:
         """Run `step` in the state `key`, which is None before the first boot.
 
         If ``step.cut`` is set, the node crashes after that many effects and restarts.
         """
-        before = key or Key(can_invoke=bool(self.calls))
+        before = key or ActorState(can_invoke=bool(self.calls))
         draft = _Draft(before)
         if step.kind == "start":
             effects = self._start(draft, is_restart=key is not None)
@@ -96,7 +96,7 @@ class Actor:
 
         node: Any = self.handle.node
         attributes = freeze(own_attributes(node), node)
-        after = Key(
+        after = ActorState(
             attributes,
             draft.storage,
             draft.timers,
@@ -105,7 +105,7 @@ class Actor:
             draft.incarnation,
             node.random.count,
         )
-        return Done(after, effects)
+        return StepResult(after, effects)
 
     def _start(self, draft: _Draft, is_restart: bool) -> list[Effect]:
         draft.timers = ()
@@ -114,7 +114,7 @@ class Actor:
         self.handle.forget()
         return _without_prints(self.handle.start(dict(draft.storage), draft.incarnation, NO_CLOCK))
 
-    def _handle_event(self, key: Key, step: Step, draft: _Draft) -> list[Effect]:
+    def _handle_event(self, key: ActorState, step: ScheduleStep, draft: _Draft) -> list[Effect]:
         """Restore the node from `key`, and call its handler for a message, a timer or an operation."""
         handle = self.handle
         handle.forget()
@@ -136,11 +136,11 @@ class Actor:
 
 
 class _Draft:
-    """A mutable copy of a ``Key`` without the node's attributes. A step's effects are applied to the copy."""
+    """A mutable copy of an ``ActorState`` without the node's attributes. A step's effects change it."""
 
     __slots__ = ("can_invoke", "incarnation", "next_call", "storage", "timers")
 
-    def __init__(self, key: Key) -> None:
+    def __init__(self, key: ActorState) -> None:
         self.storage = key.storage
         self.timers = key.timers
         self.next_call = key.next_call

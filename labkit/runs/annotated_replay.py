@@ -11,7 +11,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import Any, NamedTuple
 
-from labkit.nodes.counterexample import FormattedStep, Step
+from labkit.nodes.counterexample import FormattedStep, ScheduleStep
 from labkit.nodes.effect_lines import Describer, effect_lines, skipped_effects, skipped_note
 from labkit.nodes.facts import Violation
 from labkit.nodes.formatting import state_changes
@@ -23,7 +23,7 @@ from labkit.runs.replica_state import final_comparison
 from labkit.runs.world import World
 from labkit.state.conflicts import Moment
 from labkit.state.declaration import Snapshot
-from labkit.state.diff import Change
+from labkit.state.diff import StateChange
 from labkit.state.tables import Comparison
 from labkit.state.values import MISSING
 
@@ -36,7 +36,7 @@ class AnnotatedReplay(NamedTuple):
     replicas: Comparison | None
 
 
-def annotated_replay(experiment: Experiment, schedule: Sequence[Step]) -> AnnotatedReplay:
+def annotated_replay(experiment: Experiment, schedule: Sequence[ScheduleStep]) -> AnnotatedReplay:
     """Replay `schedule`, and annotate each step with its state changes, messages and output."""
     world = experiment.world()
     states = {node: _state(world, node, Snapshot()) for node in world.trace.nodes}
@@ -78,7 +78,12 @@ def _leaders(states: Mapping[str, Snapshot]) -> tuple[str, ...]:
 
 
 def _formatted_step(
-    world: World, step: Step, first_row: int, storage: Mapping[str, Any], before: Snapshot, after: Snapshot
+    world: World,
+    step: ScheduleStep,
+    first_row: int,
+    storage: Mapping[str, Any],
+    before: Snapshot,
+    after: Snapshot,
 ) -> FormattedStep:
     """Describe the step that begins at `first_row`. After a crash in the handler, it includes the restart."""
     step_trace = world.trace.last(len(world.trace) - first_row)
@@ -98,6 +103,6 @@ def _formatted_step(
     return replace(FormattedStep.of(step, lines, changes, message_id), note=note, printed=printed)
 
 
-def _is_bookkeeping(change: Change) -> bool:
+def _is_bookkeeping(change: StateChange) -> bool:
     """Whether a change to a client's state only updates a counter or clears a field."""
     return type(change.new) is int or change.new is None or change.new is MISSING

@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.events import Row, row_of
 from labkit.nodes.facts import FactBook, Violation
 from labkit.nodes.message import NodeId
@@ -48,7 +48,7 @@ class BitTable:
 
         self._next_position = restarts
         self._bits: dict[tuple[Any, ...], int] = {}  # by (source, destination, message) or (key, value)
-        self._delivery_at: dict[int, Step] = {}  # by bit position
+        self._delivery_at: dict[int, ScheduleStep] = {}  # by bit position
         self._fact_at: dict[int, _StatedFact] = {}  # by bit position
 
         # Masks: ``bit_set & self.facts``, for example, selects the facts in a bit set.
@@ -64,7 +64,7 @@ class BitTable:
         bit = self._bits.get(envelope)
         if bit is None:
             bit = self._bits[envelope] = 1 << self._next_position
-            self._delivery_at[self._next_position] = Step("deliver", destination, source, message)
+            self._delivery_at[self._next_position] = ScheduleStep("deliver", destination, source, message)
             self._next_position += 1
             self.inputs[self._member_indexes[destination]] |= bit
         return bit
@@ -80,7 +80,7 @@ class BitTable:
             self.facts |= bit
         return bit
 
-    def add_step(self, member_id: NodeId, step: Step, effects: list[Effect]) -> int:
+    def add_step(self, member_id: NodeId, step: ScheduleStep, effects: list[Effect]) -> int:
         """Add the messages that a step sends, and the facts that it states or implies. Return their bits.
 
         `effects` are the handler's actions: tuples that begin with their kind.
@@ -109,7 +109,7 @@ class BitTable:
                 facts |= self.add_fact(key, value, event.node)
         return facts
 
-    def deliveries(self, bit_set: int) -> Iterator[tuple[int, Step]]:
+    def deliveries(self, bit_set: int) -> Iterator[tuple[int, ScheduleStep]]:
         """Yield the bit of each message in a `bit_set` without facts, and the step that delivers it."""
         messages = bit_set & ~self.restarts
         while messages:

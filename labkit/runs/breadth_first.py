@@ -17,7 +17,7 @@ from collections.abc import Callable, Mapping, Sequence
 from math import inf
 from typing import Any
 
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
 from labkit.runs import fifo
@@ -41,7 +41,7 @@ class Search:
     ``grading.schedules`` subclasses it, and overrides ``_add_successor`` and ``_register_unless_subsumed``.
     """
 
-    def __init__(self, space: Space, start: Global, path: tuple[Step, ...] = ()) -> None:
+    def __init__(self, space: Space, start: Global, path: tuple[ScheduleStep, ...] = ()) -> None:
         self.space = space
         self._path = path  # the steps that led to `start`
         self.states: list[Global] = [start]
@@ -82,11 +82,11 @@ class Search:
         self.is_complete = True
         return False
 
-    def schedule(self) -> tuple[Step, ...]:
+    def schedule(self) -> tuple[ScheduleStep, ...]:
         """Return the steps that led to the state at which the search ended."""
         return self.schedule_to(self.end)
 
-    def schedule_to(self, index: int) -> tuple[Step, ...]:
+    def schedule_to(self, index: int) -> tuple[ScheduleStep, ...]:
         """Return the steps that lead to ``states[index]``."""
         steps = []
         parent, edge = self._parents[index]

@@ -9,12 +9,12 @@ messages. The new order preserves this relation. Steps are identified by their i
 
 from __future__ import annotations
 
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.trace import DATA, KIND, NODE, PEER
 from labkit.runs.explorer import Experiment
 
 
-def in_causal_order(experiment: Experiment, schedule: list[Step]) -> list[Step]:
+def in_causal_order(experiment: Experiment, schedule: list[ScheduleStep]) -> list[ScheduleStep]:
     """Move the last step, and those that happen before it, as far towards the end as possible."""
     predecessors = _predecessors(experiment, schedule)
     order: list[int] = []
@@ -32,7 +32,7 @@ def in_causal_order(experiment: Experiment, schedule: list[Step]) -> list[Step]:
     return [schedule[index] for index in order]
 
 
-def _predecessors(experiment: Experiment, schedule: list[Step]) -> list[list[int]]:
+def _predecessors(experiment: Experiment, schedule: list[ScheduleStep]) -> list[list[int]]:
     """List each step's happens-before predecessors: the node's previous step and the sending step."""
     world = experiment.world()
     latest_step: dict[str, int] = {}

@@ -4,7 +4,7 @@ A *schedule* is a list of steps: deliveries, timeouts, client invocations and re
 debugging (Zeller & Hildebrandt 2002): try to delete each half, then each quarter, and so on down to single
 steps. The result is short, but not necessarily the shortest. Here, the failure needs n2's and n7's restarts:
 
->>> restarts = [Step("start", f"n{number}") for number in range(1, 9)]
+>>> restarts = [ScheduleStep("start", f"n{number}") for number in range(1, 9)]
 >>> def reproduce(schedule):
 ...     return schedule if {"n2", "n7"} <= {step.node for step in schedule} else None
 >>> [step.node for step in delete_steps(reproduce, restarts)]
@@ -16,9 +16,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 
-Reproduce = Callable[[list[Step]], list[Step] | None]
+Reproduce = Callable[[list[ScheduleStep]], list[ScheduleStep] | None]
 """Replays a schedule. It returns the steps that were taken if the failure occurs, and otherwise None.
 
 A replay skips the steps that have become impossible, such as the delivery of a message that is no longer
@@ -31,7 +31,7 @@ FIRST_BATCH_SIZE = 4
 """The number of client operations that shrinking first tries to delete at once."""
 
 
-def delete_steps(reproduce: Reproduce, schedule: list[Step]) -> list[Step]:
+def delete_steps(reproduce: Reproduce, schedule: list[ScheduleStep]) -> list[ScheduleStep]:
     """Delete client operations, and then ever smaller chunks of steps. Return the remaining steps."""
     schedule = _delete_operations(reproduce, schedule)
     deleter = _ChunkDeleter(reproduce, schedule)
@@ -49,7 +49,7 @@ def delete_steps(reproduce: Reproduce, schedule: list[Step]) -> list[Step]:
 class _ChunkDeleter:
     """Holds the shortest failing ``schedule`` so far, and counts the ``attempts`` to shorten it."""
 
-    def __init__(self, reproduce: Reproduce, schedule: list[Step]) -> None:
+    def __init__(self, reproduce: Reproduce, schedule: list[ScheduleStep]) -> None:
         self.schedule = schedule
         self.attempts = 0
         self._reproduce = reproduce
@@ -75,7 +75,7 @@ class _ChunkDeleter:
             self._needed.add((start, end))
 
 
-def _delete_operations(reproduce: Reproduce, schedule: list[Step]) -> list[Step]:
+def _delete_operations(reproduce: Reproduce, schedule: list[ScheduleStep]) -> list[ScheduleStep]:
     """Delete unneeded client operations, and with them the steps that they cause.
 
     Work backwards in batches that double after a success and halve after a failure. This leaves the same
@@ -98,12 +98,12 @@ def _delete_operations(reproduce: Reproduce, schedule: list[Step]) -> list[Step]
     return schedule
 
 
-def _invocation_indexes(schedule: list[Step]) -> list[int]:
+def _invocation_indexes(schedule: list[ScheduleStep]) -> list[int]:
     return [index for index, step in enumerate(schedule) if step.kind == "invoke"]
 
 
-def delete_crashes_in_handlers(reproduce: Reproduce, schedule: list[Step]) -> list[Step]:
-    """Let each handler that a crash interrupts (``Step.cut``) finish, if the failure still occurs then."""
+def delete_crashes_in_handlers(reproduce: Reproduce, schedule: list[ScheduleStep]) -> list[ScheduleStep]:
+    """Let each handler that a crash interrupts (``ScheduleStep.cut``) finish, if the failure remains."""
     for index, step in enumerate(schedule):
         if step.cut is not None:
             candidate = [*schedule[:index], replace(step, cut=None), *schedule[index + 1 :]]

@@ -22,7 +22,7 @@ from dataclasses import dataclass, replace
 from math import inf
 from typing import Any
 
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
@@ -97,7 +97,7 @@ class Experiment:
         """Return a copy with another seed."""
         return replace(self, seed=seed)
 
-    def replay(self, schedule: Iterable[Step]) -> tuple[World, list[Step], Violation | None]:
+    def replay(self, schedule: Iterable[ScheduleStep]) -> tuple[World, list[ScheduleStep], Violation | None]:
         """Replay `schedule`. Return the finished run, the steps taken and any violation.
 
         If a step's message is not in flight, a similar one is delivered (see ``World.perform``). Steps that
@@ -110,7 +110,7 @@ class Experiment:
         return world, taken, verdict
 
 
-def _perform_steps(world: World, schedule: Iterable[Step]) -> Iterator[Step]:
+def _perform_steps(world: World, schedule: Iterable[ScheduleStep]) -> Iterator[ScheduleStep]:
     for step in schedule:
         if world.violation:
             return
@@ -140,7 +140,7 @@ class Walk:
 Choose = Callable[[list[Option]], Option]
 
 
-def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[World, list[Step]]:
+def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[World, list[ScheduleStep]]:
     """Run one random walk, until a violation, the step limit, or a state with no enabled event.
 
     Return the world and the steps taken. The caller must call ``experiment.verdict(world)`` to check the run,
@@ -159,7 +159,7 @@ def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[Wor
     duplicate_threshold = int(DUPLICATE_RATE * DRAW_RANGE)
     restart_threshold = int(RESTART_RATE * DRAW_RANGE)
 
-    taken: list[Step] = []
+    taken: list[ScheduleStep] = []
     for _ in range(limits.steps_max):
         options = world.options(timers=timers_left != 0)
         is_duplicate = limits.duplicates and bits(DRAW_BITS) < duplicate_threshold and world.has_copies
@@ -168,17 +168,19 @@ def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[Wor
 
         if restarts_left and (bits(DRAW_BITS) < restart_threshold or not options):
             restarts_left -= 1
-            step = Step("start", rng.choice(nodes))
+            step = ScheduleStep("start", rng.choice(nodes))
         elif is_duplicate:
-            step = Step(*world.choose_copy(rng.below))
+            step = ScheduleStep(*world.choose_copy(rng.below))
         else:
-            step = Step(*choose(options))
+            step = ScheduleStep(*choose(options))
 
         if step.kind == "timer":
             timers_left -= 1
         if handler_crashes_left and _draw_handler_crash(step, nodes, rng):
             handler_crashes_left -= 1
-            step = Step(step.kind, step.node, step.source, step.data, cut=rng.below(CRASH_EFFECTS_MAX))
+            step = ScheduleStep(
+                step.kind, step.node, step.source, step.data, cut=rng.below(CRASH_EFFECTS_MAX)
+            )
 
         performed = world.perform(step)
         assert performed is not None, f"{step} was offered but could not be taken"
@@ -193,7 +195,7 @@ def _strategy(rng: Stream, limits: Walk) -> Choose:
     return _Priorities(rng, limits).choose
 
 
-def _draw_handler_crash(step: Step, nodes: Collection[NodeId], rng: Stream) -> bool:
+def _draw_handler_crash(step: ScheduleStep, nodes: Collection[NodeId], rng: Stream) -> bool:
     """Decide at random whether the node crashes inside this step. Clients never crash."""
     return step.kind != "invoke" and step.node in nodes and rng.chance(HANDLER_CRASH_RATE)
 
@@ -233,9 +235,9 @@ class _Priorities:
         return best
 
 
-def schedule_of(trace: Trace) -> list[Step]:
+def schedule_of(trace: Trace) -> list[ScheduleStep]:
     """Extract the untimed schedule of a trace: its handler calls in order, without times or drops."""
-    steps: list[Step] = []
+    steps: list[ScheduleStep] = []
     latest_step: dict[NodeId, int] = {}
     crashed_in_handler: set[NodeId] = set()
     for event in trace:
@@ -249,5 +251,5 @@ def schedule_of(trace: Trace) -> list[Step]:
             crashed_in_handler.discard(event.node)  # the step that crashed includes the restart
         elif event.kind in HANDLERS and not is_first_boot:
             latest_step[event.node] = len(steps)
-            steps.append(Step(event.kind, event.node, event.peer, event.data))
+            steps.append(ScheduleStep(event.kind, event.node, event.peer, event.data))
     return steps

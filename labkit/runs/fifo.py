@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.runs.runtime import Ends, is_disconnected
@@ -50,11 +50,11 @@ class FifoSpace(Space):
                 continue
             oldest = messages[0]
             if (local, source, oldest) not in self._edges:
-                delivery = Step("deliver", member_id, source, oldest)
+                delivery = ScheduleStep("deliver", member_id, source, oldest)
                 self._edges[local, source, oldest] = self._edges_for(member_index, local, delivery)
             yield from self._edges[local, source, oldest]
 
-    def _emit(self, member_id: NodeId, step: Step, effects: list[Effect]) -> tuple[int, SentMessages]:
+    def _emit(self, member_id: NodeId, step: ScheduleStep, effects: list[Effect]) -> tuple[int, SentMessages]:
         """Return the bit set of a step's facts, and its messages.
 
         `effects` are the handler's actions: tuples that begin with their kind. If ``step.cut`` is set, the
@@ -73,7 +73,7 @@ class FifoSpace(Space):
         return facts, sent
 
 
-def queues_after(queues: Queues, step: Step, sent: SentMessages) -> Queues:
+def queues_after(queues: Queues, step: ScheduleStep, sent: SentMessages) -> Queues:
     """Return the queues after `step`, which sends the messages in `sent`."""
     links = dict(queues)
     if step.kind == "deliver" and step.source is not None:

@@ -9,9 +9,9 @@ from __future__ import annotations
 from typing import Any
 
 from labkit.mistakes import nondeterminism
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import Violation
-from labkit.runs.actor import Actor, Done, Key
+from labkit.runs.actor import Actor, ActorState, StepResult
 from labkit.runs.frozen import NotComparable
 
 REPEATABLE = "the same state and event give the same result"
@@ -32,7 +32,9 @@ class RepeatabilityCheck:
     def __init__(self) -> None:
         self._counts: dict[tuple[Any, ...], int] = {}  # the number of transitions of each kind
 
-    def sample(self, actor: Actor, before: Key | None, step: Step, result: Done) -> Violation | None:
+    def sample(
+        self, actor: Actor, before: ActorState | None, step: ScheduleStep, result: StepResult
+    ) -> Violation | None:
         """Count a `step` that led from the snapshot `before` to `result`, and repeat it if its turn has come.
 
         Return a violation if the second result differs.
@@ -50,7 +52,7 @@ class RepeatabilityCheck:
         return None
 
 
-def _nondeterminism_violation(step: Step, first: Done, second: Done) -> Violation:
+def _nondeterminism_violation(step: ScheduleStep, first: StepResult, second: StepResult) -> Violation:
     """Report two different results of one step. Raise NotComparable if the cause is already known."""
     known_causes = nondeterminism.observed.keys() - {nondeterminism.OTHER}
     if known_causes:  # ``mistakes`` has seen the clock or ``random`` in use, which gets only a warning
@@ -64,7 +66,7 @@ def _nondeterminism_violation(step: Step, first: Done, second: Done) -> Violatio
     )
 
 
-def _differences(first: Done, second: Done) -> list[str]:
+def _differences(first: StepResult, second: StepResult) -> list[str]:
     """Describe the attributes and the effects in which two results differ."""
     differences = []
     first_state = dict(first.key.attributes)

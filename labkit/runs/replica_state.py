@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
 from labkit.nodes.system import System
@@ -38,7 +38,7 @@ def final_comparison(
     violation: Violation | None,
     final: Mapping[NodeId, Snapshot],
     moments: Iterable[Moment],
-    last: tuple[Step, Snapshot] | None,
+    last: tuple[ScheduleStep, Snapshot] | None,
 ) -> Comparison | None:
     """Compare the servers' `final` states and their storage. `moments` holds the state after each step.
 

@@ -23,7 +23,7 @@ from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import dataclass
 
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId
@@ -79,7 +79,7 @@ class Found:
     """
 
     violation: Violation | None
-    schedule: tuple[Step, ...]
+    schedule: tuple[ScheduleStep, ...]
     states: int
     handlers: int
     is_complete: bool
@@ -102,7 +102,7 @@ def _space(experiment: Experiment, bounds: Bounds) -> Space:
     return space_class(experiment, restarts=bounds.restarts, cuts=bounds.cuts, within=bounds.within)
 
 
-def _search_from(space: Space, start: Global, bounds: Bounds, path: tuple[Step, ...] = ()) -> Search:
+def _search_from(space: Space, start: Global, bounds: Bounds, path: tuple[ScheduleStep, ...] = ()) -> Search:
     """Prepare a search from the global state `start`, to which the steps in `path` have led."""
     if not isinstance(space, FifoSpace):
         return Search(space, start, path)
@@ -129,7 +129,7 @@ def _search_in_stages(space: Space, bounds: Bounds, stages: Sequence[Stage]) -> 
 
     work_max = WORK_PER_STATE * bounds.states_max
     searches: list[Search] = []
-    path: tuple[Step, ...] = ()
+    path: tuple[ScheduleStep, ...] = ()
     for stage in stages:
         states_left = bounds.states_max - _state_count(searches)
         current = _search_from(space, state, bounds, path)
@@ -167,7 +167,7 @@ def _result(searches: list[Search]) -> Found:
 
 def stuck(
     experiment: Experiment, goal: Goal, bounds: Bounds | None = None, only: Sequence[NodeId] = ()
-) -> tuple[Step, ...] | None:
+) -> tuple[ScheduleStep, ...] | None:
     """Find a dead state: one from which `goal` is unreachable even without further faults.
 
     Return the schedule that leads to it, or None. If `only` is given, only those nodes act after that state.

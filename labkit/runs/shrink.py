@@ -22,7 +22,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.counterexample import Counterexample, FormattedStep, ScheduleStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.handle import origin
@@ -44,8 +44,8 @@ TAIL = 15
 
 
 def shrink(
-    experiment: Experiment, schedule: Sequence[Step], rule: str, cause: str | None = None
-) -> list[Step] | None:
+    experiment: Experiment, schedule: Sequence[ScheduleStep], rule: str, cause: str | None = None
+) -> list[ScheduleStep] | None:
     """Return the shortest schedule found that still violates `rule`.
 
     `rule` is the name of an invariant. If a handler raised an exception, `cause` can require the same one, as
@@ -81,8 +81,8 @@ def shrink(
 
 @without_collection()  # garbage collection is wasted here: the replay's objects are freed on return
 def _reproduce(
-    experiment: Experiment, invariant: str, exception: str | None, schedule: Sequence[Step]
-) -> list[Step] | None:
+    experiment: Experiment, invariant: str, exception: str | None, schedule: Sequence[ScheduleStep]
+) -> list[ScheduleStep] | None:
     """Replay `schedule`. Return the steps taken if it fails in the given way, and otherwise None."""
     world, taken, violation = experiment.replay(schedule)
     if violation is None or violation.rule != invariant:
@@ -96,7 +96,7 @@ def _reproduce(
     return taken
 
 
-def _limited_to_duplicates_of(experiment: Experiment, schedule: Sequence[Step]) -> Experiment:
+def _limited_to_duplicates_of(experiment: Experiment, schedule: Sequence[ScheduleStep]) -> Experiment:
     """Return `experiment`, allowing only the duplicate deliveries in `schedule`. Keep any existing limit."""
     if experiment.duplicates is not None or len(schedule) > STEPS_MAX:
         return experiment
@@ -105,7 +105,7 @@ def _limited_to_duplicates_of(experiment: Experiment, schedule: Sequence[Step]) 
 
 
 def replay_steps(
-    experiment: Experiment, schedule: Sequence[Step]
+    experiment: Experiment, schedule: Sequence[ScheduleStep]
 ) -> tuple[list[FormattedStep], Violation | None]:
     """Replay `schedule`, and annotate each step with its state changes, messages and output."""
     replay = annotated_replay(experiment, schedule)
@@ -113,7 +113,12 @@ def replay_steps(
 
 
 def counterexample(
-    experiment: Experiment, schedule: Sequence[Step], violation: Violation, *, check: str, seed: object
+    experiment: Experiment,
+    schedule: Sequence[ScheduleStep],
+    violation: Violation,
+    *,
+    check: str,
+    seed: object,
 ) -> Counterexample:
     """Shrink and annotate `schedule`, and return it as a ``Counterexample``.
 

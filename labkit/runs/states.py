@@ -21,13 +21,13 @@ from dataclasses import dataclass
 from typing import Any
 
 from labkit.nodes import stops
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import RAISED, Violation
 from labkit.nodes.message import NodeId
 from labkit.nodes.message_class import ignores_fields
 from labkit.nodes.node import Effect
 from labkit.nodes.program import LocalProgram, Unwritten
-from labkit.runs.actor import Actor, Key
+from labkit.runs.actor import Actor, ActorState
 from labkit.runs.bit_table import RESTART_BIT, BitTable
 from labkit.runs.explorer import Experiment
 from labkit.runs.frozen import NotComparable
@@ -59,7 +59,7 @@ class Edge:
     """The bits of the facts alone."""
     cost: int
     """The number of restarts that it uses up: 0 or 1."""
-    step: Step
+    step: ScheduleStep
     """The event that calls the handler."""
     effect_count: int
     """The number of the handler's *effects*: its sends, saves, timer changes and so on."""
@@ -74,7 +74,7 @@ class Local:
 
     __slots__ = ("edges", "is_within", "key", "loops", "options", "relevant", "tried", "view")
 
-    def __init__(self, key: Key, view: Mapping[str, Any], is_within: bool) -> None:
+    def __init__(self, key: ActorState, view: Mapping[str, Any], is_within: bool) -> None:
         self.key = key  # the snapshot from which the member can be restored
         self.view = view  # its observable state
         self.is_within = is_within  # whether it satisfies the state constraint
@@ -113,7 +113,7 @@ class Space:
             Actor(self._program, self.system, member_id, role, experiment.seed)
             for member_id, role in self.system.members
         ]
-        self._locals: dict[tuple[int, Key], Local] = {}  # by index in ``members`` and snapshot
+        self._locals: dict[tuple[int, ActorState], Local] = {}  # by index in ``members`` and snapshot
         self._repeatability = RepeatabilityCheck()
 
         self.bits = BitTable([member.id for member in self.members], restarts, experiment.derive)
@@ -126,7 +126,7 @@ class Space:
     def start(self) -> tuple[Global, Violation | None]:
         """Boot all members. Return the initial global state, and any violation in it."""
         boots = [
-            self._compute_edge(member_index, None, Step("start", member.id))
+            self._compute_edge(member_index, None, ScheduleStep("start", member.id))
             for member_index, member in enumerate(self.members)
         ]
         state = self._state_after(boots)
@@ -183,16 +183,16 @@ class Space:
         member = self.members[member_index]
         edges = []
         for name in local.key.timers:
-            edges += self._edges_for(member_index, local, Step("timer", member.id, data=name))
+            edges += self._edges_for(member_index, local, ScheduleStep("timer", member.id, data=name))
         if local.key.can_invoke:
             call = member.calls[local.key.next_call]
-            edges += self._edges_for(member_index, local, Step("invoke", member.id, data=call))
+            edges += self._edges_for(member_index, local, ScheduleStep("invoke", member.id, data=call))
         if self.restarts and member.may_crash:
-            edges.append(self._compute_edge(member_index, local, Step("start", member.id), cost=1))
+            edges.append(self._compute_edge(member_index, local, ScheduleStep("start", member.id), cost=1))
         return edges
 
     def _edges_for(
-        self, member_index: int, local: Local, step: Step, message_bit: int = NO_MESSAGE
+        self, member_index: int, local: Local, step: ScheduleStep, message_bit: int = NO_MESSAGE
     ) -> list[Edge]:
         """Compute the edge for `step`, and one for each possible crash between two of its effects."""
         completed = self._compute_edge(member_index, local, step, message_bit)
@@ -203,7 +203,9 @@ class Space:
         )
         if may_crash_inside and completed.violation is None:
             for effects_before_crash in range(1, completed.effect_count):
-                interrupted = Step(step.kind, step.node, step.source, step.data, cut=effects_before_crash)
+                interrupted = ScheduleStep(
+                    step.kind, step.node, step.source, step.data, cut=effects_before_crash
+                )
                 edges.append(self._compute_edge(member_index, local, interrupted, message_bit, cost=1))
         return edges
 
@@ -211,7 +213,7 @@ class Space:
         self,
         member_index: int,
         before: Local | None,
-        step: Step,
+        step: ScheduleStep,
         message_bit: int = NO_MESSAGE,
         cost: int = 0,
     ) -> Edge:
@@ -233,11 +235,11 @@ class Space:
         required = (message_bit | RESTART_BIT) if cost else message_bit
         return Edge(required, after, emitted, facts, cost, step, effect_count, queued, violation)
 
-    def _emit(self, member_id: NodeId, step: Step, effects: list[Effect]) -> tuple[int, SentMessages]:
+    def _emit(self, member_id: NodeId, step: ScheduleStep, effects: list[Effect]) -> tuple[int, SentMessages]:
         """Return a step's ``Edge.emitted`` and ``Edge.queued``. ``FifoSpace`` overrides this."""
         return self.bits.add_step(member_id, step, effects), ()
 
-    def _intern(self, member_index: int, key: Key) -> Local:
+    def _intern(self, member_index: int, key: ActorState) -> Local:
         """Return the unique ``Local`` for `key`, which must be the member's current state."""
         local = self._locals.get((member_index, key))
         if local is None:

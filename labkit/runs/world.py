@@ -28,7 +28,7 @@ from math import inf
 from operator import itemgetter
 from typing import Any, Final
 
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.events import HandlerKind
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
@@ -38,7 +38,7 @@ from labkit.runs.duplicates import Duplicates
 from labkit.runs.runtime import Derive, Ends, Member, Runtime
 
 Option = tuple[HandlerKind, NodeId, NodeId | None, Any]
-"""An enabled event, as the fields of a ``Step``: (kind, node, source, message or timer or operation)."""
+"""An enabled event, as in a ``ScheduleStep``: (kind, node, source, message or timer or operation)."""
 
 _KIND: Final = 0
 """The position of the kind in an ``Option``."""
@@ -154,14 +154,14 @@ class World(Runtime):
             options.append(("invoke", member.id, None, member.calls[member.waiting]))
         return options
 
-    def steps(self, *, duplicates: bool = False) -> list[Step]:
+    def steps(self, *, duplicates: bool = False) -> list[ScheduleStep]:
         """Return the enabled events as schedule steps."""
         options = self.options()
         if duplicates:
             options += self.copies()
-        return [Step(*option) for option in options]
+        return [ScheduleStep(*option) for option in options]
 
-    def perform(self, step: Step) -> Step | None:
+    def perform(self, step: ScheduleStep) -> ScheduleStep | None:
         """Perform `step` or its closest match. Return the step that was taken, or None if nothing matches."""
         member = self._members.get(step.node)
         if member is None:
@@ -183,7 +183,7 @@ class World(Runtime):
         self._stale.add(member.id)
         return taken
 
-    def _take(self, member: Member, step: Step) -> Step | None:
+    def _take(self, member: Member, step: ScheduleStep) -> ScheduleStep | None:
         if step.kind == "deliver":
             return self._deliver(member, step)
         if step.kind == "timer":
@@ -198,7 +198,7 @@ class World(Runtime):
             self._boot(member.id)
         return step
 
-    def _deliver(self, member: Member, step: Step) -> Step | None:
+    def _deliver(self, member: Member, step: ScheduleStep) -> ScheduleStep | None:
         index, envelope = self._match(step)
         if envelope is None:
             return None
@@ -217,9 +217,11 @@ class World(Runtime):
 
         self._rows.append((None, "deliver", destination, source, message, message_id))
         self._apply(member, member.handle.deliver(source, message, None))
-        return step if message is step.data else Step(step.kind, destination, source, message, step.cut)
+        return (
+            step if message is step.data else ScheduleStep(step.kind, destination, source, message, step.cut)
+        )
 
-    def _match(self, step: Step) -> tuple[int | None, _Envelope | None]:
+    def _match(self, step: ScheduleStep) -> tuple[int | None, _Envelope | None]:
         """Find the message to deliver for `step`. Return (index among the messages in flight, message).
 
         Prefer the recorded message if it is in flight, then a permitted duplicate of it, then the newest
@@ -269,7 +271,7 @@ class World(Runtime):
                 return envelope
         return None
 
-    def _fire(self, member: Member, step: Step) -> Step | None:
+    def _fire(self, member: Member, step: ScheduleStep) -> ScheduleStep | None:
         if step.data not in member.timers:
             return None
         del member.timers[step.data]
@@ -277,7 +279,7 @@ class World(Runtime):
         self._apply(member, member.handle.fire(step.data, None))
         return step
 
-    def _start_operation(self, member: Member, step: Step) -> Step | None:
+    def _start_operation(self, member: Member, step: ScheduleStep) -> ScheduleStep | None:
         if member.id not in self._idle_clients:
             return None
         self._idle_clients.discard(member.id)
@@ -287,7 +289,7 @@ class World(Runtime):
             member.waiting += remaining.index(step.data)
         call = member.calls[member.waiting]
         self._invoke(member)
-        return step if call == step.data else Step(step.kind, member.id, None, call, step.cut)
+        return step if call == step.data else ScheduleStep(step.kind, member.id, None, call, step.cut)
 
     # -- called by ``Runtime`` ------------------------------------------------------------------
 

@@ -52,7 +52,7 @@ DIGITS_MAX = 20
 """For sorting, the numbers in a key are padded to this length."""
 
 
-class Row(NamedTuple):
+class ReplicaRow(NamedTuple):
     """One node's `value` of a `field` and its `entries` by key, and both before the current step.
 
     `conflicts` maps keys to the values that violate an invariant. The key None stands for the whole value.
@@ -72,7 +72,7 @@ class Row(NamedTuple):
         return key in self.conflicts and is_same(self.conflicts[key], value)
 
 
-Column = tuple[Field, Sequence[Row]]
+Column = tuple[Field, Sequence[ReplicaRow]]
 """A field, and its row for each node that has it."""
 
 
@@ -120,7 +120,7 @@ def _cell(text: str, value: Any, old: Any, is_conflict: bool) -> Cell:
     return Cell(text, detail="; ".join(details), is_changed=is_changed, is_conflict=is_conflict)
 
 
-def _value_cell(row: Row) -> Cell:
+def _value_cell(row: ReplicaRow) -> Cell:
     return _cell(brief(row.value, VALUE_WIDTH), row.value, row.old_value, row.is_conflict(None, row.value))
 
 
@@ -136,7 +136,7 @@ def _detail(value: Any) -> str:
 # -- logs and dicts -----------------------------------------------------------------------------
 
 
-def strip(field: Field, rows: Sequence[Row], mentioned: Collection[str], around: Any) -> Table:
+def strip(field: Field, rows: Sequence[ReplicaRow], mentioned: Collection[str], around: Any) -> Table:
     """Return a table with a column for each of the most important keys of a log or a dict.
 
     These are the keys near the index `around`. If that is None, ``_important_keys`` chooses them, with the
@@ -164,7 +164,7 @@ def strip(field: Field, rows: Sequence[Row], mentioned: Collection[str], around:
 
 
 def _strip_rows(
-    rows: Sequence[Row], column_keys: Sequence[Any], columns: Mapping[Any, Sequence[Cell]]
+    rows: Sequence[ReplicaRow], column_keys: Sequence[Any], columns: Mapping[Any, Sequence[Cell]]
 ) -> list[tuple[str, list[Cell]]]:
     """Turn columns of cells into labelled rows. A gap gets an empty cell."""
     lines = []
@@ -174,13 +174,13 @@ def _strip_rows(
     return lines
 
 
-def _key_heading(field: Field, rows: Sequence[Row]) -> str:
+def _key_heading(field: Field, rows: Sequence[ReplicaRow]) -> str:
     if field.kind == LOG:
         return "index"
     return "key" if any(isinstance(row.value, dict) for row in rows) else "position"
 
 
-def _entries_at(key: Any, rows: Sequence[Row]) -> Iterator[Any]:
+def _entries_at(key: Any, rows: Sequence[ReplicaRow]) -> Iterator[Any]:
     return (row.entries[key] for row in rows if key in row.entries)
 
 
@@ -198,7 +198,7 @@ def _sorted_keys(keys: Iterable[Any]) -> list[Any]:
 
 
 def _important_keys(
-    rows: Sequence[Row], keys: Sequence[Any], differing: Sequence[Any], mentioned: Collection[str]
+    rows: Sequence[ReplicaRow], keys: Sequence[Any], differing: Sequence[Any], mentioned: Collection[str]
 ) -> list[Any]:
     """Return the keys that should get a column, the most important first."""
     conflicts: list[Any] = []
@@ -218,7 +218,7 @@ def _important_keys(
     ]
 
 
-def _extreme_indexes(rows: Sequence[Row]) -> list[int]:
+def _extreme_indexes(rows: Sequence[ReplicaRow]) -> list[int]:
     """Return the highest commit index and last index among the nodes, and then the lowest of each."""
     commit_indexes = [row.field.commit_index for row in rows if row.field.commit_index]
     last_indexes = [max(row.entries) for row in rows if set(map(type, row.entries)) == {int}]
@@ -233,7 +233,7 @@ def _nearest(keys: Sequence[Any], around: Any) -> list[Any]:
 
 
 def _cells_by_key(
-    rows: Sequence[Row], keys: Sequence[Any], important: Sequence[Any]
+    rows: Sequence[ReplicaRow], keys: Sequence[Any], important: Sequence[Any]
 ) -> dict[Any, list[Cell]]:
     """Return each node's cell for the keys that fit. Long entries get fewer and wider columns."""
     shown = _with_neighbours(keys, important, NARROW_COLUMNS)
@@ -284,7 +284,7 @@ def _with_gaps(keys: Sequence[Any], shown: Collection[Any]) -> list[Any]:
     return [key for key, _ in groupby(masked)]
 
 
-def _entry_cell(key: Any, row: Row) -> Cell:
+def _entry_cell(key: Any, row: ReplicaRow) -> Cell:
     entry = row.entries.get(key, MISSING)
     old = row.old_entries.get(key, MISSING)
     is_conflict = row.is_conflict(key, entry)

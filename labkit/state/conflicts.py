@@ -16,7 +16,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
 from labkit.state.declaration import VALUE, Field, Snapshot
-from labkit.state.tables import Origin
+from labkit.state.tables import ValueOrigin
 from labkit.state.text import brief, cut
 from labkit.state.values import MISSING, is_same
 
@@ -59,21 +59,21 @@ class Conflict(NamedTuple):
     value: Any
 
 
-class Evidence(NamedTuple):
+class ConflictEvidence(NamedTuple):
     """The conflicting values of one violation, and their origins in the order of their steps."""
 
     conflicts: Sequence[Conflict] = ()
-    origins: Sequence[Origin] = ()
+    origins: Sequence[ValueOrigin] = ()
 
 
 class _OriginMoment(NamedTuple):
-    """The moment that an ``Origin`` refers to, and its sentence."""
+    """The moment that an ``ValueOrigin`` refers to, and its sentence."""
 
     moment: Moment
     text: str
 
 
-def evidence_for(marks: Sequence[Mark], moments: Iterable[Moment]) -> Evidence:
+def evidence_for(marks: Sequence[Mark], moments: Iterable[Moment]) -> ConflictEvidence:
     """Resolve `marks` in a run. A mark on an undeclared field yields no conflict, but may yield an origin."""
     moments = list(moments) if marks else []  # they may be computed lazily
     conflicts: list[Conflict] = []
@@ -98,7 +98,9 @@ def evidence_for(marks: Sequence[Mark], moments: Iterable[Moment]) -> Evidence:
     if any(mark.fact for mark in marks) and _are_equal_entries(conflicts):
         conflicts = []  # the fact is about something else, such as what the nodes have applied
     origins.sort(key=lambda origin: origin.moment.row)
-    return Evidence(conflicts, [Origin(moment.step, moment.node, text) for moment, text in origins])
+    return ConflictEvidence(
+        conflicts, [ValueOrigin(moment.step, moment.node, text) for moment, text in origins]
+    )
 
 
 def _moments_until(mark: Mark, moments: Sequence[Moment]) -> list[Moment]:

@@ -38,7 +38,7 @@ SHORT_PAIR_MAX = 2 * SHORT_MAX + len("(, )")
 """The length of two short values, formatted as a pair."""
 
 
-class Change(NamedTuple):
+class StateChange(NamedTuple):
     """A difference between two snapshots at `path`, which is displayed as `name`.
 
     If `is_items` is true, `old` lists the removed items and `new` lists the added items.
@@ -79,8 +79,8 @@ def subscript(container: Any, key: Any) -> str:
     return f".{key}" if has_fields else f"[{readable(key, VALUE_MAX)}]"
 
 
-def differences(before: Snapshot, after: Snapshot) -> list[Change]:
-    """Return a ``Change`` for each innermost value that differs. A declared log is named by its indexes.
+def differences(before: Snapshot, after: Snapshot) -> list[StateChange]:
+    """Return a ``StateChange`` for each innermost value that differs. A declared log is named by its indexes.
 
     >>> list(map(str, differences(Snapshot({"v": {"a": 1}}), Snapshot({"v": {"a": 2}, "log": [1]}))))
     ["v['a']: 1 → 2", 'log = [1]']
@@ -88,7 +88,7 @@ def differences(before: Snapshot, after: Snapshot) -> list[Change]:
     old = before.attributes
     new = after.attributes
     differ = _Differ(before, after)
-    changes: list[Change] = []
+    changes: list[StateChange] = []
     for name in changed_keys(old, new):
         old_value = old.get(name, MISSING)
         new_value = new.get(name, MISSING)
@@ -116,16 +116,16 @@ class _Differ:
             if field.kind == LOG:
                 self._logs[field.name] = (before.display.fields.get(field.name, field), field)
 
-    def compare(self, path: Path, name: str, old: Any, new: Any) -> Iterable[Change]:
+    def compare(self, path: Path, name: str, old: Any, new: Any) -> Iterable[StateChange]:
         if is_unchanged(old, new):
             return []
-        inner: list[Change] = []
+        inner: list[StateChange] = []
         if is_same_type(old, new) and len(path) <= DEPTH_MAX:
             with suppress(Exception):  # a key or a set's member may have an __eq__ or a __hash__ that raises
                 inner = list(self._compare_inside(path, name, old, new))
-        return inner or [Change(path, name, old, new)]
+        return inner or [StateChange(path, name, old, new)]
 
-    def _compare_inside(self, path: Path, name: str, old: Any, new: Any) -> Iterable[Change]:
+    def _compare_inside(self, path: Path, name: str, old: Any, new: Any) -> Iterable[StateChange]:
         """Compare the parts of two values. If this finds nothing, the values are shown whole."""
         if isinstance(new, Extended):
             return self._compare_extended(path, name, old, new)
@@ -133,14 +133,14 @@ class _Differ:
             old_log, new_log = self._logs[name]
             return _log_changes(path, old_log, new_log, old, new)
         if isinstance(new, set | frozenset) and old != new:
-            return [Change(path, name, ordered(old - new), ordered(new - old), is_items=True)]
+            return [StateChange(path, name, ordered(old - new), ordered(new - old), is_items=True)]
         if _is_clearer_whole(old, new):
             return []
         if isinstance(new, list | tuple) and not is_named_tuple(new):
             return self._compare_sequences(path, name, old, new)
         return self._compare_parts(path, name, old, new, changed_keys(entries(old), entries(new)))
 
-    def _compare_extended(self, path: Path, name: str, old: Extended, new: Extended) -> Iterator[Change]:
+    def _compare_extended(self, path: Path, name: str, old: Extended, new: Extended) -> Iterator[StateChange]:
         yield from self.compare(path, name, contents(old), contents(new))
         for key in changed_keys(old.attributes, new.attributes):
             old_part = old.attributes.get(key, MISSING)
@@ -149,7 +149,7 @@ class _Differ:
 
     def _compare_parts(
         self, path: Path, name: str, old: Any, new: Any, keys: Iterable[Any]
-    ) -> Iterator[Change]:
+    ) -> Iterator[StateChange]:
         before = entries(old)
         after = entries(new)
         for key in keys:
@@ -157,7 +157,7 @@ class _Differ:
             new_part = after.get(key, MISSING)
             yield from self.compare((*path, key), name + subscript(new, key), old_part, new_part)
 
-    def _compare_sequences(self, path: Path, name: str, old: Any, new: Any) -> Iterable[Change]:
+    def _compare_sequences(self, path: Path, name: str, old: Any, new: Any) -> Iterable[StateChange]:
         if len(old) == len(new):
             replaced = changed_keys(entries(old), entries(new))
             if len(replaced) <= IN_PLACE_MAX:
@@ -169,7 +169,7 @@ class _Differ:
         added = new[prefix_length : len(new) - suffix_length]
         if added and suffix_length and not removed:  # name an insertion as a slice, unlike an append
             name += f"[{prefix_length}:{prefix_length}]"
-        return [Change(path, name, removed, added, is_items=True)]
+        return [StateChange(path, name, removed, added, is_items=True)]
 
 
 def _is_clearer_whole(old: Any, new: Any) -> bool:
@@ -191,7 +191,7 @@ def _is_clearer_whole(old: Any, new: Any) -> bool:
     return is_short_message and len(changed_keys(entries(old), entries(new))) > 1
 
 
-def _log_changes(path: Path, old_log: Field, log: Field, old: Any, new: Any) -> Iterator[Change]:
+def _log_changes(path: Path, old_log: Field, log: Field, old: Any, new: Any) -> Iterator[StateChange]:
     """Compare a log by index. Consecutive entries that were all added, or all removed, are one change."""
     before = old_log.entries(old)
     after = log.entries(new)
@@ -205,13 +205,13 @@ def _log_changes(path: Path, old_log: Field, log: Field, old: Any, new: Any) -> 
                 entry_path = (*path, position) if is_there else path
                 old_entry = before.get(index, MISSING)
                 new_entry = after.get(index, MISSING)
-                yield Change(entry_path, f"{log.name}[{index}]", old_entry, new_entry)
+                yield StateChange(entry_path, f"{log.name}[{index}]", old_entry, new_entry)
         elif was_there:
             removed = [before[index] for index in indexes]
-            yield Change(path, range_name, removed, [], is_items=True)
+            yield StateChange(path, range_name, removed, [], is_items=True)
         else:
             added = [after[index] for index in indexes]
-            yield Change(path, range_name, [], added, is_items=True)
+            yield StateChange(path, range_name, [], added, is_items=True)
 
 
 def _common_prefix(old: Any, new: Any) -> int:

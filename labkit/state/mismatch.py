@@ -41,7 +41,7 @@ class _Pair(NamedTuple):
         return not is_same(self.expected, self.actual)
 
 
-class _Group(NamedTuple):
+class _PairGroup(NamedTuple):
     """The pairs in two containers or records of the same type."""
 
     opening: str
@@ -115,7 +115,7 @@ def _count_differences(pair: _Pair, depth: int = 0) -> int:
     return sum(_count_differences(part, depth + 1) for part in group.pairs)
 
 
-def _group(pair: _Pair) -> _Group | None:
+def _group(pair: _Pair) -> _PairGroup | None:
     """Split two values into pairs, unless no difference lies in their parts."""
     if not pair.differs:
         return None
@@ -125,23 +125,23 @@ def _group(pair: _Pair) -> _Group | None:
     return None
 
 
-def _split(expected: Any, actual: Any) -> _Group | None:
+def _split(expected: Any, actual: Any) -> _PairGroup | None:
     def both_are(*kinds: type) -> bool:
         return isinstance(expected, kinds) and isinstance(actual, kinds)
 
     if type(expected) is type(actual) and fields_of(expected):
         pairs = _by_field(expected, actual)
-        return _Group(f"{type(expected).__name__}(", list(pairs), ")")
+        return _PairGroup(f"{type(expected).__name__}(", list(pairs), ")")
     if both_are(dict):
-        return _Group("{", list(_by_key(expected, actual)), "}")
+        return _PairGroup("{", list(_by_key(expected, actual)), "}")
     if both_are(list):
-        return _Group("[", _by_position(expected, actual), "]")
+        return _PairGroup("[", _by_position(expected, actual), "]")
     if both_are(tuple):
-        return _Group(
+        return _PairGroup(
             "(", _by_position(expected, actual), ")", (_trailing_comma(expected), _trailing_comma(actual))
         )
     if both_are(set, frozenset) and expected and actual:  # an empty set has no braces
-        return _Group("{", list(_by_member(expected, actual)), "}")
+        return _PairGroup("{", list(_by_member(expected, actual)), "}")
     return None
 
 
@@ -211,7 +211,7 @@ def _item_rows(pair: _Pair, depth: int = 0) -> _Rows:
     return _joined([_padded(pair.label, pair.label), _aligned(pair, depth)])
 
 
-def _without_equal_parts(group: _Group) -> Iterator[_Rows]:
+def _without_equal_parts(group: _PairGroup) -> Iterator[_Rows]:
     """Format the items that differ, and a GAP for each run of equal ones."""
     for differs, pairs in groupby(group.pairs, key=lambda pair: pair.differs):
         if differs:
@@ -220,7 +220,7 @@ def _without_equal_parts(group: _Group) -> Iterator[_Rows]:
             yield _padded(GAP, GAP)
 
 
-def _in_brackets(group: _Group, items: Iterable[_Rows]) -> _Rows:
+def _in_brackets(group: _PairGroup, items: Iterable[_Rows]) -> _Rows:
     """Join items with commas, in brackets. Items beyond WIDTH are not formatted."""
     body = _padded("", "")
     for item in items:

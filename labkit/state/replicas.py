@@ -21,8 +21,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from labkit.state.cells import Column, Row, strip, value_tables
-from labkit.state.conflicts import Conflict, Evidence
+from labkit.state.cells import Column, ReplicaRow, strip, value_tables
+from labkit.state.conflicts import Conflict, ConflictEvidence
 from labkit.state.declaration import LOG, TABLE, VALUE, Display, Field, Snapshot
 from labkit.state.tables import Comparison, Table
 from labkit.state.text import SHORT_MAX, fits
@@ -80,10 +80,10 @@ def comparison(
     replicas: Mapping[str, Replica],
     about: str = "",
     own: Callable[[], Sequence[Table]] = list,
-    evidence: Evidence | None = None,
+    evidence: ConflictEvidence | None = None,
 ) -> Comparison | None:
     """Compare replicas for display, after a lab's `own` tables. Return None if there is nothing to show."""
-    conflicts, origins = evidence or Evidence()
+    conflicts, origins = evidence or ConflictEvidence()
     try:
         tables = [*own(), *compare(replicas, about=about, conflicts=conflicts)]
     except Exception:  # a value that cannot be compared must not change a verdict
@@ -255,7 +255,9 @@ def is_saved(value: Any, saved: Any) -> bool:
     return is_same(tuple(value) if isinstance(value, list) else value, saved)
 
 
-def _rows(field: Field, replicas: Mapping[str, Replica], conflicts: Sequence[Conflict]) -> Iterator[Row]:
+def _rows(
+    field: Field, replicas: Mapping[str, Replica], conflicts: Sequence[Conflict]
+) -> Iterator[ReplicaRow]:
     """Yield a row for each replica that has `field`."""
     name = field.name.removeprefix(SAVED)
     for node, replica in replicas.items():
@@ -281,7 +283,7 @@ def _rows(field: Field, replicas: Mapping[str, Replica], conflicts: Sequence[Con
             if (conflict.node, conflict.field) == (node, field.name)
         }
         label = _row_label(node, replica)
-        yield Row(node, label, declaration, value, entries, old_value, old_entries, conflicts=marked)
+        yield ReplicaRow(node, label, declaration, value, entries, old_value, old_entries, conflicts=marked)
 
 
 def _current_value(field: Field, replica: Replica) -> Any:

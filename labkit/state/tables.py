@@ -173,7 +173,7 @@ def _join_present(separator: str, *parts: str) -> str:
     return separator.join(filter(None, parts))
 
 
-class Origin(NamedTuple):
+class ValueOrigin(NamedTuple):
     """The `step` at which `node` got a value that violates an invariant, as the debugger numbers it.
 
     Step 0 is the boot of a run without a clock. `text` is a sentence, such as "n2 set role = leader".
@@ -198,7 +198,7 @@ class Comparison(NamedTuple):
 
     title: str
     tables: Sequence[Table]
-    origins: Sequence[Origin] = ()
+    origins: Sequence[ValueOrigin] = ()
 
     def essentials(self) -> Comparison | None:
         """Keep the first few tables of declared fields that are not empty. Return None if there are none."""
@@ -272,8 +272,8 @@ def _compares_nothing(table: Table) -> bool:
     return is_plain and not any(cell.is_conflict for cell in table.cells)
 
 
-def _decode_origin(step: Any, node: Any, text: Any) -> Origin:
-    return Origin(int(step), str(node), printable(str(text)))
+def _decode_origin(step: Any, node: Any, text: Any) -> ValueOrigin:
+    return ValueOrigin(int(step), str(node), printable(str(text)))
 
 
 def _decode_table(

@@ -21,7 +21,7 @@ from typing import Any
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from labkit import Simulation, debug
-from labkit.debugger.view import View
+from labkit.debugger.view import ViewState
 from tests.support.debugged import PROGRAM, store_system
 
 STEPS, OPEN_S, STEP_S = 10_000, 2.0, 0.1
@@ -56,7 +56,7 @@ def cpu_s(act: Callable[[], Any]) -> float:
 def measure(name: str, writes: int) -> bool:
     """Print one workload's table, and return whether it meets the targets."""
     simulated, run = cpu_s(lambda: long_run(writes)), long_run(writes)
-    view = View(lambda: debug(run))
+    view = ViewState(lambda: debug(run))
 
     def command(name: str, value: Any = None) -> float:
         return cpu_s(lambda: (view.apply({"name": name, "value": value}), json.dumps(view.look())))

@@ -14,7 +14,7 @@ from playwright.sync_api import Page
 from labkit.consistency.linearizability import check_linearizable
 from labkit.consistency.models import Register
 from labkit.figures import Figure, history_figure, spacetime
-from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.counterexample import Counterexample, FormattedStep, ScheduleStep
 from labkit.nodes.formatting import sendings
 from labkit.nodes.history import History
 from labkit.nodes.trace import Trace
@@ -95,12 +95,16 @@ def counterexample() -> Counterexample:
         request, reply, old, new = Put(number, "tea"), Done(number), str(number - 1), str(number)
         steps += [
             FormattedStep(
-                Step("timer", "n2", None, "retry"), (("tries", old, new),), sendings([("n1", request)])
+                ScheduleStep("timer", "n2", None, "retry"),
+                (("tries", old, new),),
+                sendings([("n1", request)]),
             ),
             FormattedStep(
-                Step("deliver", "n1", "n2", request), (("orders", old, new),), sendings([("n2", reply)])
+                ScheduleStep("deliver", "n1", "n2", request),
+                (("orders", old, new),),
+                sendings([("n2", reply)]),
             ),
-            FormattedStep(Step("deliver", "n2", "n1", reply), (("done", old, new),)),
+            FormattedStep(ScheduleStep("deliver", "n2", "n1", reply), (("done", old, new),)),
         ]
     return Counterexample("1.A", "once", "twice", tuple(steps), 40, "7", {})
 

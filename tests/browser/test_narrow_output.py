@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Page
 
-from labkit.figures.listing import Listing
+from labkit.figures.listing import HighlightedCode
 from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.study.help import hint
 from tests.browser.harness import chromium
@@ -51,7 +51,9 @@ def test_a_report_wraps_at_full_font_size(page: Page, tmp_path: Path, width: int
 def test_given_code_fits_88_columns_and_indents_what_wraps(page: Page) -> None:
     fitting, long = "    total = " + "a + " * 18 + "last", "        return " + "value + " * 15 + "1"
     assert len(fitting) == 88
-    show(page, Listing(f"{fitting}\n{long}", language="python")._repr_html_(), WIDTHS["sidebar closed"])
+    show(
+        page, HighlightedCode(f"{fitting}\n{long}", language="python")._repr_html_(), WIDTHS["sidebar closed"]
+    )
     first, second = (row.evaluate(LINE_STARTS) for row in page.locator("pre > span").all())
     size, _ = page.locator("pre").evaluate(MEASURE)
     assert size >= 11

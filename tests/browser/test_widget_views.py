@@ -10,7 +10,7 @@ import pytest
 from playwright.sync_api import Browser, Page
 
 from labkit import debug
-from labkit.debugger.view import View
+from labkit.debugger.view import ViewState
 from labkit.figures.assets import module, stylesheet
 from labkit.figures.display import script_text
 from labkit.figures.panel import Panel
@@ -75,7 +75,7 @@ def test_a_simulation_with_a_violation_does_not_offer_to_run(browser: Browser) -
 
 
 def test_the_debuggers_nodes_keep_their_colours_in_the_dark_theme(browser: Browser) -> None:
-    view = View(lambda: debug(election(Voter)))
+    view = ViewState(lambda: debug(election(Voter)))
     view.apply({"name": "open"})
     state = view.look()
     picture = drawn(browser, "debugger", state).locator(".lk-diagram img")

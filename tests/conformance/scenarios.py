@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.node import Node
 from labkit.nodes.system import System
 from labkit.runs.network import Link
@@ -60,8 +60,8 @@ class Scenario:
         return System.of(self.nodes, self.role.__name__, client="Asker", workload=workload)
 
     @property
-    def crash_step(self) -> Step:
-        return Step("timer", "n1", None, "begin", self.cut)
+    def crash_step(self) -> ScheduleStep:
+        return ScheduleStep("timer", "n1", None, "begin", self.cut)
 
 
 def seen(id: str, *values: Any) -> Callable[[Look], bool]:

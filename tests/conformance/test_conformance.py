@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from labkit.cluster import Cluster, load_recording
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.program import LocalProgram
@@ -64,7 +64,7 @@ def test_the_untimed_world_conforms(scenario: Scenario) -> None:
     exhaust(world)
     if scenario.restart:
         assert scenario.done(world.observe)
-        world.perform(Step("start", scenario.restart))
+        world.perform(ScheduleStep("start", scenario.restart))
         exhaust(world)
     assert_outcome(scenario, world.observe, world.violation, world.history)
 
@@ -78,7 +78,7 @@ def exhaust(world: World) -> None:
         world.perform(steps[0])
 
 
-def should_fire(step: Step, world: World) -> bool:
+def should_fire(step: ScheduleStep, world: World) -> bool:
     """Return whether to fire a timer: a client's timeout once nothing else is enabled, a long timer never."""
     return step.data == "late" and not any(other.data != "late" for other in world.steps())
 

@@ -11,7 +11,7 @@ import pytest
 
 from grading.authoring.bugs import read_bugs
 from grading.authoring.programs import bundle_of, open_project
-from labkit.debugger.view import View
+from labkit.debugger.view import ViewState
 from labkit.figures.failure import failure_html
 from labkit.judging.verdict import Verdict, run_check
 from labkit.loading.bundle import Bundle
@@ -103,7 +103,7 @@ def test_a_duplicate_is_marked_where_it_is_applied_in_the_report_and_the_debugge
     example = failure.verdict.counterexample
     step = next(step for _, step in example.key_steps(3) if step.application and "DUPLICATE" in step.note)
     debugger = debug_failure(open_project("26").lab, failure.bundle, example.check, example.save(tmp_path))
-    view = View(lambda: debugger.goto(step.number))
+    view = ViewState(lambda: debugger.goto(step.number))
     view.apply({"name": "open"})
     shown = view.look()["step"]
     assert shown["title"].startswith(f"{step.step.node} applies ")

@@ -18,7 +18,7 @@ from grading.teaching.feedback import failures_of
 from grading.untrusted.judge import judging
 from labkit import Cluster, Node, System, compare_replicas, panel
 from labkit.cluster.recording import load_recording
-from labkit.debugger.view import View
+from labkit.debugger.view import ViewState
 from labkit.judging.reproduce import reproduce, reproduce_quickly
 from labkit.judging.verdict import Verdict, run_check
 from labkit.nodes.counterexample import Counterexample
@@ -94,7 +94,7 @@ def test_lab_25_shows_the_logs_and_commit_points_that_its_monitor_knows():
 @pytest.mark.lab("25")
 def test_the_debugger_compares_the_replicas_at_its_current_step(tmp_path):
     lab, bundle, verdict = failure(*FIGURE_8)
-    view = View(lambda: debug_failure(lab.lab, bundle, "25.2", verdict.counterexample.save(tmp_path)))
+    view = ViewState(lambda: debug_failure(lab.lab, bundle, "25.2", verdict.counterexample.save(tmp_path)))
     view.apply({"name": "open"})
     shown = json.dumps(view.look()["replicas"])
     assert "logs as last seen in messages" in shown

@@ -19,7 +19,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from grading.content.course import open_lab
-from labkit.notebook.program.hand_in_file import Member, packed
+from labkit.notebook.program.hand_in_file import ArchivedFile, packed
 from tests.support.released_data import RELEASED, unpack
 
 LABS = ("01", "02", "11")
@@ -46,7 +46,9 @@ def save(notebooks, folder, encoding="utf-8", newline="\n"):
 
 
 def save_hand_in(notebooks, path):
-    members = [Member(name, name, json.dumps(notebook).encode()) for name, notebook in notebooks.items()]
+    members = [
+        ArchivedFile(name, name, json.dumps(notebook).encode()) for name, notebook in notebooks.items()
+    ]
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_bytes(packed(members[0].name[:2], members))
 

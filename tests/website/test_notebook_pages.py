@@ -20,7 +20,7 @@ from docs.website.notebooks.projects import WITHHELD
 from grading.authoring.build import build
 from grading.content.course import open_lab
 from labkit import Node, compare_replicas, message, simulate, spacetime
-from labkit.figures.listing import Listing
+from labkit.figures.listing import HighlightedCode
 from labkit.figures.live import VIEW
 from labkit.notebook.demonstrations import scripted
 from tests.support.course_files import ROOT
@@ -121,7 +121,7 @@ def test_controls_without_a_picture_become_one_note():
 
 
 def test_a_listing_has_no_style_that_would_affect_the_page():
-    html = shown(("", {"text/html": Listing("total = 1", language="python")._repr_html_()}))
+    html = shown(("", {"text/html": HighlightedCode("total = 1", language="python")._repr_html_()}))
     assert "total" in html
     assert "<style" not in html
 
@@ -184,7 +184,7 @@ STATEFUL = {
     "panel": lambda: widget("panel"),
     "diagram": diagram_of_nodes,
     "replicas": lambda: {"text/html": compare_replicas(simulate(Saver, 2))._repr_html_()},
-    "listing": lambda: {"text/html": Listing("total = 1", language="python")._repr_html_()},
+    "listing": lambda: {"text/html": HighlightedCode("total = 1", language="python")._repr_html_()},
 }
 WITHHELD_HTML = f'<div class="lk-output"><p class="lk-note">{WITHHELD}</p></div>'
 

@@ -13,7 +13,7 @@ from labkit import debug
 from labkit.debugger.session import Session
 from labkit.debugger.steps import NodeState
 from labkit.debugger.timeline import Timeline
-from labkit.debugger.view import View
+from labkit.debugger.view import ViewState
 from labkit.figures.theme import node_colour
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
@@ -43,7 +43,7 @@ def faulty_program() -> Bundle:
 def write(folder: Path) -> None:
     """Search for the failing run, and write its page to `folder`."""
     debugger = failing_run()
-    view = View(lambda: debugger)
+    view = ViewState(lambda: debugger)
     view.apply({"name": "open"})
     timeline = debugger.timeline
     steps = captioned(story(timeline), tomllib.loads(CAPTIONS.read_text(encoding="utf-8"))["step"])
@@ -103,7 +103,7 @@ def captioned(steps: Sequence[dict[str, Any]], captions: Sequence[dict[str, Any]
     return [step | caption for step, caption in zip(steps, captions, strict=True)]
 
 
-def _state_at(view: View, position: int) -> dict[str, Any]:
+def _state_at(view: ViewState, position: int) -> dict[str, Any]:
     """Return what the widget shows at `position`, with each link replaced by its target."""
 
     def look() -> dict[str, Any]:

@@ -19,7 +19,7 @@ from fnmatch import fnmatchcase
 from nbformat import NotebookNode
 
 from docs.website.notebooks.execution import PageError
-from labkit.figures.listing import Listing
+from labkit.figures.listing import HighlightedCode
 from labkit.loading.statements import first_line
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
@@ -82,7 +82,7 @@ def with_redacted_listings(lab: str, cell: NotebookNode) -> NotebookNode:
         if 'class="lk-listing"' in markup:
             source = _source_of(markup)
             if (public := redacted(lab, source)) != source:
-                output.data = {"text/html": Listing(public, language="python")._repr_html_()}
+                output.data = {"text/html": HighlightedCode(public, language="python")._repr_html_()}
     return cell
 
 
@@ -113,5 +113,5 @@ def redacted(lab: str, source: str) -> str:
 
 
 def _source_of(listing: str) -> str:
-    """Return the code in a ``Listing``'s HTML."""
+    """Return the code in a ``HighlightedCode``'s HTML."""
     return html.unescape(re.sub(r"<[^>]*>", "", listing.partition("<pre>")[2]))

@@ -19,6 +19,11 @@ class DigestedCell(NamedTuple):
     raw: dict[str, Any]
 
     @property
+    def mark(self) -> str:
+        """The released name of `digest`."""
+        return self.digest
+
+    @property
     def source(self) -> str:
         """The cell's text, normalised."""
         return source_of(self.raw)

@@ -27,7 +27,7 @@ from labkit.command.update.moves import hidden_files, is_loaded_as_checks, moved
 from labkit.command.update.notebooks import ReleasedNotebook, update_notebook
 from labkit.command.update.notes import lab_of_notes
 from labkit.command.update.notices import Notice
-from labkit.command.update.record import WHOLE_FILE, Record, early_digests, is_newer, read_record
+from labkit.command.update.record import WHOLE_FILE, UpdateRecord, early_digests, is_newer, read_record
 from labkit.command.update.unreleased import lab_of
 from labkit.nodes.plain import counted
 from labkit.notebook.course.folder import RECORD, lab_folders
@@ -63,7 +63,7 @@ class FolderUpdate:
             for name, path in self.sources.items()
             if path.suffix == ".ipynb"
         }
-        self.record: Record = read_record(folder)
+        self.record: UpdateRecord = read_record(folder)
         self.early_digests = early_digests()
         """The file digests of early releases, for folders without a record."""
         self.moves = moved_files(sources)

@@ -10,17 +10,17 @@ from __future__ import annotations
 from collections.abc import Hashable, Sequence
 
 from labkit.command.update.cells import DigestedCell
-from labkit.command.update.origins import Origin
+from labkit.command.update.origins import CellOrigin
 from labkit.notebook.course.cells import exercise_of, kind_of
 
 
-def match(origins: Sequence[Origin], new: Sequence[DigestedCell]) -> dict[int, Origin]:
+def match(origins: Sequence[CellOrigin], new: Sequence[DigestedCell]) -> dict[int, CellOrigin]:
     """Map each position in the `new` release to the earlier version of that cell, if there is one.
 
     There are three rounds. Each pairs up the still unmatched cells that have equal keys.
     """
     remaining = sorted(origins, key=_matching_order)
-    matched: dict[int, Origin] = {}
+    matched: dict[int, CellOrigin] = {}
     for key in (_by_id_and_text, _by_kind_and_text, _by_id):
         free_positions: dict[Hashable, list[int]] = {}
         for position, cell in enumerate(new):
@@ -37,7 +37,7 @@ def match(origins: Sequence[Origin], new: Sequence[DigestedCell]) -> dict[int, O
     return matched
 
 
-def _matching_order(origin: Origin) -> tuple[bool, bool]:
+def _matching_order(origin: CellOrigin) -> tuple[bool, bool]:
     """If the learner duplicated a cell, match the edited one first. Deleted cells come last."""
     is_deleted = origin.cell_index is None
     return is_deleted, not origin.edited

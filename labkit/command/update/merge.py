@@ -21,12 +21,13 @@ from __future__ import annotations
 import re
 from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from operator import attrgetter
 from typing import Any
 
 from labkit.command.update.cells import DigestedCell, mark
 from labkit.command.update.history import Digests
 from labkit.command.update.matching import match
-from labkit.command.update.origins import Origin, answers_in, find_origins, id_in_metadata
+from labkit.command.update.origins import CellOrigin, answers_in, find_origins, id_in_metadata
 from labkit.command.update.placement import place
 from labkit.notebook.course.cells import OUTCOME_SUFFIX, exercise_of, kind_of
 
@@ -53,6 +54,11 @@ class Merged:
     """Cells that the learner edited and the release removed. They are kept as if the learner added them."""
     learners_own: list[str] = field(default_factory=list)
     """Cells that the learner added, including the orphaned ones."""
+
+    # The released names of three fields
+    corrected = property(attrgetter("updated"))
+    left = property(attrgetter("conflicts"))
+    own = property(attrgetter("learners_own"))
 
 
 def merge(
@@ -105,7 +111,7 @@ def merge(
     return merged
 
 
-def _new_positions(origin_by_position: Mapping[int, Origin]) -> dict[int, int]:
+def _new_positions(origin_by_position: Mapping[int, CellOrigin]) -> dict[int, int]:
     """Map the index of each cell that is in both notebooks to its position in the new release."""
     return {
         origin.cell_index: position
@@ -115,7 +121,10 @@ def _new_positions(origin_by_position: Mapping[int, Origin]) -> dict[int, int]:
 
 
 def _record_removals(
-    origins: Iterable[Origin], matched_indexes: Container[int], ancestor_ids: Container[str], merged: Merged
+    origins: Iterable[CellOrigin],
+    matched_indexes: Container[int],
+    ancestor_ids: Container[str],
+    merged: Merged,
 ) -> set[int]:
     """Note in `merged` the released cells that the new release lacks. Return the indexes to remove."""
     removed_indexes = set()
@@ -141,7 +150,7 @@ def _is_wanted(cell_id: str, answered: Container[str | None], merged: Merged) ->
     return not (kind_of(cell_id) == "ex" and exercise_of(cell_id) in answered)
 
 
-def _append_common_cell(merged: Merged, old: DigestedCell, origin: Origin, new: DigestedCell) -> None:
+def _append_common_cell(merged: Merged, old: DigestedCell, origin: CellOrigin, new: DigestedCell) -> None:
     """Append a cell that is in both notebooks. Its outputs are kept unless its text is replaced."""
     if not origin.edited and old.digest != new.digest:
         merged.updated.append(new.id)

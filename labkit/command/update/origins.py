@@ -20,7 +20,7 @@ from labkit.command.update.history import Digests, combined
 from labkit.notebook.course.cells import RELEASED_ID, answered_in, exercise_of, kind_of
 
 
-class Origin(NamedTuple):
+class CellOrigin(NamedTuple):
     """A cell of an earlier release, and whether the learner has kept, edited or deleted it."""
 
     id: str
@@ -46,8 +46,8 @@ def has_lost_ids(cells: Sequence[DigestedCell]) -> bool:
 
 def find_origins(
     cells: Sequence[DigestedCell], new: Sequence[DigestedCell], base: Mapping[str, str], history: Digests
-) -> list[Origin]:
-    """Return an ``Origin`` for each released cell in the learner's `cells`, then one for each deleted cell.
+) -> list[CellOrigin]:
+    """Return an origin for each released cell in the learner's `cells`, then one for each deleted cell.
 
     `new` is the new release. `base` has the digests of the cells that the learner received, and `history`
     those of other released versions, both by cell id.
@@ -70,12 +70,12 @@ def find_origins(
     for index, cell_id in sorted(id_by_index.items()):
         cell = cells[index]
         if cell.digest in all_versions.get(cell_id, ()) or _matches_checksum(cell):
-            origins.append(Origin(cell_id, cell.digest, index))
+            origins.append(CellOrigin(cell_id, cell.digest, index))
         else:
-            origins.append(Origin(cell_id, digest_before_edit(cell, cell_id), index, edited=True))
+            origins.append(CellOrigin(cell_id, digest_before_edit(cell, cell_id), index, edited=True))
 
     present = set(id_by_index.values())
-    deleted = [Origin(cell_id, digest) for cell_id, digest in base.items() if cell_id not in present]
+    deleted = [CellOrigin(cell_id, digest) for cell_id, digest in base.items() if cell_id not in present]
     # Without ids, an edited cell cannot be distinguished from a deleted one. Treat a missing cell as deleted
     # only if the release has not changed it, so that the learner receives all new text.
     if has_lost_ids(cells):

@@ -28,7 +28,7 @@ They cover the first two releases (commits 8140140 and 622ba01), and the files o
 
 
 @dataclass
-class Record:
+class UpdateRecord:
     """A record of the file versions that updates have written to a course folder, identified by digest."""
 
     version: str = ""
@@ -54,24 +54,24 @@ class Record:
             files.write(path, content)
 
 
-def read_record(folder: Path) -> Record:
+def read_record(folder: Path) -> UpdateRecord:
     """Read the folder's record, falling back on the legacy ``laid.json``. A damaged record is ignored."""
     stored = _read_json_object(folder / RECORD)
     try:
         record = _parse_record(stored) if stored else _read_legacy_record(folder)
     except (KeyError, TypeError, ValueError, AttributeError):
-        return Record()
+        return UpdateRecord()
     record.known = {name: digests for name, digests in record.known.items() if _is_course_path(name)}
     return record
 
 
-def _parse_record(stored: dict[str, Any]) -> Record:
+def _parse_record(stored: dict[str, Any]) -> UpdateRecord:
     known = {name: combined(digests) for name, digests in stored["known"].items()}
-    return Record(str(stored["version"]), dict(stored["delivered"]), known)
+    return UpdateRecord(str(stored["version"]), dict(stored["delivered"]), known)
 
 
-def _read_legacy_record(folder: Path) -> Record:
-    record = Record()
+def _read_legacy_record(folder: Path) -> UpdateRecord:
+    record = UpdateRecord()
     for name, digests in _read_json_object(folder / LEGACY_RECORD).items():
         record.add_known(name, digests)
         record.delivered[name] = digests.get(WHOLE_FILE, "")

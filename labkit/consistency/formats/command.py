@@ -19,7 +19,7 @@ from labkit.consistency.formats.levels import LEVELS, Level
 from labkit.consistency.formats.lines import parse_json
 from labkit.consistency.formats.reading import ABSENT, FORMATS, read_events
 from labkit.consistency.formats.recording import MAX_EVENTS, BadInput
-from labkit.consistency.formats.result import ANSWERS, Result
+from labkit.consistency.formats.result import ANSWERS, HistoryResult
 from labkit.consistency.formats.text import MAX_BYTES, MAX_LINE_BYTES
 from labkit.consistency.linearizability.check import BUDGET
 from labkit.consistency.linearizability.judgement import Judgement
@@ -38,7 +38,7 @@ limits:
   {MAX_BYTES // 10**6} MB after decompression, {MAX_EVENTS:,} events, values nested {MAX_DEPTH} deep.
   Unless the file is one array, {MAX_EVENTS:,} lines of at most {MAX_LINE_BYTES // 10**6} MB each."""
 
-Draw = Callable[[Result, Path], None]
+Draw = Callable[[HistoryResult, Path], None]
 
 
 class _Parser(argparse.ArgumentParser):
@@ -87,14 +87,14 @@ def _is_level_ignored(args: argparse.Namespace) -> bool:
     return args.model != "transactions" and args.level in isolation.LEVELS
 
 
-def _check(args: argparse.Namespace, level: Level) -> Result:
+def _check(args: argparse.Namespace, level: Level) -> HistoryResult:
     level.validate(args.model)
     initial = ABSENT if args.initial is None else parse_json(args.initial)
     try:
         recording, model = read_events(args.file, args.model, initial, independent_keys=args.independent_keys)
         return judge(recording, model, level, args.order)
     except MemoryError:
-        return Result(Judgement("unknown", OUT_OF_MEMORY), History(), [])
+        return HistoryResult(Judgement("unknown", OUT_OF_MEMORY), History(), [])
     except OSError as error:
         raise BadInput(f"cannot read the file: {error.strerror}") from None
 

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, NoReturn
 
-from labkit.consistency.formats.recording import BadInput, Entry, shown
+from labkit.consistency.formats.recording import BadInput, Entry, short_json
 
 MAX_DEPTH = 100
 # The atomic group (?>...) prevents backtracking. The shorter form (...)*+ is broken in Python 3.11.2.
@@ -42,7 +42,7 @@ def json_events(text: str) -> Iterator[tuple[int, Entry]]:
         try:
             event, position = decode(text, position)
             if type(event) is not dict:
-                raise BadInput(f"{shown(event)} is not an event; each event must be a JSON object")
+                raise BadInput(f"{short_json(event)} is not an event; each event must be a JSON object")
         except BadInput as error:
             raise BadInput(f"line {line}: {error}") from None
         yield line, event
@@ -92,7 +92,7 @@ def unique_keys(pairs: list[tuple[str, Any]]) -> Entry:
         seen: set[str] = set()
         for name, _ in pairs:
             if name in seen:
-                raise BadInput(f"the name {shown(name)} appears twice in one object")
+                raise BadInput(f"the name {short_json(name)} appears twice in one object")
             seen.add(name)
     return fields
 

@@ -22,7 +22,7 @@ from labkit.consistency.formats.ordering import (
     time_order,
 )
 from labkit.consistency.formats.recording import BadInput, HistoryBuilder
-from labkit.consistency.formats.result import ANSWERS, Result
+from labkit.consistency.formats.result import ANSWERS, HistoryResult
 from labkit.consistency.formats.warnings import hints
 from labkit.consistency.linearizability import Judgement
 from labkit.consistency.models import Model
@@ -42,7 +42,7 @@ COARSE_TIMES_REASON = (
 )
 
 
-def judge(recording: HistoryBuilder, model: Model | None, level: Level, order: str = "auto") -> Result:
+def judge(recording: HistoryBuilder, model: Model | None, level: Level, order: str = "auto") -> HistoryResult:
     """Check a recorded history against `level`.
 
     `order` selects how events are ordered: by "lines", by "time", or "auto" to infer the order from the file.
@@ -66,7 +66,7 @@ def judge(recording: HistoryBuilder, model: Model | None, level: Level, order: s
 
     if judgement.verdict == "violation":
         notes += hints(recording, history, model)
-    return Result(judgement, history, _line_numbers(recording, event_order), tuple(notes))
+    return HistoryResult(judgement, history, _line_numbers(recording, event_order), tuple(notes))
 
 
 def _choose_event_order(recording: HistoryBuilder, order: str) -> list[int] | None:

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from labkit.consistency.formats.json_events import INSIDE_STRING, MAX_DEPTH, decode
-from labkit.consistency.formats.recording import MAX_EVENTS, BadInput, Entry, shown
+from labkit.consistency.formats.recording import MAX_EVENTS, BadInput, Entry, short_json
 from labkit.consistency.formats.text import MAX_LINE_BYTES, read_text
 
 __all__ = ["MAX_DEPTH", "MAX_EVENTS", "MAX_LINE_BYTES"]  # exported for backward compatibility
@@ -61,7 +61,7 @@ def read_json(line: str) -> Entry:
     if end < len(line.strip()):
         raise BadInput(f"not JSON: {SEVERAL_EVENTS}")
     if not isinstance(event, dict):
-        raise BadInput(f"{shown(event)} is not an event; each line must be one JSON object")
+        raise BadInput(f"{short_json(event)} is not an event; each line must be one JSON object")
     return event
 
 

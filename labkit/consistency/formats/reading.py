@@ -15,7 +15,7 @@ from labkit.consistency.formats.jepsen_text import LOG, jepsen_events
 from labkit.consistency.formats.json_events import json_events
 from labkit.consistency.formats.lines import CLIENT_EVENT, PORCUPINE
 from labkit.consistency.formats.ordering import is_concatenated, time_order
-from labkit.consistency.formats.recording import BadInput, Entry, HistoryBuilder, shown
+from labkit.consistency.formats.recording import BadInput, Entry, HistoryBuilder, short_json
 from labkit.consistency.formats.spreadsheet import csv_events, find_header
 from labkit.consistency.formats.text import read_text
 from labkit.consistency.models import Model
@@ -87,7 +87,7 @@ def _events(text: str) -> Iterator[tuple[int, Entry]]:
 
     line = text.count("\n", 0, len(text) - len(text.lstrip())) + 1
     first_line = text.lstrip().partition("\n")[0]
-    raise BadInput(f"line {line}: {shown(first_line)} is in no known format; the formats are {FORMATS}")
+    raise BadInput(f"line {line}: {short_json(first_line)} is in no known format; the formats are {FORMATS}")
 
 
 def _model(name: str, initial: Any) -> Model | None:
@@ -101,5 +101,7 @@ def _model(name: str, initial: Any) -> Model | None:
     if name in INITIAL:
         is_valid, expected = INITIAL[name]
         if not is_valid(initial):
-            raise BadInput(f"the initial state is {shown(initial)}, but for a {name} it must be {expected}")
+            raise BadInput(
+                f"the initial state is {short_json(initial)}, but for a {name} it must be {expected}"
+            )
     return model_class(initial)

@@ -163,22 +163,24 @@ class HistoryBuilder:
 
     def _unknown_event_error(self, kind: Any, f: Any) -> BadInput:
         if kind not in TYPES:
-            return BadInput(f"type is {shown(kind)}, but it must be invoke, ok, fail or info")
+            return BadInput(f"type is {short_json(kind)}, but it must be invoke, ok, fail or info")
         other_models = [name for name, (_, calls) in CALLS.items() if isinstance(f, str) and f in calls]
         advice = f"; try --model {' or '.join(other_models)}" if other_models else ""
         supported = ", ".join(self._signatures)
-        return BadInput(f"f is {shown(f)}, but the {self._model} model has only {supported}{advice}")
+        return BadInput(f"f is {short_json(f)}, but the {self._model} model has only {supported}{advice}")
 
     def _parse_time(self, time: Any) -> float:
         """Convert a number or an ISO 8601 string to the file's time unit."""
         if is_number(time):
             if abs(time) >= MAX_TIME:
-                raise BadInput(f"the time {shown(time)} is too large")
+                raise BadInput(f"the time {short_json(time)} is too large")
             return float(time)
         try:
             moment = datetime.fromisoformat(time)
         except (TypeError, ValueError):
-            raise BadInput(f"time is {shown(time)}, but it must be a number or an ISO 8601 time") from None
+            raise BadInput(
+                f"time is {short_json(time)}, but it must be a number or an ISO 8601 time"
+            ) from None
         since_epoch = moment.replace(tzinfo=moment.tzinfo or UTC) - EPOCH
         return since_epoch // timedelta(microseconds=1) * self._ticks_per_us
 
@@ -188,7 +190,7 @@ class HistoryBuilder:
         """Validate and record an invocation. `pending` is the process's unfinished call, if it has one."""
         if pending is not None:
             raise BadInput(
-                f"process {shown(process)} invokes {f}, but its {pending.f} has not completed "
+                f"process {short_json(process)} invokes {f}, but its {pending.f} has not completed "
                 f"(line {self.lines[pending.start]}); a process runs one operation at a time"
             )
         if len(self.lines) >= MAX_EVENTS:
@@ -199,12 +201,12 @@ class HistoryBuilder:
         if signature.takes is not None:
             value = _required_field(event, "value")
             if not signature.takes(value):
-                raise BadInput(f"the value is {shown(value)}, but {f} takes {signature.expected}")
+                raise BadInput(f"the value is {short_json(value)}, but {f} takes {signature.expected}")
         elif key is None and is_pair(event.get("value")) and event["value"][1] is None:
             pair = event["value"]
             raise BadInput(
-                f"{f} is invoked with {shown(pair)}, which looks like Jepsen's independent keys, but other "
-                "values do not; if every value is a [key, value] pair, pass --independent-keys"
+                f"{f} is invoked with {short_json(pair)}, which looks like Jepsen's independent keys, but "
+                "other values do not; if every value is a [key, value] pair, pass --independent-keys"
             )
 
         self.calls.append(Call(process, f, key, value, len(self.lines)))
@@ -219,7 +221,9 @@ def _is_fault(kind: Any, signature: Signature | None, pending: Call | None) -> b
 def _process_id(process: Any) -> Any:
     """Return a dictionary key for the process, such that true and 1 are different processes."""
     if isinstance(process, list | dict):
-        raise BadInput(f"process is {shown(process)}, but it must be a string, number, true, false or null")
+        raise BadInput(
+            f"process is {short_json(process)}, but it must be a string, number, true, false or null"
+        )
     return canonical(process)
 
 
@@ -241,7 +245,7 @@ def _split_key(event: Entry, signature: Signature, call: Call | None) -> Entry:
         else:
             needs_value = signature.returns is not None or signature is CAS
         if needs_value:
-            raise BadInput(f"the value is {shown(value)}, but independent keys need a [key, value] pair")
+            raise BadInput(f"the value is {short_json(value)}, but independent keys need a [key, value] pair")
         return event
 
     key, value = event["value"]
@@ -253,12 +257,12 @@ def _split_key(event: Entry, signature: Signature, call: Call | None) -> Entry:
 def _matching_call(call: Call | None, process: Any, kind: str, f: str, event: Entry) -> Call:
     """Return `call` after checking that the response matches it."""
     if call is None:
-        raise BadInput(f"process {shown(process)} completes {f} with {kind}, but never invoked it")
+        raise BadInput(f"process {short_json(process)} completes {f} with {kind}, but never invoked it")
     if call.f != f:
-        raise BadInput(f"process {shown(process)} completes {f}, but invoked {call.f}")
+        raise BadInput(f"process {short_json(process)} completes {f}, but invoked {call.f}")
     key = event.get("key")
     if key is not None and key is not call.key and canonical(key) != canonical(call.key):
-        raise BadInput(f"{f} was invoked on key {shown(call.key)}, but completes on {shown(key)}")
+        raise BadInput(f"{f} was invoked on key {short_json(call.key)}, but completes on {short_json(key)}")
     return call
 
 
@@ -296,7 +300,7 @@ def _result(call: Call, signature: Signature, event: Entry) -> Any:
         return None
     value = _required_field(event, "value")
     if not signature.returns(value):
-        raise BadInput(f"{call.f} returned {shown(value)}, but it must return {signature.expected}")
+        raise BadInput(f"{call.f} returned {short_json(value)}, but it must return {signature.expected}")
     if call.f == "txn" and (problem := mismatch(call.value, value)):
         raise BadInput(problem)
     return value
@@ -316,12 +320,12 @@ def _cas_result(call: Call, value: Any) -> bool:
         if canonical(value) == canonical(response):
             return succeeded
     raise BadInput(
-        f"cas of {shown(arguments)} returned {shown(value)}, but it must return "
-        f"{shown(arguments)}, or {shown([*arguments, False])} if the comparison failed"
+        f"cas of {short_json(arguments)} returned {short_json(value)}, but it must return "
+        f"{short_json(arguments)}, or {short_json([*arguments, False])} if the comparison failed"
     )
 
 
-def shown(value: Any) -> str:
+def short_json(value: Any) -> str:
     """Format a value as JSON, truncated if it is long."""
     text = json.dumps(value)
     return text if len(text) <= 60 else f"{text[:40]}..."

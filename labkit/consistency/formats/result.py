@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from labkit.consistency.linearizability.judgement import Judgement
-from labkit.consistency.order import by
+from labkit.consistency.order import describe_with_process
 from labkit.nodes.history import History, Operation
 
 
@@ -25,7 +25,7 @@ ANSWERS = {
 
 
 @dataclass(frozen=True, slots=True)
-class Result:
+class HistoryResult:
     """The result of checking a history file.
 
     `lines` contains the line numbers of each operation's invocation and response.
@@ -66,7 +66,11 @@ class Result:
     def _with_line_numbers(self, operation: Operation) -> str:
         start, end = self.lines[operation.id]
         location = f"line {start}" if end in (None, start) else f"lines {start} and {end}"
-        description = f"T{operation.id + 1} by {operation.process}" if operation.f == "txn" else by(operation)
+        description = (
+            f"T{operation.id + 1} by {operation.process}"
+            if operation.f == "txn"
+            else describe_with_process(operation)
+        )
         return f"{location}: {description}"
 
     def _fields(self, operation: Operation) -> dict[str, Any]:

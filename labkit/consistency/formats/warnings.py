@@ -8,7 +8,7 @@ from typing import Any
 
 from labkit.consistency.formats.calls import is_number
 from labkit.consistency.formats.independent import is_pair
-from labkit.consistency.formats.recording import HistoryBuilder, shown
+from labkit.consistency.formats.recording import HistoryBuilder, short_json
 from labkit.consistency.models import Model, Register, canonical, same
 from labkit.nodes.history import History
 
@@ -27,7 +27,8 @@ def hints(recording: HistoryBuilder, history: History, model: Model | None) -> I
         yield hint
     for empty in ("", 0):
         if empty in unwritten and model.initial is None:
-            yield f"Hint: {shown(empty)} was read. If keys start with it, pass --initial '{shown(empty)}'."
+            text = short_json(empty)
+            yield f"Hint: {text} was read. If keys start with it, pass --initial '{text}'."
 
 
 def _writes_only_pairs(history: History) -> bool:
@@ -47,7 +48,8 @@ def _changed_write_hint(recording: HistoryBuilder, unwritten: set[Any]) -> str:
         if call.echo is not None and canonical(call.echo) in unwritten and not same(call.echo, call.value):
             return (
                 f"Hint: the {call.f} on line {recording.lines[call.start]} was invoked with "
-                f"{shown(call.value)} but completed with {shown(call.echo)}. Only the invoked value counts."
+                f"{short_json(call.value)} but completed with {short_json(call.echo)}. "
+                "Only the invoked value counts."
             )
     return ""
 
@@ -63,8 +65,9 @@ def type_hint(history: History) -> str:
         for value in _scalars(operation.result):
             if value not in written and _text(value) in by_text:
                 return (
-                    f"Hint: {shown(by_text[_text(value)])} was written, but {shown(value)} was read. A "
-                    "number and a string are different values; record both with the same type."
+                    f"Hint: {short_json(by_text[_text(value)])} was written, "
+                    f"but {short_json(value)} was read. "
+                    "A number and a string are different values; record both with the same type."
                 )
     return ""
 

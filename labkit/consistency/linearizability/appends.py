@@ -24,7 +24,7 @@ from labkit.consistency.linearizability.chains import (
     BEFORE_ALL,
     READS,
     WRITES,
-    Contradiction,
+    ChainConflict,
     NotApplicable,
     Value,
     check_chains,
@@ -46,19 +46,19 @@ def conflict_of_log(operations: Sequence[Operation], initial: tuple[Any, ...]) -
         reads = [(_entries(op), op) for op in operations if op.f in READS]
         for tokens, op in reads:
             if tokens[: len(initial_tokens)] != initial_tokens:
-                raise Contradiction(op)
+                raise ChainConflict(op)
 
         root = Value(BEFORE_ALL)  # the initial value, with an imaginary write before the history
         _add_chain(root, [(tokens[len(initial_tokens) :], op) for tokens, op in reads], values)
         check_chains([root, *values.values()])
-    except Contradiction as contradiction:
+    except ChainConflict as contradiction:
         return contradiction.operations
     return []
 
 
 def _entries(read: Operation) -> list[Token]:
     if not isinstance(read.result, list | tuple):
-        raise Contradiction(read)
+        raise ChainConflict(read)
     return list(map(canonical, read.result))
 
 
@@ -77,7 +77,7 @@ def conflict_of_strings(operations: Sequence[Operation], initial: Any) -> list[O
         for token, reads in reads_by_root.items():
             _add_chain(roots[token], tokenizer.split_all(token, reads), values)
         check_chains([*values.values(), roots[None]])
-    except Contradiction as contradiction:
+    except ChainConflict as contradiction:
         return contradiction.operations
     return []
 
@@ -104,16 +104,16 @@ def _add_chain(root: Value, reads: list[SplitRead], values: dict[Token, Value]) 
     for token in longest_tokens:
         value = values.get(token)
         if value is None or value.writer.f != "append":  # nobody appended this token
-            raise Contradiction(longest_read)
+            raise ChainConflict(longest_read)
         if value.revealed_by is not None:  # one append shows up in two places
-            raise Contradiction(longest_read, value.revealed_by)
+            raise ChainConflict(longest_read, value.revealed_by)
         value.revealed_by = longest_read
         value.link_after(chain[-1])
         chain.append(value)
 
     for tokens, read in reads:
         if longest_tokens[: len(tokens)] != tokens:
-            raise Contradiction(longest_read, read)
+            raise ChainConflict(longest_read, read)
         chain[len(tokens)].add_read(read)
 
 
@@ -145,19 +145,19 @@ class _Tokenizer:
         if canonical(text) == canonical(self.initial):
             return None
         if not isinstance(text, str) or not text:
-            raise Contradiction(read)
+            raise ChainConflict(read)
         if self.initial and text.startswith(self.initial):
             return None
 
         token = self._token_at(text, 0)
         if not token:
-            raise Contradiction(read)
+            raise ChainConflict(read)
         if self.values[token].writer.f in WRITES:
             return token
 
         # The read begins with an append, which is possible only if the initial value is empty.
         if self.initial:
-            raise Contradiction(read)
+            raise ChainConflict(read)
         return None
 
     def split_all(self, root: Token, reads: list[Operation]) -> list[SplitRead]:
@@ -176,7 +176,7 @@ class _Tokenizer:
         for read in reads:
             text = read.result or ""
             if not longest_text.startswith(text) or len(text) not in token_count_at:
-                raise Contradiction(longest, read)
+                raise ChainConflict(longest, read)
             count = token_count_at[len(text)]
             split_reads.append((tokens[:count], read))
         return split_reads
@@ -188,7 +188,7 @@ class _Tokenizer:
         while position < len(text):
             token = self._token_at(text, position)
             if not token:
-                raise Contradiction(read)
+                raise ChainConflict(read)
             tokens.append(token)
             position += len(token)
         return tokens

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
-from labkit.consistency.linearizability.search import OrderSearch, Outcome
-from labkit.consistency.linearizability.steps import Steps
+from labkit.consistency.linearizability.search import OrderSearch, SearchOutcome
+from labkit.consistency.linearizability.steps import TransitionTable
 from labkit.consistency.linearizability.window import Window
 from labkit.consistency.models import Model
 from labkit.nodes.history import Operation
@@ -16,7 +16,7 @@ CHEAP_SEARCH_NODES = 200
 """The second approximation is skipped if the first visited at most this many search nodes."""
 
 
-def find_order(operations: Sequence[Operation], model: Model, initial: Any, budget: int) -> Outcome:
+def find_order(operations: Sequence[Operation], model: Model, initial: Any, budget: int) -> SearchOutcome:
     """Search for a linearization of one object's operations, visiting at most `budget` search nodes.
 
     Indeterminate writes (those without a response) make the exact search expensive, because it must track
@@ -28,7 +28,7 @@ def find_order(operations: Sequence[Operation], model: Model, initial: Any, budg
     - The *relaxed* search lets each indeterminate write take effect any number of times. It can accept an
       invalid history, so only its failure is conclusive.
     """
-    steps = Steps(model, initial)
+    steps = TransitionTable(model, initial)
     window = Window(operations, steps)
     if not window.indeterminate:  # the restricted search is then exact
         return OrderSearch(steps, window, visit_once=True).run(budget)

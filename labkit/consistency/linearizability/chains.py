@@ -48,8 +48,8 @@ class NotApplicable(Exception):
     """The specialized algorithm does not apply to this history, for example because values repeat."""
 
 
-class Contradiction(Exception):
-    """Raised with operations that cannot be linearized. Not the same class as `judgement.Contradiction`."""
+class ChainConflict(Exception):
+    """Raised with operations that cannot be linearized."""
 
     def __init__(self, *operations: Operation) -> None:
         self.operations = [op for op in operations if op is not BEFORE_ALL]
@@ -75,7 +75,7 @@ class Value:
     def link_after(self, previous: Value) -> None:
         """Record that this value directly replaced `previous`. A value can be replaced only once."""
         if previous.next is not None:
-            raise Contradiction(self.writer, previous.next.writer, previous.writer)
+            raise ChainConflict(self.writer, previous.next.writer, previous.writer)
         self.previous = previous
         previous.next = self
 
@@ -98,7 +98,7 @@ class _Zone:
     `first` is the chain's first operation to return, at the time `first_return`. `last` is its last operation
     to be invoked, at the time `last_invocation`.
 
-    The constructor raises `Contradiction` if the chain's order contradicts real time: an operation returned
+    The constructor raises `ChainConflict` if the chain's order contradicts real time: an operation returned
     before the invocation of one that must precede it.
     """
 
@@ -112,7 +112,7 @@ class _Zone:
         while value is not None:
             write = value.writer
             if _return_position(write) < last.invoked:
-                raise Contradiction(*_evidence(value, write), *_evidence(head, last))
+                raise ChainConflict(*_evidence(value, write), *_evidence(head, last))
             if _return_position(write) < _return_position(first):
                 first = write
             if write.invoked > last.invoked:
@@ -120,7 +120,7 @@ class _Zone:
 
             if value.first_read is not None and value.last_read is not None:
                 if _return_position(value.first_read) < last.invoked:
-                    raise Contradiction(value.first_read, *_evidence(value, last))
+                    raise ChainConflict(value.first_read, *_evidence(value, last))
                 if _return_position(value.first_read) < _return_position(first):
                     first = value.first_read
                 if value.last_read.invoked > last.invoked:
@@ -139,7 +139,7 @@ class _Zone:
 
 
 def check_chains(values: Iterable[Value]) -> None:
-    """Raise `Contradiction` unless these values' writes and reads can be linearized.
+    """Raise `ChainConflict` unless these values' writes and reads can be linearized.
 
     Chain A must precede chain B if A's first return is before B's last invocation, and this relation must
     have no cycle. Two chains form a cycle if and only if their forward zones overlap, or one's backward zone
@@ -165,7 +165,7 @@ def _check_no_overlap(forward: list[_Zone]) -> None:
     """Check that no two of the sorted forward zones overlap."""
     for earlier, later in pairwise(forward):
         if later.first_return < earlier.last_invocation:
-            raise Contradiction(*earlier.evidence(), *later.evidence())
+            raise ChainConflict(*earlier.evidence(), *later.evidence())
 
 
 def _check_none_inside(backward: list[_Zone], forward: list[_Zone]) -> None:
@@ -177,7 +177,7 @@ def _check_none_inside(backward: list[_Zone], forward: list[_Zone]) -> None:
             continue
         outer = forward[started_earlier - 1]
         if inner.first_return < outer.last_invocation:
-            raise Contradiction(*outer.evidence(), *inner.evidence())
+            raise ChainConflict(*outer.evidence(), *inner.evidence())
 
 
 def _return_position(operation: Operation) -> float:
@@ -200,7 +200,7 @@ def conflict(operations: Sequence[Operation], initial: Any) -> list[Operation]:
         _add_reads(values, operations)
         _link_cas_values(values)
         check_chains(values.values())
-    except Contradiction as contradiction:
+    except ChainConflict as contradiction:
         return contradiction.operations
     if has_unsuccessful_cas:
         raise NotApplicable
@@ -230,7 +230,7 @@ def _add_reads(values: dict[Any, Value], operations: Sequence[Operation]) -> Non
         if op.f in READS:
             value = values.get(canonical(op.result))
             if value is None:
-                raise Contradiction(op)
+                raise ChainConflict(op)
             value.add_read(op)
 
 
@@ -241,13 +241,13 @@ def _link_cas_values(values: dict[Any, Value]) -> None:
         expected = value.writer.value[0]
         previous = values.get(canonical(expected))
         if previous is None:
-            raise Contradiction(value.writer)
+            raise ChainConflict(value.writer)
         if previous.writer.f == "cas" and not previous.took_effect:
             cas_values.append(previous)  # its value was replaced, so that cas took effect too
         value.link_after(previous)
 
     if _has_cycle(cas_values):
-        raise Contradiction(*(value.writer for value in cas_values))
+        raise ChainConflict(*(value.writer for value in cas_values))
 
 
 def _has_cycle(values: list[Value]) -> bool:

@@ -16,7 +16,7 @@ from typing import Any
 from labkit.consistency.linearizability import appends, chains, counters, queues, sets
 from labkit.consistency.linearizability.attempts import find_order
 from labkit.consistency.linearizability.chains import NotApplicable
-from labkit.consistency.linearizability.explanation import prove
+from labkit.consistency.linearizability.explanation import build_counterexample
 from labkit.consistency.linearizability.judgement import Judgement, needs_complete_run
 from labkit.consistency.linearizability.witness import Witness
 from labkit.consistency.models import Counter, GrowSet, KeyValue, Log, Model, Queue, Register, canonical
@@ -132,7 +132,7 @@ class _Object:
 
     def violation(self, suspects: Sequence[Operation], nodes: int) -> Judgement:
         """Report a violation, with a counterexample that is shrunk starting from `suspects`."""
-        violation = prove(self.operations, suspects, self.model, self.key, self.test_candidate)
+        violation = build_counterexample(self.operations, suspects, self.model, self.key, self.test_candidate)
         return Judgement("violation", violation.sentence, violation, nodes=nodes)
 
 

@@ -32,7 +32,7 @@ from heapq import heappop, heappush
 from itertools import accumulate
 from typing import Any
 
-from labkit.consistency.linearizability.chains import NEVER, Contradiction, NotApplicable
+from labkit.consistency.linearizability.chains import NEVER, ChainConflict, NotApplicable
 from labkit.nodes.history import Operation
 
 Candidate = tuple[int, int, Operation]
@@ -58,7 +58,7 @@ def conflict(operations: Sequence[Operation], initial: Any) -> list[Operation]:
         adds_by_first_slot = _group_by_first_slot(adds, slots)
         _check_observed_slots_get_adds(adds_by_first_slot, slots)
         _check_completed_adds_get_slots(adds_by_first_slot, slots)
-    except Contradiction as contradiction:
+    except ChainConflict as contradiction:
         return contradiction.operations
     return []
 
@@ -72,12 +72,12 @@ def _common_amount(adds: list[Operation]) -> int:
 
 
 def _observed_adds(read: Operation, amount: int, initial: int, add_count: int) -> int:
-    """Return the number of adds that the read saw. Raise `Contradiction` if no number explains its result."""
+    """Return the number of adds that the read saw. Raise `ChainConflict` if no number explains its result."""
     if type(read.result) not in (int, float) or (read.result - initial) % amount:
-        raise Contradiction(read)
+        raise ChainConflict(read)
     count = int((read.result - initial) // amount)
     if not 0 <= count <= add_count:
-        raise Contradiction(read)
+        raise ChainConflict(read)
     return count
 
 
@@ -118,7 +118,7 @@ def _check_windows(slots: _Slots) -> None:
     """Check that no window closes before it opens, as when a read of 0 starts after a read of 1 returned."""
     for slot in range(1, slots.highest_observed + 1):
         if slots.closes[slot] < slots.opens[slot]:
-            raise Contradiction(*slots.bounding_reads(slot))
+            raise ChainConflict(*slots.bounding_reads(slot))
 
 
 def _group_by_first_slot(adds: list[Operation], slots: _Slots) -> dict[int, list[Candidate]]:
@@ -146,7 +146,7 @@ def _check_observed_slots_get_adds(adds_by_first_slot: dict[int, list[Candidate]
             last_slot, _, _ = heappop(unmatched)
             is_filled = last_slot >= slot  # otherwise the add returned too early, and is discarded
         if not is_filled:
-            raise Contradiction(*slots.bounding_reads(slot))
+            raise ChainConflict(*slots.bounding_reads(slot))
 
 
 def _check_completed_adds_get_slots(adds_by_first_slot: dict[int, list[Candidate]], slots: _Slots) -> None:
@@ -161,7 +161,7 @@ def _check_completed_adds_get_slots(adds_by_first_slot: dict[int, list[Candidate
         if unmatched:
             last_slot, _, add = heappop(unmatched)
             if last_slot < slot:  # no slot that it fits is left
-                raise Contradiction(add, *slots.bounding_reads(slot))
+                raise ChainConflict(add, *slots.bounding_reads(slot))
 
 
 def _return_position(operation: Operation) -> float:

@@ -25,7 +25,7 @@ from typing import Any
 from labkit.consistency.linearizability.attempts import find_order
 from labkit.consistency.linearizability.judgement import Contradiction, described, shortened
 from labkit.consistency.linearizability.reasons import reason
-from labkit.consistency.linearizability.search import Outcome
+from labkit.consistency.linearizability.search import SearchOutcome
 from labkit.consistency.models import Model, Queue, canonical
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
@@ -45,7 +45,7 @@ ViolationTest = Callable[[Sequence[Operation]], tuple[bool, int]]
 """Returns (whether the operations are certainly not linearizable, number of search nodes used)."""
 
 
-def prove(
+def build_counterexample(
     operations: Sequence[Operation],
     suspects: Sequence[Operation],
     model: Model,
@@ -116,7 +116,7 @@ class _Shrinking:
         self.weakened: dict[int, Operation] = {}
         for op in operations:
             if not model.is_read(op) and op.id not in self.partners:
-                self.weakened[op.id] = op if op.outcome == "info" else unanswered(op)
+                self.weakened[op.id] = op if op.outcome == "info" else without_response(op)
 
     def find_core(self, suspects: Sequence[Operation]) -> list[Operation]:
         """Return a small set of completed operations that is a violation even if all others are weakened."""
@@ -125,7 +125,7 @@ class _Shrinking:
         core = [op for op in suspects_by_id.values() if op.id in completed_ids]
         if not self._try_candidate(core):
             core = self._violating_window()
-        core = minimal(core, self._try_candidate, lambda: self.budget_left > 0)
+        core = delta_debug(core, self._try_candidate, lambda: self.budget_left > 0)
         return sorted(self._with_partners(core), key=lambda op: op.invoked)
 
     def _with_partners(self, core: Sequence[Operation]) -> list[Operation]:
@@ -136,7 +136,7 @@ class _Shrinking:
                 by_id[partner.id] = partner
         return list(by_id.values())
 
-    def find_culprit(self, core: Sequence[Operation]) -> tuple[list[Operation], Outcome]:
+    def find_culprit(self, core: Sequence[Operation]) -> tuple[list[Operation], SearchOutcome]:
         """Return the weakened writes worth showing, and the failed search for an order of them and the core.
 
         A write is worth showing if it helps to explain the core, for example because a read saw its value.
@@ -145,7 +145,7 @@ class _Shrinking:
         runs out of budget, only the culprit is reported.
         """
         last = max(core, key=_return_position)
-        culprit_only = Outcome(legal=False, nodes=0, stuck=last)
+        culprit_only = SearchOutcome(legal=False, nodes=0, stuck=last)
         weakened = self._weakened_outside(core)
         relevant = _sharing_values_with(core, weakened)
         if len(relevant) > MAX_WEAKENED:
@@ -192,7 +192,7 @@ class _Shrinking:
         outcome = self._search([*core, *relevant], RELEVANCE_BUDGET)
         return outcome.stuck, {canonical(state) for state in outcome.states}
 
-    def _search(self, operations: Sequence[Operation], budget: int = CULPRIT_BUDGET) -> Outcome:
+    def _search(self, operations: Sequence[Operation], budget: int = CULPRIT_BUDGET) -> SearchOutcome:
         return find_order(operations, self.model, self.model.initial_for(self.completed[0].key), budget)
 
     def _try_candidate(self, core: Sequence[Operation]) -> bool:
@@ -226,7 +226,7 @@ class _Shrinking:
         return self.completed[max(0, high - size) : high]
 
 
-def minimal(
+def delta_debug(
     core: list[Operation],
     is_violation: Callable[[list[Operation]], bool],
     has_budget: Callable[[], bool] = lambda: True,
@@ -275,7 +275,7 @@ def _return_position(operation: Operation) -> float:
     return float("inf") if operation.returned is None else operation.returned
 
 
-def unanswered(operation: Operation) -> Operation:
+def without_response(operation: Operation) -> Operation:
     """Return an indeterminate copy of `operation`, which may take effect after its invocation or never."""
     return replace(operation, outcome="info", returned=None, result=None)
 

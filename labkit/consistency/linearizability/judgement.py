@@ -46,7 +46,7 @@ def described(operation: Operation) -> str:
     return f"{call} = {shortened(operation.result)}"
 
 
-class Later(Sequence[Operation]):
+class LazyOperations(Sequence[Operation]):
     """A lazy sequence of operations, computed on first access."""
 
     def __init__(self, find: Callable[[], Sequence[Operation]]) -> None:

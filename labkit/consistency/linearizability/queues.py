@@ -31,13 +31,13 @@ from dataclasses import dataclass
 from itertools import accumulate
 from typing import Any
 
-from labkit.consistency.linearizability.chains import NEVER, Contradiction, NotApplicable
+from labkit.consistency.linearizability.chains import NEVER, ChainConflict, NotApplicable
 from labkit.consistency.models import canonical
 from labkit.nodes.history import Operation
 
 
 @dataclass(slots=True)
-class Item:
+class QueuedValue:
     """A value in the queue, with its operations and their times.
 
     An operation starts at its invocation and ends at its return. The time of an event that did not happen is
@@ -66,12 +66,12 @@ def conflict(operations: Sequence[Operation], initial: tuple[Any, ...]) -> list[
         _assign_leftovers(enqueued, operations)
         _check_order(enqueued)
         _check_empty(enqueued, empty_dequeues)
-    except Contradiction as contradiction:
+    except ChainConflict as contradiction:
         return contradiction.operations
     return []
 
 
-def _items_by_value(operations: Sequence[Operation], initial: tuple[Any, ...]) -> dict[Any, Item]:
+def _items_by_value(operations: Sequence[Operation], initial: tuple[Any, ...]) -> dict[Any, QueuedValue]:
     """Create an item for each enqueued value. Raise `NotApplicable` if a value is enqueued twice."""
     # The initial values count as enqueued one by one, before the history began.
     enqueues = [
@@ -80,16 +80,16 @@ def _items_by_value(operations: Sequence[Operation], initial: tuple[Any, ...]) -
     ]
     enqueues += [op for op in operations if op.f == "enqueue"]
 
-    items: dict[Any, Item] = {}
+    items: dict[Any, QueuedValue] = {}
     for op in enqueues:
         value = canonical(op.value)
         if value in items:
             raise NotApplicable
-        items[value] = Item(op, NEVER if op.returned is None else op.returned)
+        items[value] = QueuedValue(op, NEVER if op.returned is None else op.returned)
     return items
 
 
-def _match_dequeues(items: dict[Any, Item], operations: Sequence[Operation]) -> list[Operation]:
+def _match_dequeues(items: dict[Any, QueuedValue], operations: Sequence[Operation]) -> list[Operation]:
     """Match each completed dequeue to its value, and return the dequeues that found the queue empty."""
     empty_dequeues = []
     for op in operations:
@@ -101,17 +101,17 @@ def _match_dequeues(items: dict[Any, Item], operations: Sequence[Operation]) -> 
 
         item = items.get(canonical(op.result))
         if item is None:
-            raise Contradiction(op)
+            raise ChainConflict(op)
         assert op.returned is not None
         if item.dequeue or op.returned < item.enqueue.invoked:
-            raise Contradiction(op, *item.operations)
+            raise ChainConflict(op, *item.operations)
         item.dequeue = op
         item.dequeue_start = op.invoked
         item.dequeue_end = op.returned
     return empty_dequeues
 
 
-def _assign_leftovers(enqueued: list[Item], operations: Sequence[Operation]) -> None:
+def _assign_leftovers(enqueued: list[QueuedValue], operations: Sequence[Operation]) -> None:
     """Assign the leftover values, oldest first, to the dequeues that have no response."""
     leftovers = sorted((item for item in enqueued if not item.dequeue), key=lambda item: item.enqueue_end)
     invocations = sorted(op.invoked for op in operations if op.f == "dequeue" and op.outcome == "info")
@@ -119,7 +119,7 @@ def _assign_leftovers(enqueued: list[Item], operations: Sequence[Operation]) -> 
         item.dequeue_start = invoked
 
 
-def _check_order(enqueued: list[Item]) -> None:
+def _check_order(enqueued: list[QueuedValue]) -> None:
     """Check that no value is dequeued before one that was enqueued strictly earlier.
 
     Each value is compared with just one of the earlier values: the one whose dequeue starts last.
@@ -134,14 +134,14 @@ def _check_order(enqueued: list[Item]) -> None:
             continue
         earlier = last_to_leave[earlier_count - 1]
         if earlier.dequeue_start > item.dequeue_end:
-            raise Contradiction(*earlier.operations, *item.operations)
+            raise ChainConflict(*earlier.operations, *item.operations)
 
 
-def _later_to_leave(item: Item, other: Item) -> Item:
+def _later_to_leave(item: QueuedValue, other: QueuedValue) -> QueuedValue:
     return other if other.dequeue_start > item.dequeue_start else item
 
 
-def _check_empty(enqueued: list[Item], empty_dequeues: list[Operation]) -> None:
+def _check_empty(enqueued: list[QueuedValue], empty_dequeues: list[Operation]) -> None:
     """Check that the queue could have been empty at some point during each dequeue that returned empty."""
     # These values were certainly in the queue for a while: from `enqueue_end` to `dequeue_start`.
     stored = [item for item in enqueued if item.enqueue_end < item.dequeue_start]
@@ -156,10 +156,10 @@ def _check_empty(enqueued: list[Item], empty_dequeues: list[Operation]) -> None:
             for item in stored:
                 if item.dequeue_start > dequeue.invoked and item.enqueue_end < dequeue.returned:
                     evidence += item.operations
-            raise Contradiction(dequeue, *evidence)
+            raise ChainConflict(dequeue, *evidence)
 
 
-def _non_empty_periods(stored: list[Item]) -> tuple[list[float], list[float]]:
+def _non_empty_periods(stored: list[QueuedValue]) -> tuple[list[float], list[float]]:
     """Merge the sorted items' overlapping stays in the queue. Return the periods' starts and their ends."""
     starts: list[float] = []
     ends: list[float] = []

@@ -25,7 +25,7 @@ from dataclasses import dataclass
 from heapq import heappop, heappush
 from typing import Any
 
-from labkit.consistency.linearizability.steps import INITIAL_STATE, NOT_LEGAL, Steps
+from labkit.consistency.linearizability.steps import INITIAL_STATE, NOT_LEGAL, TransitionTable
 from labkit.consistency.linearizability.trail import Trail, trail_to_list
 from labkit.consistency.linearizability.window import Window
 from labkit.nodes.history import Operation
@@ -51,7 +51,7 @@ Move = tuple[SearchNode, int, bool]
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class SearchOutcome:
     """The result of a search that visited `nodes` search nodes.
 
     `legal` says whether a linearization exists, and is None if the budget ran out. On success, `order` is the
@@ -80,7 +80,7 @@ class OrderSearch:
     """
 
     def __init__(
-        self, steps: Steps, window: Window, *, visit_once: bool = False, reuse_writes: bool = False
+        self, steps: TransitionTable, window: Window, *, visit_once: bool = False, reuse_writes: bool = False
     ) -> None:
         self.steps = steps
         self.window = window
@@ -102,10 +102,10 @@ class OrderSearch:
         self.furthest_return = -1
         self.furthest_trail: Trail = None
 
-    def run(self, budget: int) -> Outcome:
+    def run(self, budget: int) -> SearchOutcome:
         """Search for a linearization, visiting at most `budget` nodes."""
         if not self.window.completed:
-            return Outcome(legal=True, nodes=0, order=[])
+            return SearchOutcome(legal=True, nodes=0, order=[])
 
         linearization = self._visit(
             next_return=0, placed=0, state=INITIAL_STATE, used=frozenset(), trail=None
@@ -114,7 +114,7 @@ class OrderSearch:
             if not self.moves and not self.to_revisit:
                 return self._failure()
             if self.nodes >= budget:
-                return Outcome(legal=None, nodes=self.nodes)
+                return SearchOutcome(legal=None, nodes=self.nodes)
 
             is_stalled = not self.moves or self.nodes > self.stall_limit
             if is_stalled and self.to_revisit:
@@ -123,7 +123,7 @@ class OrderSearch:
                 self.moves += [(node, index, True) for index in self._indeterminate_candidates(node)]
             else:
                 linearization = self._make_move(self.moves.pop())
-        return Outcome(legal=True, nodes=self.nodes, order=linearization)
+        return SearchOutcome(legal=True, nodes=self.nodes, order=linearization)
 
     def _make_move(self, move: Move) -> list[Operation] | None:
         """Place the move's write and visit the resulting node. Return the linearization if it is complete."""
@@ -240,7 +240,7 @@ class OrderSearch:
                 tried_calls.add(call)
                 yield index
 
-    def _failure(self) -> Outcome:
+    def _failure(self) -> SearchOutcome:
         """Blame the first operation whose return the search never passed.
 
         That return ends the shortest prefix of the history that is not linearizable, so the blame does not
@@ -248,7 +248,7 @@ class OrderSearch:
         """
         furthest = self.furthest_return
         states = dict.fromkeys(state for next_return, _, state in self.visits if next_return == furthest)
-        return Outcome(
+        return SearchOutcome(
             legal=False,
             nodes=self.nodes,
             order=trail_to_list(self.furthest_trail),

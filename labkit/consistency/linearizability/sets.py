@@ -28,7 +28,7 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any
 
-from labkit.consistency.linearizability.chains import NEVER, Contradiction
+from labkit.consistency.linearizability.chains import NEVER, ChainConflict
 from labkit.consistency.models import GrowSet, canonical
 from labkit.nodes.history import Operation
 
@@ -44,11 +44,11 @@ def conflict(operations: Sequence[Operation], initial: frozenset[Any]) -> list[O
             if last_invoked is not None and layer:
                 first_returned = min(layer, key=_return_position)
                 if _return_position(first_returned) < last_invoked.invoked:
-                    raise Contradiction(first_returned, last_invoked)
+                    raise ChainConflict(first_returned, last_invoked)
 
             candidates = required if last_invoked is None else [*required, last_invoked]
             last_invoked = max(candidates, key=_invoked, default=None)
-    except Contradiction as contradiction:
+    except ChainConflict as contradiction:
         return contradiction.operations
     return []
 
@@ -56,7 +56,7 @@ def conflict(operations: Sequence[Operation], initial: frozenset[Any]) -> list[O
 def _layers(operations: Sequence[Operation], initial: frozenset[Any]) -> Iterator[Layer]:
     """Yield the layers in order.
 
-    Raise `Contradiction` if a read lacks an element of an earlier layer or contains an element that was never
+    Raise `ChainConflict` if a read lacks an element of an earlier layer or contains an element that was never
     added.
     """
     adds = _adds_by_element(operations)
@@ -65,13 +65,13 @@ def _layers(operations: Sequence[Operation], initial: frozenset[Any]) -> Iterato
     for members, group in groupby(_reads_by_size(operations), key=lambda read: read[0]):
         reads = [op for _, op in group]
         if not previous_members <= members:
-            raise Contradiction(*previous_reads[:1], reads[0])
+            raise ChainConflict(*previous_reads[:1], reads[0])
 
         first_adds = []
         all_adds = []
         for element in members - previous_members:
             if element not in adds:
-                raise Contradiction(reads[0])
+                raise ChainConflict(reads[0])
             first_adds.append(adds[element][0])
             all_adds += adds[element]
 
@@ -100,7 +100,7 @@ def _reads_by_size(operations: Sequence[Operation]) -> list[tuple[frozenset[Any]
         if op.f == "read":
             members = GrowSet().seen("read", op.result)
             if not isinstance(members, frozenset):  # the result is not a collection, or has duplicates
-                raise Contradiction(op)
+                raise ChainConflict(op)
             reads.append((members, op))
     return sorted(reads, key=lambda read: len(read[0]))
 

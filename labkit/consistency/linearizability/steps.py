@@ -19,7 +19,7 @@ NOT_LEGAL = -1
 _ANY_RESULT = ("any result",)  # the recorded result of an operation without a response
 
 
-class Steps:
+class TransitionTable:
     """A transition table in which ``rows[state][call]`` is the next state's id or `NOT_LEGAL`.
 
     A *call* is an operation's name, argument and recorded result. ``states[state]`` is the model's value for
@@ -29,7 +29,7 @@ class Steps:
     def __init__(self, model: Model, initial: Any) -> None:
         self.model = model
         self.states: list[Any] = []
-        self.rows: list[_Row] = []
+        self.rows: list[_Transitions] = []
         self._state_ids: dict[Any, int] = {}
         self._calls: list[tuple[Operation, Any, bool]] = []  # (operation, recorded result, is a read)
         self._call_ids: dict[Any, int] = {}
@@ -43,7 +43,7 @@ class Steps:
         if state_id is None:
             state_id = self._state_ids[key] = len(self.states)
             self.states.append(state)
-            self.rows.append(_Row(self, state))
+            self.rows.append(_Transitions(self, state))
         return state_id
 
     def call_id(self, operation: Operation) -> int:
@@ -110,10 +110,10 @@ class Steps:
         return False
 
 
-class _Row(dict[int, int]):
+class _Transitions(dict[int, int]):
     """The transitions from one state, computed on first use."""
 
-    def __init__(self, steps: Steps, state: Any) -> None:
+    def __init__(self, steps: TransitionTable, state: Any) -> None:
         super().__init__()
         self._steps = steps
         self._state = state

@@ -22,7 +22,7 @@ from collections import deque
 from collections.abc import Sequence
 from heapq import heappop, heappush
 
-from labkit.consistency.linearizability.steps import Steps
+from labkit.consistency.linearizability.steps import TransitionTable
 from labkit.consistency.models import Model
 from labkit.nodes.history import Operation
 
@@ -42,7 +42,7 @@ class Window:
     - `indeterminate_invoked`: the number of indeterminate writes invoked so far.
     """
 
-    def __init__(self, operations: Sequence[Operation], steps: Steps) -> None:
+    def __init__(self, operations: Sequence[Operation], steps: TransitionTable) -> None:
         model = steps.model
         self.completed = sorted((op for op in operations if op.outcome == "ok"), key=_returned)
         self.calls = [steps.call_id(op) for op in self.completed]

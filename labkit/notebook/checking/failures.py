@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any
 
 from labkit.judging import model_checking
-from labkit.judging.evidence import Outcome
+from labkit.judging.evidence import EvidenceOutcome
 from labkit.judging.verdict import Check, Verdict, run_check
 from labkit.loading.bundle import Loaded
 from labkit.nodes.counterexample import Counterexample
@@ -125,7 +125,7 @@ def _infer_check_name(checks: list[Check], program: LocalProgram, example: Count
         verdict = run_check(check, program, budget="small", replaying=example)
         if verdict.counterexample and verdict.counterexample.seed == model_checking.SEED:
             return check.name
-        if not first_passing and Outcome.NO_LONGER_FAILS in verdict.outcomes:
+        if not first_passing and EvidenceOutcome.NO_LONGER_FAILS in verdict.outcomes:
             first_passing = check.name
     return first_passing
 

@@ -25,7 +25,7 @@ from labkit.notebook.course.lab import CourseError, Lab, lab_around
 from labkit.notebook.course.lab_files import notebooks_of
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.program.exercise import current_bundle, recorder
-from labkit.notebook.program.project import Code, Project, ProjectError, project_of
+from labkit.notebook.program.project import Project, ProjectCode, ProjectError, project_of
 from labkit.notebook.program.project_file import saved_code
 
 LAB_ATTRIBUTE = "__lab__"
@@ -114,7 +114,7 @@ def _saved_bundle(lab: Lab, project: Project, given: types.ModuleType) -> Bundle
     return replace(code, cells=ordered_cells).bundle(lab.given_source)
 
 
-def _saved_code(lab: Lab, project: Project) -> Code:
+def _saved_code(lab: Lab, project: Project) -> ProjectCode:
     """Find the program in a lab's folder. An unreadable notebook matters only if none is found."""
     notebooks, errors = _read_notebooks(lab)
     if not notebooks:
@@ -124,7 +124,7 @@ def _saved_code(lab: Lab, project: Project) -> Code:
     for code in candidates:
         if not code.unwritten:
             return code
-    return Code(problem=errors[0]) if errors else candidates[0]
+    return ProjectCode(problem=errors[0]) if errors else candidates[0]
 
 
 def _read_notebooks(lab: Lab) -> tuple[list[list[Cell]], list[str]]:

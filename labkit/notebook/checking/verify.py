@@ -15,7 +15,7 @@ from functools import wraps
 from types import ModuleType, TracebackType
 from warnings import warn
 
-from labkit.judging.evidence import Cause, Evidence, Outcome
+from labkit.judging.evidence import Cause, EvidenceItem, EvidenceOutcome
 from labkit.judging.own_scenarios import require_executed
 from labkit.judging.timed import assertion_text
 from labkit.judging.verdict import Check, CheckViolation, NotExercised, Undecided, Verdict, run_check, trial
@@ -78,7 +78,7 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
 
     if verdict.passed:
         # pytest does not show the returned summary
-        if Outcome.GOALS_MISSED in verdict.outcomes and not is_in_notebook():
+        if EvidenceOutcome.GOALS_MISSED in verdict.outcomes and not is_in_notebook():
             warn(f"a part of the test never ran: {verdict.evidence}", stacklevel=2)
         return verdict.evidence
 
@@ -143,7 +143,7 @@ def _require_exploration() -> None:
     """
     current = trial()
     for evidence in current.evidence:
-        if isinstance(evidence, Evidence) and evidence.outcome is Outcome.SEARCH_SKIPPED:
+        if isinstance(evidence, EvidenceItem) and evidence.outcome is EvidenceOutcome.SEARCH_SKIPPED:
             raise Undecided(evidence)
 
     harness_steps = current.taken

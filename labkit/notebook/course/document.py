@@ -23,7 +23,7 @@ from labkit.notebook.course.cells import Cell
 from labkit.notebook.course.links import without_links
 from labkit.notebook.course.markdown_images import CODE_BLOCK as CODE_BLOCK  # re-exported for the grader
 from labkit.notebook.course.markdown_images import MarkdownImage, images_in
-from labkit.notebook.course.pictures import WRONG_FORMAT, Picture, decode_picture
+from labkit.notebook.course.pictures import WRONG_FORMAT, ImageFile, decode_picture
 
 PROSE_CHARS_MAX = 100_000
 FIGURES_MAX = 50
@@ -41,7 +41,7 @@ DATA_URL = re.compile(
 """Matches a URL such as ``data:image/png;base64,iVBOR...``, and captures the data after the comma."""
 
 
-class Figure(TypedDict):
+class DocumentFigure(TypedDict):
     """A picture whose markup is ``document.prose[cell][start:end]``."""
 
     cell: int
@@ -60,7 +60,7 @@ class Document:
     def __init__(self, cells: Iterable[Cell]) -> None:
         self.prose: list[str] = []
         """The text of each cell that is not empty."""
-        self.figures: list[Figure] = []
+        self.figures: list[DocumentFigure] = []
         self._text_length = 0  # before truncation
         self._picture_bytes = 0
 
@@ -99,7 +99,9 @@ class Document:
 
     def _add_figure(self, image: MarkdownImage, attachments: Mapping[str, str], cell_index: int) -> None:
         name = _figure_name(image)
-        figure = Figure(cell=cell_index, start=image.start, end=image.end, name=name, url="", problem="")
+        figure = DocumentFigure(
+            cell=cell_index, start=image.start, end=image.end, name=name, url="", problem=""
+        )
         try:
             encoded = _find_attachment(image.target, attachments)
             picture = self._decode_within_limits(encoded)
@@ -110,7 +112,7 @@ class Document:
             self._picture_bytes += len(picture.data)
         self.figures.append(figure)
 
-    def _decode_within_limits(self, encoded: str) -> Picture:
+    def _decode_within_limits(self, encoded: str) -> ImageFile:
         """Decode a picture. Raises ValueError if it is invalid, or if the document has no room for it."""
         if len(self.figures) >= FIGURES_MAX:
             raise ValueError(f"there are more than {FIGURES_MAX} pictures")

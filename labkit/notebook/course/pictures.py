@@ -25,7 +25,7 @@ _JPEG_SEGMENT_HEADER = struct.Struct(">xBH")  # 0xFF (skipped), the marker, and 
 _JPEG_DIMENSIONS = struct.Struct(">xHH")  # a frame's precision (skipped), height and width
 
 
-class Picture(NamedTuple):
+class ImageFile(NamedTuple):
     """A well-formed PNG or JPEG file."""
 
     media_type: str
@@ -37,7 +37,7 @@ class Picture(NamedTuple):
         return f"data:{self.media_type};base64,{base64.b64encode(self.data).decode()}"
 
 
-def decode_picture(encoded: str) -> Picture:
+def decode_picture(encoded: str) -> ImageFile:
     """Decode a picture from Base64. Raises ValueError, with the reason, if it cannot be shown."""
     try:
         data = base64.b64decode(encoded + "==")  # browsers do not require the padding
@@ -57,7 +57,7 @@ def decode_picture(encoded: str) -> Picture:
         raise ValueError(DAMAGED)
     if pixels > PIXELS_MAX:
         raise ValueError(f"it has {pixels:,} pixels, and the limit is {PIXELS_MAX:,}")
-    return Picture("image/png" if is_png else "image/jpeg", data)
+    return ImageFile("image/png" if is_png else "image/jpeg", data)
 
 
 def _png_pixels(data: bytes) -> int:

@@ -21,7 +21,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
-from labkit.judging.evidence import Cause, Outcome
+from labkit.judging.evidence import Cause, EvidenceOutcome
 from labkit.judging.explanation import broken_rule, look_at, problem, reference
 from labkit.judging.goals import MISSED
 from labkit.judging.verdict import Verdict, main_cause
@@ -38,9 +38,9 @@ MARKS = {"passed": "✓", "failed": "✗", "unwritten": "○", "waits": "○", "
 NOT_STARTED = ("unwritten", "waits")
 """The statuses of a check whose own exercise is unwritten, or that waits for another unwritten one."""
 COVERAGE = {
-    Outcome.SEARCH_COMPLETE: COMPLETE,
-    Outcome.SEARCH_INCOMPLETE: INCOMPLETE,
-    Outcome.GOALS_MISSED: MISSED,
+    EvidenceOutcome.SEARCH_COMPLETE: COMPLETE,
+    EvidenceOutcome.SEARCH_INCOMPLETE: INCOMPLETE,
+    EvidenceOutcome.GOALS_MISSED: MISSED,
 }
 """The outcomes that even a one-line pass shows, because they limit what it proves."""
 
@@ -58,7 +58,7 @@ PRINTING_STEPS = 5
 """If no counterexample shows printed output, a report lists the output of at most this many steps."""
 
 
-class Field(NamedTuple):
+class ReportField(NamedTuple):
     """A labelled line of a report, such as "what happened"."""
 
     label: str
@@ -182,7 +182,7 @@ class Outline:
                 yield text if count == len(self.verdicts) else f"{text} in {counted(count, 'check')}"
 
     @property
-    def explanation(self) -> list[Field]:
+    def explanation(self) -> list[ReportField]:
         """The broken rule, what happened, where to look, and the rule's source."""
         verdict = self.first
         if verdict is None:
@@ -190,15 +190,15 @@ class Outline:
         # With a main cause, ``result`` already shows the title. Do not repeat it.
         is_in_result = main_cause(verdict) and verdict.what.removesuffix(".") == verdict.check.title
         fields = [
-            Field(_label_of_title(verdict), "" if main_cause(verdict) else broken_rule(verdict)),
-            Field(WHAT_HAPPENED, "" if is_in_result else verdict.what),
-            Field(LOOK_AT, look_at(verdict)),
-            Field(REFERENCE, reference(verdict)),
+            ReportField(_label_of_title(verdict), "" if main_cause(verdict) else broken_rule(verdict)),
+            ReportField(WHAT_HAPPENED, "" if is_in_result else verdict.what),
+            ReportField(LOOK_AT, look_at(verdict)),
+            ReportField(REFERENCE, reference(verdict)),
         ]
         return [field for field in fields if field.text]
 
     @property
-    def commands(self) -> list[Field]:
+    def commands(self) -> list[ReportField]:
         """The calls that open the first failure in the debugger, and replay it."""
         if self.first is None or self.example is None:
             return []
@@ -207,7 +207,7 @@ class Outline:
             functions.append("debug")
         if not self.whole:
             functions.append("replay")
-        return [Field(function, command(function, self.first)) for function in functions]
+        return [ReportField(function, command(function, self.first)) for function in functions]
 
     @property
     def footnotes(self) -> Iterator[str]:

@@ -38,7 +38,7 @@ class Standing(Enum):
     NEVER_PASSED = "never passed"
 
 
-class Attribute(NamedTuple):
+class AssignedAttribute(NamedTuple):
     """The target of an assignment such as ``Server.helper = helper``."""
 
     owner: str
@@ -115,7 +115,7 @@ def _statements_by_name(sources: Sequence[str]) -> dict[str, list[Uses]]:
     statements = statements_in(sources)
     variables = names_defined_by(use for use in statements if isinstance(use.statement, ASSIGNMENTS))
     by_name: dict[str, list[Uses]] = {}
-    class_attributes: dict[Attribute, Uses] = {}
+    class_attributes: dict[AssignedAttribute, Uses] = {}
     for use in statements:
         attribute = _assigned_attribute(use.statement)
         if attribute and attribute.owner not in variables:
@@ -136,12 +136,12 @@ def _add_statement(by_name: dict[str, list[Uses]], use: Uses) -> None:
         by_name[name] = [use]
 
 
-def _assigned_attribute(statement: ast.stmt) -> Attribute | None:
+def _assigned_attribute(statement: ast.stmt) -> AssignedAttribute | None:
     match statement:
         case ast.Assign(targets=[ast.Attribute(ast.Name(owner), name)]):
-            return Attribute(owner, name)
+            return AssignedAttribute(owner, name)
         case ast.Expr(ast.Call(ast.Name("setattr"), [ast.Name(owner), ast.Constant(str(name)), _])):
-            return Attribute(owner, name)
+            return AssignedAttribute(owner, name)
     return None
 
 

@@ -33,7 +33,7 @@ from labkit.notebook.program.decorator import (
 )
 from labkit.notebook.program.not_run import NOT_RUN_ADVICE, not_run
 from labkit.notebook.program.pending import Pending, replace_output
-from labkit.notebook.program.project import Code, Project, in_dependency_order, project_of
+from labkit.notebook.program.project import Project, ProjectCode, in_dependency_order, project_of
 from labkit.notebook.program.project_file import is_embedded, saved_code
 from labkit.notebook.program.source_listing import show_source
 
@@ -49,7 +49,7 @@ class CurrentProgram:
 
     lab: Lab
     project: Project | None
-    code: Code | None
+    code: ProjectCode | None
 
     def cannot_run(self, milestone: str) -> Report | None:
         """Return a report that explains why a project's program is missing or unusable, if it is."""
@@ -85,12 +85,12 @@ def current_bundle(lab: Lab) -> Bundle:
     return current_program(lab).bundle()
 
 
-def current_code(lab: Lab) -> Code | None:
+def current_code(lab: Lab) -> ProjectCode | None:
     """Return a project's code from the learner's file or executed cells, or None for a non-project lab."""
     return current_program(lab).code
 
 
-def _project_code(lab: Lab, project: Project) -> Code:
+def _project_code(lab: Lab, project: Project) -> ProjectCode:
     """Find a project's program in the learner's file, the executed cells, or files embedded by a hand-in."""
     shell = notebook_shell()
     saved_cells = []

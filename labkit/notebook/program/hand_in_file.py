@@ -30,7 +30,7 @@ Results = Mapping[str, Mapping[str, str]]
 """Maps each exercise, part or milestone to the status of each of its public checks, by the check's name."""
 
 
-class Member(NamedTuple):
+class ArchivedFile(NamedTuple):
     """A file in the archive. `source` is its name in the student's folder."""
 
     name: str
@@ -47,7 +47,7 @@ class LocalResults(NamedTuple):
     results: Results
 
 
-def packed(lab: str, members: Iterable[Member], results: Mapping[str, Results] | None = None) -> bytes:
+def packed(lab: str, members: Iterable[ArchivedFile], results: Mapping[str, Results] | None = None) -> bytes:
     """Build the ZIP archive. `results` maps the names of the members that were checked to their results.
 
     It has no timestamps, so the same work with the same results and versions gives the same bytes.

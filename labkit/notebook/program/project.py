@@ -70,7 +70,7 @@ class ProjectError(CourseError):
 
 
 @dataclass(frozen=True, slots=True)
-class Code:
+class ProjectCode:
     """A student's project code. `cells` is empty if its files are unusable or conflict with a cell."""
 
     cells: Sequence[Cell] = ()
@@ -120,13 +120,15 @@ class Project:
     milestones: Sequence[str]
     starter: str = ""
 
-    def code(self, cells: Sequence[Cell], file_text: str = "", read: ReadModule = lambda _: None) -> Code:
+    def code(
+        self, cells: Sequence[Cell], file_text: str = "", read: ReadModule = lambda _: None
+    ) -> ProjectCode:
         """Select the program from a notebook's cells and the text of the student's file.
 
         `read` provides the student's modules that the program imports.
         """
         if self.is_in_both(cells, file_text):
-            return Code(
+            return ProjectCode(
                 problem=f"your program is both in {self.file} and in the notebook, and the two differ. "
                 f"Keep one: rename {self.file}, or delete class {' and '.join(self.classes)} from the "
                 "notebook, save it and restart the kernel."
@@ -244,7 +246,7 @@ class Project:
             result.append(replace(cell, source=rewritten(cell.source, dict.fromkeys(stubs, "pass"))))
         return result
 
-    def _with_modules(self, cells: Sequence[Cell], file_text: str, read: ReadModule) -> Code:
+    def _with_modules(self, cells: Sequence[Cell], file_text: str, read: ReadModule) -> ProjectCode:
         """Return the program that consists of `cells` and the modules that they import."""
         main = Section(self.file, file_text)
         if file_text:
@@ -256,7 +258,7 @@ class Project:
             )
 
         if imported.over_limit:
-            code = Code(problem=imported.over_limit)
+            code = ProjectCode(problem=imported.over_limit)
         else:
             code = self._with_marked_answers(cells, imported.modules)
             whole_files = list(imported.modules)
@@ -281,7 +283,7 @@ class Project:
             f"`__all__ = {json.dumps(list(self.classes))}` so that a linter does not delete the import."
         )
 
-    def _with_marked_answers(self, cells: Sequence[Cell], modules: Sequence[Section] = ()) -> Code:
+    def _with_marked_answers(self, cells: Sequence[Cell], modules: Sequence[Section] = ()) -> ProjectCode:
         """Add a cell that marks the required classes as answers, as ``@exercise`` does in other labs."""
         sections = program_cells(cells)
         defined = names_defined_by(statements_in(section.source for section in sections))
@@ -293,7 +295,7 @@ class Project:
             if name in defined
         ]
         marking_cell = Cell("", "\n".join(["import labkit as _labkit", *decorator_calls]))
-        code = Code([*cells, marking_cell])
+        code = ProjectCode([*cells, marking_cell])
 
         if decorator_calls and any(self._implementations(cell) for cell in cells if is_in_program(cell)):
             return code

@@ -7,8 +7,8 @@ A student may write the program in a *main file* such as ``raft.py``, which impo
     class Raft(Node): ...
 
 ``saved_code`` reads the program on the student's machine, and ``embedded_code`` from a notebook alone. Both
-return a ``Code``: the program, or a message that it is unusable (`problem`) or not started (`unwritten`).
-The *given* files, such as ``given.py``, come with the lab and are never embedded.
+return a ``ProjectCode``: the program, or a message that it is unusable (`problem`) or not started
+(`unwritten`). The *given* files, such as ``given.py``, come with the lab and are never embedded.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from labkit.notebook.course.cells import Cell
 from labkit.notebook.course.folder import released_files
 from labkit.notebook.course.lab_files import is_checks
 from labkit.notebook.program.imports import PROGRAM_BYTES_MAX, is_standard
-from labkit.notebook.program.project import Code, Project
+from labkit.notebook.program.project import Project, ProjectCode
 
 FILE_BYTES_MAX = PROGRAM_BYTES_MAX
 CANDIDATES_MAX = 100
@@ -107,7 +107,7 @@ class ModuleFiles:
         return file in released if GIVEN in released else (self.lab_folder / file).exists()
 
 
-def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere: Path) -> Code:
+def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere: Path) -> ProjectCode:
     """Return the project code from the student's file in `folder`, the `cells`, or an embedded file.
 
     If no code is found, search `folder` and the folders in `elsewhere` for a misnamed or misplaced file, and
@@ -117,7 +117,7 @@ def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere
     try:
         text = read_file(path) if path.exists() or path.is_symlink() else ""
     except ValueError as error:
-        return Code(problem=f"{error}.")
+        return ProjectCode(problem=f"{error}.")
     uses_embedded = False
     if not (project.is_started(text) or project.defining(cells)):
         text = embedded_in(cells)
@@ -129,7 +129,7 @@ def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere
     if code.unwritten:
         return _explain_missing_program(project, code, path, (folder, *elsewhere))
     if uses_embedded and (file := next(files.differing(code.modules), None)):
-        return Code(
+        return ProjectCode(
             problem=f"{file} differs from the copy that an earlier hand-in embedded in the notebook, and "
             f"{project.file} is only embedded. To use your files, copy the notebook's last cell to "
             f"{project.file}. To use the embedded program, rename {file}."
@@ -137,13 +137,15 @@ def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere
     return replace(code, problem=code.import_errors[0]) if code.import_errors else code
 
 
-def _explain_missing_program(project: Project, starter: Code, main: Path, folders: Sequence[Path]) -> Code:
+def _explain_missing_program(
+    project: Project, starter: ProjectCode, main: Path, folders: Sequence[Path]
+) -> ProjectCode:
     """Explain a missing program: its main file may be empty, or it may have another name or place."""
     candidate = next((path for folder in folders for path in programs_in(project, folder)), None)
     is_empty = main.exists() and not project.is_named_in(read_file(main))
     empty_message = f"{main.name} neither defines nor imports class {project.classes[0]}."
     if is_empty and candidate and candidate.parent == main.parent and candidate.stem.isidentifier():
-        return Code(
+        return ProjectCode(
             problem=f"{empty_message} {candidate.name} defines it. {project.import_advice(candidate.name)}"
         )
     if candidate:
@@ -162,7 +164,7 @@ def saved_files(project: Project, folder: Path) -> list[Path]:
     return [main, *(folder / module.name for module in modules)]
 
 
-def embedded_code(project: Project, cells: Sequence[Cell]) -> Code:
+def embedded_code(project: Project, cells: Sequence[Cell]) -> ProjectCode:
     """Return the project code from a notebook's cells and embedded files, without reading any folder."""
     modules = embedded_modules(cells)
     return project.code(cells, embedded_in(cells), lambda name: modules.get(f"{name}.py"))

@@ -49,7 +49,7 @@ UNGRADED_CELL_WORDS = {"check": "check", "hint": "hint", "predict": "prediction"
 """The word that a warning uses for each kind of ungraded cell."""
 
 
-class Change(NamedTuple):
+class NameChange(NamedTuple):
     """A top-level statement (`use`) that changes `name`."""
 
     cell_index: int
@@ -81,7 +81,7 @@ class RunOrder:
         self._program_cells = {
             cell_index: cell for cell_index, cell in enumerate(cells) if is_in_program(cell)
         }
-        self._changes: dict[str, list[Change]] = {}
+        self._changes: dict[str, list[NameChange]] = {}
 
     def last_question(self) -> str:
         """Return the question id of the notebook's last check cell, or "" if there is none."""
@@ -101,7 +101,7 @@ class RunOrder:
             )
         return cells
 
-    def later_changes(self, question: str) -> list[Change]:
+    def later_changes(self, question: str) -> list[NameChange]:
         """Return the statements below a question's check cell that change a name needed by an answer."""
         if question not in self._changes:
             self._changes[question] = list(self._changes_below(self._cutoff(question)))
@@ -130,7 +130,7 @@ class RunOrder:
             elif isinstance(use.statement, DEFINITIONS):
                 name = use.statement.name
                 if name in used_by_answers and ast.dump(use.statement) != ast.dump(helpers[name]):
-                    location = self._quote(Change(cell_index, use, name))
+                    location = self._quote(NameChange(cell_index, use, name))
                     yield f"{name} is defined twice, and only the last one counts ({location}). Rename one."
                 helpers[name] = use.statement
 
@@ -233,7 +233,7 @@ class RunOrder:
                 return cell_index
         return indices[0] if indices else None
 
-    def _changes_below(self, cutoff: int) -> Iterator[Change]:
+    def _changes_below(self, cutoff: int) -> Iterator[NameChange]:
         """Yield the statements below the cell at `cutoff` that override a needed name from above."""
         if cutoff >= len(self.cells):
             return
@@ -245,13 +245,13 @@ class RunOrder:
             if statement.cell_index > cutoff:
                 names = _overridden_names(statement, defined_above, visible_above)
                 if names and names & self._needed:
-                    yield Change(statement.cell_index, use, min(names & self._needed))
+                    yield NameChange(statement.cell_index, use, min(names & self._needed))
             elif not is_method(use.statement):
                 visible_above |= use.defined_names
                 if not isinstance(use.statement, IMPORTS):
                     defined_above |= use.defined_names
 
-    def _quote(self, change: Change) -> str:
+    def _quote(self, change: NameChange) -> str:
         line = first_line(change.use.statement)
         return quote_line(self._cell_name(change.cell_index), self.cells[change.cell_index].source, line)
 

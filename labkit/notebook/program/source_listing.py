@@ -16,9 +16,9 @@ def show_source(*things: Any) -> Any:
     if "IPython" not in sys.modules:
         print(source)
         return None
-    from labkit.figures.listing import Listing
+    from labkit.figures.listing import HighlightedCode
 
-    return Listing(source, language="python")
+    return HighlightedCode(source, language="python")
 
 
 def _class_name_of(thing: Any) -> str:

@@ -20,7 +20,7 @@ TOP_LEVEL = ""
 """Stands for the code that is in no function of its own, and so runs whenever its file is loaded."""
 
 
-class Mentions(NamedTuple):
+class UsedNames(NamedTuple):
     """The global names that some code reads, and the names that it may take from modules."""
 
     names: set[str]
@@ -82,13 +82,13 @@ def _imported_modules(source: str) -> frozenset[str]:
 
 
 @lru_cache(maxsize=128)
-def _mentions(source: str) -> dict[str, Mentions]:
+def _mentions(source: str) -> dict[str, UsedNames]:
     """Map each function of a file, and TOP_LEVEL, to the names that its code mentions."""
-    by_function = {TOP_LEVEL: Mentions(set(), set())}
+    by_function = {TOP_LEVEL: UsedNames(set(), set())}
     for use in parsed(source).statements:
         if is_main_block(use.statement) and not getattr(use.statement, "orelse", ()):
             continue
-        names, members = by_function.setdefault(function_name(use.statement), Mentions(set(), set()))
+        names, members = by_function.setdefault(function_name(use.statement), UsedNames(set(), set()))
         names |= use.read
         for node in ast.walk(use.statement):
             if isinstance(node, ast.Attribute) and getattr(node.value, "id", "") != "self":

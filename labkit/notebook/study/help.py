@@ -16,7 +16,7 @@ from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError, Lab, is_strict, lab_of
 from labkit.notebook.program import answers
 from labkit.notebook.program.project import project_of
-from labkit.notebook.study.predictions import Text, predict
+from labkit.notebook.study.predictions import VerbatimText, predict
 from labkit.notebook.study.progress_report import progress
 
 __all__ = ["hint", "predict", "progress", "solution"]
@@ -31,7 +31,7 @@ class _LabelledHint(NamedTuple):
     text: str
 
 
-def hint(exercise: str, number: int | None = None) -> Text:
+def hint(exercise: str, number: int | None = None) -> VerbatimText:
     """Show the three hints for an exercise, collapsed: click to open them one at a time.
 
     Running the cell reveals nothing, so Run All is safe. ``hint("1.3", 2)`` shows the first two
@@ -46,9 +46,9 @@ def hint(exercise: str, number: int | None = None) -> Text:
         raise ValueError(f"exercise {exercise} has hints 1 to {count}, but got {number!r}")
 
     if is_strict():
-        return Text(f"hints for {exercise}: {len(hints)}\n{notice}".strip())
+        return VerbatimText(f"hints for {exercise}: {len(hints)}\n{notice}".strip())
     if not hints:
-        return Text(notice)
+        return VerbatimText(notice)
     labelled = _with_labels(lab, hints)
     if number is None:
         return _CollapsedHints(exercise, labelled, notice)
@@ -61,7 +61,7 @@ def hint(exercise: str, number: int | None = None) -> Text:
         lines.append(f'For the next hint, run hint("{exercise}", {number + 1}).')
     else:
         lines.append(notice)
-    return Text("\n".join(lines).rstrip())
+    return VerbatimText("\n".join(lines).rstrip())
 
 
 def _with_labels(lab: Lab, hints: list[str]) -> list[_LabelledHint]:
@@ -99,7 +99,7 @@ def _available_hints(lab: Lab, exercise: str) -> tuple[list[str], str]:
     return hints, f"Your instructor has withheld {which_hints} for {exercise}."
 
 
-class _CollapsedHints(Text):
+class _CollapsedHints(VerbatimText):
     """Hints as nested ``<details>`` elements, which need no widgets, scripts or kernel."""
 
     def __init__(self, exercise: str, hints: list[_LabelledHint], notice: str) -> None:
@@ -120,7 +120,7 @@ class _CollapsedHints(Text):
         return f'<div class="tex2jax_ignore mathjax_ignore">{html}{notice}</div>'
 
 
-def solution(exercise: str) -> Text:
+def solution(exercise: str) -> VerbatimText:
     """Show the reference solution, if the solutions are installed and you have run the exercise's check."""
     lab = lab_of(exercise)
     if not answers.course_sources(lab):
@@ -132,4 +132,4 @@ def solution(exercise: str) -> Text:
     source = answers.course_answer(lab, exercise)
     if source is None:
         raise CourseError(f"lab {lab.id} has no exercise {exercise!r}")
-    return Text(source)
+    return VerbatimText(source)

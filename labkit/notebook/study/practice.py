@@ -12,7 +12,7 @@ from string import ascii_lowercase
 from typing import Any
 
 from labkit.notebook.course.lab import CourseError, Lab, is_strict, load_lab
-from labkit.notebook.study.practice_display import Mark, as_html, as_text, widget_state
+from labkit.notebook.study.practice_display import MarkedAnswer, as_html, as_text, widget_state
 from labkit.notebook.study.practice_history import QuestionSequence
 from labkit.notebook.study.practice_puzzles import ADVICE_FOR_PROJECTS, SchedulePractice, has_puzzles
 from labkit.notebook.study.question_format import (
@@ -66,7 +66,7 @@ class Practice(QuestionSequence):
         self.questions = _read_questions(lab)
         super().__init__(lab, [question.fingerprint for question in self.questions])
         self.has_schedules = has_puzzles(lab)
-        self.marks: list[Mark] = []
+        self.marks: list[MarkedAnswer] = []
         """The result for each part of the question. It is empty until all answers have been graded."""
         self.problems: dict[int, str] = {}
         """Maps the index of each unparsable answer to its error message."""
@@ -98,7 +98,7 @@ class Practice(QuestionSequence):
         self.problems = {}
         for index, (part, text) in enumerate(zip(self.question.parts, typed, strict=True)):
             try:
-                marks.append(Mark(text.strip(), is_correct(part, text)))
+                marks.append(MarkedAnswer(text.strip(), is_correct(part, text)))
             except UnreadableAnswer as error:
                 self.problems[index] = str(error) if text.strip() else _unanswered_message(part)
         self.marks = [] if self.problems else marks

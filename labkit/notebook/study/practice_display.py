@@ -17,7 +17,7 @@ from labkit.notebook.study.question_format import Block, Figure, Listing, Questi
 WRAP_STYLE = "white-space: pre-wrap; overflow-wrap: anywhere; margin: 0.6em 0"
 
 
-class Mark(NamedTuple):
+class MarkedAnswer(NamedTuple):
     """The student's answer to one part, and whether it is correct."""
 
     typed: str
@@ -35,7 +35,7 @@ class PracticeState(Protocol):
     """A sentence to show above the question, or ""."""
     has_schedules: bool
     """Whether the lab also has "find the failing schedule" questions."""
-    marks: list[Mark]
+    marks: list[MarkedAnswer]
     problems: dict[int, str]
     """Maps the index of each unparsable answer to its error message."""
 

@@ -9,7 +9,8 @@ protocol's code is a list of handlers, whose bodies are Python statements on the
         last = n
 
 ``client`` and ``server`` are *roles*. ``Ping`` is a message, and ``timeout`` is a *local event*, which needs
-none. The condition after ``if`` is the *guard*. ``Model`` parses this text, and ``ModelNode`` executes it.
+none. The condition after ``if`` is the *guard*. ``ProtocolModel`` parses this text, and ``ModelNode``
+executes it.
 """
 
 from __future__ import annotations
@@ -72,7 +73,7 @@ def _compile_handler(match: re.Match[str]) -> Handler:
 
 
 @dataclass(frozen=True)
-class Model:
+class ProtocolModel:
     """A protocol after one change. The fields are strings and lists, because models are stored as JSON."""
 
     summary: str
@@ -191,7 +192,7 @@ class ModelNode(Node):
     fire a timer at any step.
     """
 
-    model: ClassVar[Model]
+    model: ClassVar[ProtocolModel]
 
     def on_start(self) -> None:
         for _, ids, assignments in self.model.nodes:

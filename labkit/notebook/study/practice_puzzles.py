@@ -24,7 +24,7 @@ from typing import Any, Self
 from labkit.notebook.course.lab import CourseError, Lab, is_strict
 from labkit.notebook.study.practice_display import WRAP_STYLE, block_text
 from labkit.notebook.study.practice_history import QuestionSequence
-from labkit.notebook.study.practice_model import RESTART, Model
+from labkit.notebook.study.practice_model import RESTART, ProtocolModel
 from labkit.notebook.study.practice_schedule import Schedule
 from labkit.notebook.study.puzzle_buttons import button_rows, call_source, offered_calls
 from labkit.notebook.study.question_format import Block, Table, blocks_html, pack_json, unpack_json
@@ -42,7 +42,7 @@ class Puzzle:
     """A changed protocol. `solution` has the moves of a shortest violation, and is empty if it is safe."""
 
     title: str
-    model: Model
+    model: ProtocolModel
     explanation: str
     solution: list[list[Any]]
 
@@ -81,7 +81,7 @@ def read_puzzles(lab: Lab) -> list[Puzzle]:
 
 
 def _decode_puzzle(stored: dict[str, Any]) -> Puzzle:
-    fields = stored | {"model": Model(**stored["model"])}
+    fields = stored | {"model": ProtocolModel(**stored["model"])}
     return Puzzle(**fields)
 
 

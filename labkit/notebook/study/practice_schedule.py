@@ -14,7 +14,7 @@ from labkit.debugger.session import Session
 from labkit.debugger.steps import Step
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
-from labkit.notebook.study.practice_model import RESTART, Model
+from labkit.notebook.study.practice_model import RESTART, ProtocolModel
 from labkit.state.text import text
 
 Move = tuple[Any, ...]
@@ -24,7 +24,7 @@ Move = tuple[Any, ...]
 class Schedule:
     """The steps taken so far, from the model's initial state."""
 
-    def __init__(self, model: Model) -> None:
+    def __init__(self, model: ProtocolModel) -> None:
         self.model = model
         self.moves: list[Move] = []
         # The debugger's session executes and records the steps. Its position is the current step's index.

@@ -30,7 +30,7 @@ class NotAnOption(ValueError):
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class PosedQuestion:
     """A prediction question. Its guess is saved under `key`; `options` maps option keys to their labels."""
 
     lab: Lab
@@ -75,7 +75,7 @@ class Question:
         return next((text for key, text in self.options.items() if key == value), str(value))
 
 
-_asked: dict[str, Question] = {}
+_asked: dict[str, PosedQuestion] = {}
 """The questions that this kernel has shown, by key, for ``reveal`` to look up."""
 
 
@@ -98,13 +98,15 @@ def predict(
 
     if not isinstance(options, Mapping):
         options = {option: str(option) for option in options or ()}
-    asked = Question(lab_of(exercise), key=key or f"{exercise} {question}", text=question, options=options)
+    asked = PosedQuestion(
+        lab_of(exercise), key=key or f"{exercise} {question}", text=question, options=options
+    )
     if key:
         _asked[key] = asked
 
     if answer is not None:
         guess = asked.save(answer)
-        return Text(f"{question}\nyour guess: {asked.label(guess)}")
+        return VerbatimText(f"{question}\nyour guess: {asked.label(guess)}")
     return _Prediction(asked)
 
 
@@ -119,7 +121,7 @@ def reveal(key: str, outcome: Any, detail: str = "") -> Any:
         if is_strict():  # an automated run executes all cells in order, so the key must be wrong
             known_keys = ", ".join(_asked) or "none"
             raise CourseError(f"no question above has key={key!r}; known keys: {known_keys}")
-        return Text(f"Run the cell with the question ({key}) first, then run this cell again.")
+        return VerbatimText(f"Run the cell with the question ({key}) first, then run this cell again.")
 
     outcome = question.option(outcome)
     guess = question.guess()
@@ -168,7 +170,7 @@ def _read_guess(lab: Lab, key: str) -> Any:
     return None
 
 
-class Text:
+class VerbatimText:
     """Text that a notebook displays verbatim, without quotes."""
 
     def __init__(self, text: str) -> None:
@@ -178,7 +180,7 @@ class Text:
         return self.text
 
 
-class _Outcome(Text):
+class _Outcome(VerbatimText):
     """Text that wraps at word boundaries. By default, JupyterLab may break lines in the middle of a word."""
 
     def __init__(self, text: str, paragraph: str) -> None:
@@ -191,13 +193,13 @@ class _Outcome(Text):
         return f'<pre class="tex2jax_ignore mathjax_ignore" style="{style}">{html.escape(self.text)}</pre>'
 
 
-class _Prediction(Text):
+class _Prediction(VerbatimText):
     """Displays a question, with buttons for its options if widgets are available and otherwise as text.
 
     The widget, ``figures.predict_view``, reads `question`, `options` and `before`, and calls ``keep``.
     """
 
-    def __init__(self, asked: Question) -> None:
+    def __init__(self, asked: PosedQuestion) -> None:
         guess = asked.guess()
         self._asked = asked
         self.question = asked.text

@@ -11,23 +11,23 @@ from labkit.notebook.course.lab import Lab, course_root, is_strict, lab_around
 from labkit.notebook.course.places import running_notebook
 from labkit.notebook.study.overview import Overview, labs_in, read_overview
 from labkit.notebook.study.overview_html import render_overview
-from labkit.notebook.study.predictions import Text
+from labkit.notebook.study.predictions import VerbatimText
 
 
-def progress() -> Text:
+def progress() -> VerbatimText:
     """Show the exercises that you have passed, and suggest a next step based on the labs' prerequisites."""
     labs = _labs_here()
     if not labs:
-        return Text("No labs found.")
+        return VerbatimText("No labs found.")
     overview = read_overview(labs)
     text = _as_text(overview)
     if labs[0].is_packaged:  # the fallback: the labs inside the installed package
         notice = f"No course folder was found in {Path.cwd()}. Change to yours to see your progress."
-        return Text(f"{notice}\n\n{text}")
-    return Text(text) if is_strict() else _Progress(text, overview)
+        return VerbatimText(f"{notice}\n\n{text}")
+    return VerbatimText(text) if is_strict() else _Progress(text, overview)
 
 
-class _Progress(Text):
+class _Progress(VerbatimText):
     """Text that a notebook displays like the home page."""
 
     def __init__(self, text: str, overview: Overview) -> None:

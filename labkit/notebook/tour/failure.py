@@ -30,7 +30,7 @@ class StepFailed(Exception):
         self.continues = continues
 
 
-class Stopped(StepFailed):
+class ClusterStopped(StepFailed):
     """The cluster was closed or did not respond, so the step could not judge the learner's program."""
 
 

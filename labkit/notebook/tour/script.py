@@ -24,7 +24,7 @@ from labkit.state.declaration import Show
 Action = Callable[[Run], Awaitable[str]]
 
 
-class Step(NamedTuple):
+class TourStep(NamedTuple):
     """A step of a tour. `title` is also the caption of its button."""
 
     title: str
@@ -60,7 +60,7 @@ class Script:
 
     explain: Callable[[Run, Violation], StepFailed | None] | None = None  # rewords a violation
     shows_flaw: bool = False  # the protocol is wrong on purpose
-    steps: list[Step] = field(default_factory=list, init=False)
+    steps: list[TourStep] = field(default_factory=list, init=False)
 
     def step(
         self, title: str, *, expects_violation: bool = False, checks: Sequence[str] = ()
@@ -72,7 +72,7 @@ class Script:
         """
 
         def add(action: Action) -> Action:
-            self.steps.append(Step(title, action, expects_violation, checks))
+            self.steps.append(TourStep(title, action, expects_violation, checks))
             return action
 
         return add

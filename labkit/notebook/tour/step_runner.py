@@ -15,12 +15,12 @@ from labkit.cluster import ClusterError
 from labkit.figures.guide import Guide, Narration, listed
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN
 from labkit.nodes.message import NodeId
-from labkit.notebook.tour.failure import StepFailed, Stopped, advice, raised, violated
+from labkit.notebook.tour.failure import ClusterStopped, StepFailed, advice, raised, violated
 from labkit.notebook.tour.faults import ScriptedFaults
 from labkit.notebook.tour.panel import TourPanel
 from labkit.notebook.tour.recording import revealed
 from labkit.notebook.tour.run import Run, State
-from labkit.notebook.tour.script import Script, Step
+from labkit.notebook.tour.script import Script, TourStep
 
 LONG_WAIT_S = 2
 """A step that has waited this long says what it is waiting for."""
@@ -51,7 +51,7 @@ class StepRunner:
         self.step_began_ms = 0.0
         """When the latest step began, on the cluster's clock."""
 
-    def begin_step(self) -> Step:
+    def begin_step(self) -> TourStep:
         """Announce the next step in the guide, and return it."""
         step = self._script.steps[len(self.guide.steps)]
         self.guide.begin()
@@ -59,7 +59,7 @@ class StepRunner:
         self.step_began_ms = self._panel.cluster.now_ms
         return step
 
-    async def run_step(self, step: Step) -> Reveals:
+    async def run_step(self, step: TourStep) -> Reveals:
         """Undo the faults that the learner has injected, run `step`, and narrate its outcome."""
         notes: list[str] = []
         reveals: Reveals = []
@@ -107,8 +107,8 @@ class StepRunner:
         else:
             self.guide.finish(text, "passed", notes)
 
-    def _narrate_failure(self, step: Step, failure: StepFailed, notes: list[str]) -> None:
-        if isinstance(failure, Stopped):  # the learner's program is not to blame
+    def _narrate_failure(self, step: TourStep, failure: StepFailed, notes: list[str]) -> None:
+        if isinstance(failure, ClusterStopped):  # the learner's program is not to blame
             self.guide.finish(str(failure), "failed", notes)
             return
         failure.checks = failure.checks or step.checks or self._script.exercises
@@ -122,7 +122,7 @@ class StepRunner:
     def _as_failure(self, error: Exception) -> StepFailed:
         """Explain an exception from a step by its most basic cause."""
         if self._panel.is_over:
-            return Stopped(STOPPED_EARLY)
+            return ClusterStopped(STOPPED_EARLY)
         if self._panel.known_violation and self._panel.known_violation.rule in FATAL_RULES:
             return violated(self._panel.known_violation)
         if exceptions := self._run.events("error"):
@@ -130,7 +130,7 @@ class StepRunner:
         if isinstance(error, StepFailed):
             return error
         if isinstance(error, ClusterError):
-            return Stopped(str(error))
+            return ClusterStopped(str(error))
         return StepFailed(f"The tour cannot continue from this state ({type(error).__name__}: {error}).")
 
     def narrate_free_play(self) -> None:
@@ -163,7 +163,7 @@ class StepRunner:
     def require_healthy(self) -> None:
         """Raise StepFailed if the processes have stopped, or the program has violated an invariant."""
         if self._panel.is_over:
-            raise Stopped(STOPPED_EARLY)
+            raise ClusterStopped(STOPPED_EARLY)
         violation = self._panel.poll_violation()
         if not violation:
             return

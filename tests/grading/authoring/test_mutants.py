@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
-from grading.authoring.mutants import Kind, mutants
+from grading.authoring.mutants import MutationKind, mutants
 from tests.support.tiny import copy_course
 
 VOTE = '''
@@ -85,13 +85,13 @@ class Outer:
 """
 
 
-def of_kind(kind: Kind) -> set[tuple[str, str]]:
+def of_kind(kind: MutationKind) -> set[tuple[str, str]]:
     return {(one.before, one.after) for one in mutants(VOTER, [kind])}
 
 
 def test_a_save_is_removed_whole_or_in_part_and_also_through_a_helper() -> None:
     save = "self.storage.save(term=self.term, vote=self.vote)"
-    assert of_kind(Kind.SAVE_REMOVED) == {
+    assert of_kind(MutationKind.SAVE_REMOVED) == {
         (save, "pass"),
         (save, "self.storage.save(term=self.term)"),
         (save, "self.storage.save(vote=self.vote)"),
@@ -100,7 +100,7 @@ def test_a_save_is_removed_whole_or_in_part_and_also_through_a_helper() -> None:
 
 
 def test_a_save_is_moved_after_an_indirect_send() -> None:
-    (mutant,) = mutants(VOTER, [Kind.SAVE_DELAYED])
+    (mutant,) = mutants(VOTER, [MutationKind.SAVE_DELAYED])
     moved = ["self.count += 1  # one more", "self.reply(to)", "self.persist()"]
     assert mutant.text.splitlines()[13:16] == [" " * 12 + line for line in moved]
     assert (mutant.function, mutant.line) == ("Outer.Voter.on_request", 14)
@@ -109,14 +109,16 @@ def test_a_save_is_moved_after_an_indirect_send() -> None:
 def test_a_conditional_save_is_moved_with_its_condition_unless_that_changes_more() -> None:
     head, send = "def vote(self, granted):\n", "    self.send(granted)\n"
     block = "    if granted:\n        self.storage.save(vote=1)\n"
-    assert [one.text for one in mutants(head + block + send, [Kind.SAVE_DELAYED])] == [head + send + block]
-    assert [*mutants(head + block + "        return\n" + send, [Kind.SAVE_DELAYED])] == []
-    assert [*mutants(head + block + "        granted = 2\n" + send, [Kind.SAVE_DELAYED])] == []
+    assert [one.text for one in mutants(head + block + send, [MutationKind.SAVE_DELAYED])] == [
+        head + send + block
+    ]
+    assert [*mutants(head + block + "        return\n" + send, [MutationKind.SAVE_DELAYED])] == []
+    assert [*mutants(head + block + "        granted = 2\n" + send, [MutationKind.SAVE_DELAYED])] == []
 
 
 def test_guards_are_dropped_whole_or_one_condition_at_a_time() -> None:
     both = 'name == "tick" and (self.a or self.b)'
-    assert of_kind(Kind.GUARD_DROPPED) == {
+    assert of_kind(MutationKind.GUARD_DROPPED) == {
         ("term != self.term", "False"),
         ("self.is_stale", "False"),
         (both, "True"),
@@ -129,17 +131,17 @@ def test_guards_are_dropped_whole_or_one_condition_at_a_time() -> None:
 
 def test_a_mutant_keeps_the_value_of_every_string() -> None:
     for literal in ('"a"', "'a'", '"it\'s"', "'say \"a\"'", '"\\x27"', '"""a "b" c"""'):
-        (first, _) = mutants(f"def f(x):\n    return x or {literal}", [Kind.GUARD_DROPPED])
+        (first, _) = mutants(f"def f(x):\n    return x or {literal}", [MutationKind.GUARD_DROPPED])
         assert ast.literal_eval(first.after) == ast.literal_eval(literal)
 
 
 def test_a_test_of_equality_becomes_one_sided_unless_it_compares_strings() -> None:
-    assert {after for _, after in of_kind(Kind.COMPARISON_CHANGED)} == {
+    assert {after for _, after in of_kind(MutationKind.COMPARISON_CHANGED)} == {
         "term < self.term",
         "term > self.term",
     }
 
 
 def test_removing_an_assignment_to_a_local_variable_is_no_protocol_mistake() -> None:
-    removed = {before for before, _ in of_kind(Kind.STATEMENT_REMOVED)}
+    removed = {before for before, _ in of_kind(MutationKind.STATEMENT_REMOVED)}
     assert removed == {"self.send(to, self.vote)", "self.vote = to", "self.count += 1", "self.reply(to)"}

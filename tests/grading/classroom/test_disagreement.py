@@ -17,7 +17,7 @@ from grading.classroom.submissions import Location
 from grading.untrusted import sandbox
 from labkit.__main__ import main as labkit
 from labkit.command.saved import SavedNotebook
-from labkit.notebook.program.hand_in_file import MANIFEST, Member, kit_version, packed
+from labkit.notebook.program.hand_in_file import MANIFEST, ArchivedFile, kit_version, packed
 from labkit.notebook.program.newer_syntax import RUNNING
 from tests.support.instructor import FORGETFUL, LAB, SOLVED, instructor, write_files, write_zip  # noqa: F401
 from tests.support.tiny import ADD, DOUBLE
@@ -37,7 +37,9 @@ def hand_in_file(instructor, path, answers, results=None, **versions):
     """Write a hand-in file in which, by default, all public checks passed on a newer Python."""
     text, results = instructor.notebook(**answers), all_passed(instructor.lab) if results is None else results
     Path(path).parent.mkdir(parents=True, exist_ok=True)
-    Path(path).write_bytes(packed("90", [Member(NOTEBOOK, NOTEBOOK, text.encode())], {NOTEBOOK: results}))
+    Path(path).write_bytes(
+        packed("90", [ArchivedFile(NOTEBOOK, NOTEBOOK, text.encode())], {NOTEBOOK: results})
+    )
     with zipfile.ZipFile(path) as archive:
         manifest = json.loads(archive.read(MANIFEST)) | {"python": NEWER, "labkit": "1.2"} | versions
     return write_zip(path, {MANIFEST: json.dumps(manifest), NOTEBOOK: text})

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from grading.classroom.explanation import counterexample_of, messages_of
 from labkit import message
-from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.counterexample import Counterexample, FormattedStep, ScheduleStep
 from labkit.state.text import brief
 
 
@@ -16,7 +16,7 @@ class Append:
 
 
 EXAMPLE = Counterexample(
-    "1.1", "rule", "what", (FormattedStep(Step("deliver", "n2", "n1", Append(4, "n1"))),), 1, "1", {}
+    "1.1", "rule", "what", (FormattedStep(ScheduleStep("deliver", "n2", "n1", Append(4, "n1"))),), 1, "1", {}
 )
 
 

@@ -182,9 +182,9 @@ def test_state_that_is_left_in_a_module_prevents_reuse_of_the_process(change):
     namespace = Bundle(sections=(main,), modules=(module,)).load().namespace
     leftover = LeftoverState(namespace)
     namespace["reads"]()
-    assert leftover.nothing()
+    assert leftover.prepare_reuse()
     namespace["handler"]()
-    assert not leftover.nothing()
+    assert not leftover.prepare_reuse()
 
 
 @pytest.mark.slow

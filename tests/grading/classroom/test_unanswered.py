@@ -8,7 +8,7 @@ import pytest
 
 from grading.classroom.notebooks import choose
 from grading.content.course import all_labs, open_lab
-from labkit.notebook.program.hand_in_file import Member, packed
+from labkit.notebook.program.hand_in_file import ArchivedFile, packed
 from tests.support.sample_class import RELEASED, cells_of, colab, save, unpack, with_answers
 
 pytestmark = pytest.mark.slow
@@ -47,7 +47,7 @@ def test_the_untouched_and_the_missing_notebook_of_an_archive_are_named(tmp_path
     lab = open_lab("05")
     first, second, third = lab.cells_by_notebook
     notebooks = {first: solved(lab)[first], second: untouched(lab)[second]}
-    members = [Member(name, name, json.dumps(content).encode()) for name, content in notebooks.items()]
+    members = [ArchivedFile(name, name, json.dumps(content).encode()) for name, content in notebooks.items()]
     (tmp_path / "upload.zip").write_bytes(packed("05", members))
     missing, blank = choose(lab, tmp_path)[1]
     assert missing == f"missing from the submission: {third}"

@@ -11,7 +11,7 @@ from grading.content.course import ROOT
 from grading.exams import paper
 from grading.exams.own_questions import read_questions
 from grading.questions.catalog import KINDS, generate
-from grading.questions.drafting import Rule
+from grading.questions.drafting import RuleParagraph
 from labkit.notebook.course.lab import CourseError
 from tests.grading.exams.exam_folders import EXAM, exam_command, files  # noqa: F401
 from tests.grading.questions.printed_page import Page
@@ -80,7 +80,9 @@ def test_the_rules_can_be_omitted_without_changing_the_answers(exam):
 @pytest.mark.parametrize("kind", [name for name, kind in KINDS.items() if not kind.reasoning])
 def test_a_question_has_all_of_its_data_without_its_rules(kind):
     question = generate(kind, 0)
-    bare = replace(question, body=tuple(block for block in question.body if not isinstance(block, Rule)))
+    bare = replace(
+        question, body=tuple(block for block in question.body if not isinstance(block, RuleParagraph))
+    )
     assert oracle_for(kind)(Page(bare)) == oracle_for(kind)(Page(question))
     assert (bare == question) == kind.startswith(("paxos", "raft", "two_phase"))
 

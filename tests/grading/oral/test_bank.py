@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 
 from grading.content.course import open_lab
-from grading.oral.bank import Bank, Question, read_bank
+from grading.oral.bank import Bank, BankQuestion, read_bank
 from labkit.notebook.course.lab import CourseError
 from tests.support.counter_project import CounterProject
 
 QUESTION = '[[question]]\nmilestone = "92.1"\ntext = "Why?"\nanswer = "Because."\n'
 VALID = "grading_events = 100\n" + QUESTION * 5
-BANK = Bank(tuple(Question(f"92.{n % 4}", f"question {n}", "") for n in range(12)), 1, (), {})
+BANK = Bank(tuple(BankQuestion(f"92.{n % 4}", f"question {n}", "") for n in range(12)), 1, (), {})
 
 
 @pytest.mark.slow

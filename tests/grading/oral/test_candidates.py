@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from grading.authoring.mutants import Kind
+from grading.authoring.mutants import MutationKind
 from grading.oral.candidates import candidates_in, with_probes
 from grading.oral.probes import MARK
 from grading.oral.switch import ENTERS, READS, RECEIVES, TAKES_EFFECT, arguments_text
@@ -109,7 +109,7 @@ def test_a_moved_save_is_announced_before_the_send_at_which_a_node_may_crash(gra
     source = "def vote(self, granted):\n    if granted:\n        self.storage.save('save')\n"
     source += "    self.send('send')\n"
     program, done = Bundle("", (Section("raft.py", source),)), []
-    (moved,) = (one for one in candidates_in(program) if one.mutant.kind == Kind.SAVE_DELAYED)
+    (moved,) = (one for one in candidates_in(program) if one.mutant.kind == MutationKind.SAVE_DELAYED)
     namespace = {"print": lambda *parts: done.append(" ".join(parts))}
     exec(moved.announced_in(program).sections[0].source, namespace)
     namespace["vote"](SimpleNamespace(send=done.append, storage=SimpleNamespace(save=done.append)), granted)

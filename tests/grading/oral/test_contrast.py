@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from itertools import permutations
 
-from grading.oral.contrast import Comparison
-from grading.oral.runs import Call
+from grading.oral.contrast import CallComparison
+from grading.oral.runs import HandlerCall
 from labkit import message
 from labkit.nodes.background import Background
 from labkit.nodes.trace import Event
@@ -18,12 +18,12 @@ class Ack:
 
 
 SAVE, SEND = ("save", {"log": (1,)}), ("send", "n2", Ack(1))
-contrast = Comparison().contrast
-later_difference = Comparison().later_difference
+contrast = CallComparison().contrast
+later_difference = CallComparison().later_difference
 
 
 def call(*effects, cut=None, kind="timer"):
-    return Call(Event(0, kind, "n1", None, "tick"), 0, [*effects], [], Snapshot(), Snapshot(), cut)
+    return HandlerCall(Event(0, kind, "n1", None, "tick"), 0, [*effects], [], Snapshot(), Snapshot(), cut)
 
 
 def test_a_removed_save_does_not_seem_to_move_the_crash():
@@ -85,7 +85,7 @@ def test_repeated_saves_do_not_crowd_out_a_message():
 
 def test_a_given_logs_save_is_shown_only_if_nothing_else_differs():
     log = Background(object, (), Ack, "vr_", "vr_entries", "vr_snapshot", lambda node, _: (node, 0))
-    on_log = Comparison(background=log).contrast
+    on_log = CallComparison(background=log).contrast
     full = ("save", {"vr_snapshot": (1, 2), "vr_entries": ()})
     partial = ("save", {"vr_snapshot": (1,), "vr_entries": ()})
     assert on_log(call(partial, SEND), call(full))["changed"] == ["sends n2 Ack(1)"]

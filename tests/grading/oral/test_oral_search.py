@@ -12,8 +12,8 @@ from grading.oral import search
 from grading.oral.bank import read_bank
 from grading.oral.candidates import candidates_in
 from grading.oral.harm import DUPLICATE, LOST_WRITE
-from grading.oral.preparation import searched as prepared_by
-from grading.oral.runs import Budget
+from grading.oral.preparation import run_search as prepared_by
+from grading.oral.runs import EventBudget
 from grading.oral.sheets import sheet_paths, write_sheets
 from grading.untrusted import sandbox
 from grading.untrusted.judge import judging
@@ -39,7 +39,9 @@ def judge():
 
 def searched(judge, source=REFERENCE, *, events=1_000_000, seed="a", lab=COUNTER, checks=None):
     program, checks = bundle_of(lab, Section("program.py", source)), checks or public_checks(lab)
-    one = search.Search(judge, program, checks, lambda *names: "-".join((seed, *names)), Budget(events))
+    one = search.MutantSearch(
+        judge, program, checks, lambda *names: "-".join((seed, *names)), EventBudget(events)
+    )
     one.run()
     return one
 
@@ -152,8 +154,8 @@ def question_for(monkeypatch, check_name, before, after, lab_id="25"):
     only(monkeypatch, before, after)
     monkeypatch.setattr(search, "SAMPLE_EVENTS", 4_000)
     with judging(lab, "sandbox") as judge:
-        one = search.Search(
-            judge, program, checks, lambda *_: "a", Budget(bank.budget), bank.synonyms, bank.clients
+        one = search.MutantSearch(
+            judge, program, checks, lambda *_: "a", EventBudget(bank.budget), bank.synonyms, bank.clients
         )
         (question,) = prepared_by(one, "")["changes"]
     return lab, program, one.found[0], question

@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from grading.oral.bank import Question
+from grading.oral.bank import BankQuestion
 from grading.oral.diff_lines import marked
 from grading.oral.layout import fitted
 from grading.oral.sheets import sheet_paths, write_sheets
@@ -50,7 +50,7 @@ def change(words):
 def test_the_sheets_print_in_ten_points_and_only_long_answers_take_a_third_page(tmp_path):
     from tests.browser.harness import chromium
 
-    questions = [Question("1", "Why is this so? " * 12, "Because of that. " * 25)] * 2
+    questions = [BankQuestion("1", "Why is this so? " * 12, "Because of that. " * 25)] * 2
     with chromium(shutil.which("chromium")) as browser:
         page = browser.new_page()
         page.set_viewport_size({"width": PAGE_PIXELS, "height": 1000})
@@ -72,7 +72,7 @@ def test_the_sheets_print_in_ten_points_and_only_long_answers_take_a_third_page(
 
 
 def test_essential_rows_are_kept_however_long_the_sheet_is():
-    answers = fitted([change(40) | {"rows_min": 9}] * 3, [Question("1", "Why?", "Because. " * 900)])
+    answers = fitted([change(40) | {"rows_min": 9}] * 3, [BankQuestion("1", "Why?", "Because. " * 900)])
     assert [len(answer.rows) for answer in answers] == [9, 9, 9]
 
 

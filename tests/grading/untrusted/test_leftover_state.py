@@ -85,9 +85,9 @@ def used(top: str, line: str) -> LeftoverState:
 
 @pytest.mark.parametrize("name", CONSTANTS)
 def test_constants_do_not_prevent_reuse(name: str) -> None:
-    assert used(*CONSTANTS[name]).nothing()
+    assert used(*CONSTANTS[name]).prepare_reuse()
 
 
 @pytest.mark.parametrize("name", STATE)
 def test_changed_state_prevents_reuse(name: str) -> None:
-    assert not used(*STATE[name]).nothing()
+    assert not used(*STATE[name]).prepare_reuse()

@@ -190,7 +190,7 @@ def test_the_grader_names_the_same_causes(lab: CourseLab, judge: LabJudge) -> No
 
 @pytest.mark.parametrize("name", ["constants", "a pure cache", "a named logger", "an imported stderr"])
 def test_the_grader_can_reuse_the_process_of_a_program_without_state(lab: CourseLab, name: str) -> None:
-    assert LeftoverState(program_bundle(lab.lab, (HARMLESS | OUTPUT)[name]).load().namespace).nothing()
+    assert LeftoverState(program_bundle(lab.lab, (HARMLESS | OUTPUT)[name]).load().namespace).prepare_reuse()
 
 
 def test_a_load_error_in_an_unrelated_cell_does_not_hide_a_failure(lab: CourseLab) -> None:

@@ -67,13 +67,13 @@ def test_the_processes_of_a_reference_solution_can_be_reused(id):
     lab = open_lab(id)
     program = pruned(reference_work(lab).program(list(lab.points)[-1])).load()
     assert program.problems == []
-    assert LeftoverState(program.namespace).nothing()
+    assert LeftoverState(program.namespace).prepare_reuse()
 
 
 @pytest.mark.parametrize("base", ["typing.Protocol", "abc.ABC"])
 def test_an_abstract_class_prevents_reuse_only_once_it_holds_state(base):
     program = loaded(f"import abc, typing\nclass Machine({base}):\n    seen = []", ANSWER.format("Machine"))
     remains = LeftoverState(program.namespace)
-    assert remains.nothing()
+    assert remains.prepare_reuse()
     program.namespace["answer"]().seen.append(1)
-    assert not remains.nothing()
+    assert not remains.prepare_reuse()

@@ -16,7 +16,7 @@ from grading.content.course import all_labs, open_lab
 from labkit.command.hand_in_notebooks import LabNotebooks
 from labkit.command.update.folder import learners_files
 from labkit.notebook.course.lab import CourseError, load_lab
-from labkit.notebook.program.hand_in_file import MANIFEST, Member, is_manifest, notebooks_in, packed
+from labkit.notebook.program.hand_in_file import MANIFEST, ArchivedFile, is_manifest, notebooks_in, packed
 from tests.grading.classroom.graded_records import FULL, grade, points
 from tests.labkit.command.hand_in_folder import FILE, NOTEBOOK, folder, run, write  # noqa: F401
 from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
@@ -161,9 +161,9 @@ def test_a_notebook_that_is_being_graded_writes_nothing(folder, kernel, monkeypa
     ("data", "message"),
     [
         (b"not an archive", "damaged, or not a zip archive"),
-        (packed("90", [Member(NOTEBOOK, "", b"{}" * 99)])[:-30], "damaged"),
+        (packed("90", [ArchivedFile(NOTEBOOK, "", b"{}" * 99)])[:-30], "damaged"),
         (b"PK\x05\x06" + bytes(18), "not created by hand_in"),
-        (packed("90", [Member("../../x.ipynb", "", b"{")]), "x.ipynb is not a notebook"),
+        (packed("90", [ArchivedFile("../../x.ipynb", "", b"{")]), "x.ipynb is not a notebook"),
     ],
     ids=["text", "truncated", "another archive", "a path as a name"],
 )

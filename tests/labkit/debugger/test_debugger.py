@@ -9,7 +9,7 @@ import pytest
 
 from labkit import Node, Simulation, System, debug, simulate
 from labkit.debugger.steps import DebuggerError
-from labkit.debugger.view import View
+from labkit.debugger.view import ViewState
 from labkit.nodes.trace import Trace
 from labkit.state.declaration import Snapshot
 from labkit.state.diff import differences
@@ -208,7 +208,7 @@ def test_snapshots_survive_cycles_and_do_not_follow_later_changes():
 
 def test_the_view_follows_commands_and_ignores_links_of_an_outdated_page():
     debugger = debug(election())
-    view = View(lambda: debugger)
+    view = ViewState(lambda: debugger)
     assert not view.look()["isOpen"]
     view.apply({"name": "open"})
     page = json.loads(json.dumps(view.look()))
@@ -226,7 +226,7 @@ def test_the_view_follows_commands_and_ignores_links_of_an_outdated_page():
 
 def test_the_view_draws_every_kind_of_step():
     debugger = debug(faulty_run(5, until_ms=150))
-    view = View(lambda: debugger)
+    view = ViewState(lambda: debugger)
     view.apply({"name": "open"})
     for position in [*debugger.stops("fault"), *debugger.stops("loss")[:5], 0]:
         view.apply({"name": "position", "value": position})
@@ -246,6 +246,6 @@ def test_a_real_cluster_opens_read_only():
     assert delivery.data in [sent.data for sent in debugger.to_send().step.sent]
     assert debugger.step.node == "n2"
     assert "read-only" in repr(debugger)
-    view = View(lambda: debugger)
+    view = ViewState(lambda: debugger)
     view.apply({"name": "open"})
     assert not view.look()["canBranch"]

@@ -6,7 +6,7 @@ import pytest
 
 from labkit import Node, Simulation, System, checks, message, scenarios
 from labkit.judging.verdict import run_check
-from labkit.nodes.counterexample import FAULTS, FormattedStep, Step
+from labkit.nodes.counterexample import FAULTS, FormattedStep, ScheduleStep
 from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.formatting import sendings
 from labkit.nodes.program import LocalProgram
@@ -89,7 +89,7 @@ class AppendEntriesResponse:
 def test_a_reply_is_shown_whole_after_many_changes(details):
     reply = AppendEntriesResponse(1, 2, 3, 4, 5, success=False)
     changes = tuple((f"attribute_{number}", "before", "after") for number in range(20))
-    step = FormattedStep(Step("timer", "n1", None, "flush"), changes, sendings([("n2", reply)]))
+    step = FormattedStep(ScheduleStep("timer", "n1", None, "flush"), changes, sendings([("n2", reply)]))
     text = " ".join(" ".join(listing([(1, step)], details, None)).split())
     assert "attribute_0 before→after" in text
     assert f"sends n2 {reply!r}" in text

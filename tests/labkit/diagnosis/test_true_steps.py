@@ -20,14 +20,14 @@ from labkit.diagnosis.step_recorder import Watched, steps_of
 from labkit.figures.failure import failure_html
 from labkit.figures.reading import scene_of
 from labkit.judging.verdict import run_check
-from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.counterexample import Counterexample, FormattedStep, ScheduleStep
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.step_listing import index, listing
 from labkit.runs.explorer import Experiment
 from labkit.runs.shrink import replay_steps
 
 SYSTEM = System.of(2, "Scripted")
-GO = Step("timer", "n1", None, "go")
+GO = ScheduleStep("timer", "n1", None, "go")
 EFFECTS = "send", "save", "set", "cancel"
 CHANGES = "count", "create", "clear", "print"
 TOKEN = re.compile(r"\bx(\d+)\b|sends (\d+) other|\((\d+) (?:message|save|timer|effect)s? not shown")
@@ -144,7 +144,7 @@ def test_the_debugger_a_trace_and_an_oral_sheet_show_what_the_handler_did():
 
 
 def test_a_crash_in_a_handler_separates_its_effects_from_those_of_the_restart():
-    example = from_schedule(program_for(["send", "save"]), [Step("timer", "n1", None, "go", cut=1)])
+    example = from_schedule(program_for(["send", "save"]), [ScheduleStep("timer", "n1", None, "go", cut=1)])
     texts = ["sends n2 Note('x0')", "crashes and restarts", "sets timer 'go' for 1 ms"]
     assert example.steps[0].effect_texts == [*texts, "NOT DONE: saves x1 = 1"]
 
@@ -177,7 +177,7 @@ def test_a_reference_and_an_arrow_lead_to_the_same_message_and_not_to_an_equal_o
         def on_message(self, source, note):
             pass
 
-    fire, deliver = Step("timer", "n1", None, "go"), Step("deliver", "n2", "n1", note)
+    fire, deliver = ScheduleStep("timer", "n1", None, "go"), ScheduleStep("deliver", "n2", "n1", note)
     example = from_schedule(LocalProgram.of(Scripted, Note), [fire, fire, fire, deliver, deliver])
     assert re.findall(r"sends n2 (.*)", example.text()) == [
         "Note (see 4)",

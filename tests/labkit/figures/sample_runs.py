@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from xml.etree import ElementTree
 
-from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.counterexample import Counterexample, FormattedStep, ScheduleStep
 from labkit.nodes.formatting import sendings
 from labkit.nodes.history import History
 from labkit.nodes.message import message
@@ -59,12 +59,12 @@ def two_leaders() -> Counterexample:
         what="n1 voted twice",
         steps=(
             FormattedStep(
-                Step("timer", "n2", None, "election"),
+                ScheduleStep("timer", "n2", None, "election"),
                 (("term", "0", "1"),),
                 sendings([("n1", ask), ("n3", ask)]),
             ),
-            FormattedStep(Step("deliver", "n1", "n2", ask), (("voted_for", "None", "n2"),)),
-            FormattedStep(Step("start", "n1"), (("voted_for", "n2", "None"),)),
+            FormattedStep(ScheduleStep("deliver", "n1", "n2", ask), (("voted_for", "None", "n2"),)),
+            FormattedStep(ScheduleStep("start", "n1"), (("voted_for", "n2", "None"),)),
         ),
         events=90,
         seed="7",

@@ -13,7 +13,7 @@ from labkit.figures import history_figure, spacetime
 from labkit.figures.labels import step_labels
 from labkit.figures.spacetime import counterexample_picture
 from labkit.figures.theme import VIOLATION
-from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.counterexample import Counterexample, FormattedStep, ScheduleStep
 from labkit.nodes.facts import STORM
 from tests.browser.elections import cluster
 from tests.labkit.figures.sample_runs import HOSTILE, Done, lost_reply, svg_texts, two_leaders
@@ -43,7 +43,9 @@ def test_only_the_violating_step_and_its_legend_are_red() -> None:
 
 @pytest.mark.parametrize("nodes", [2, 3, 5, 7])
 def test_twelve_steps_take_at_most_320_pixels(nodes: int) -> None:
-    steps = (Step("deliver", f"n{n % nodes + 1}", f"n{(n + 1) % nodes + 1}", Done("x")) for n in range(30))
+    steps = (
+        ScheduleStep("deliver", f"n{n % nodes + 1}", f"n{(n + 1) % nodes + 1}", Done("x")) for n in range(30)
+    )
     svg = svg_in(counterexample_picture(found(*map(FormattedStep, steps))))
     assert float(ElementTree.fromstring(svg).attrib["height"]) <= 320
     assert {"19", "30"} <= set(svg_texts(svg))
@@ -54,7 +56,7 @@ def test_no_single_step_of_a_message_storm_is_red() -> None:
 
 
 def test_a_label_points_away_from_the_next_step_of_its_node() -> None:
-    steps = (FormattedStep(Step("timer", node, None, "beat")) for node in ("n2", "n1", "n1"))
+    steps = (FormattedStep(ScheduleStep("timer", node, None, "beat")) for node in ("n2", "n1", "n1"))
     sides = {index: side for index, side, _ in step_labels(spacetime(found(*steps)).scene)}
     assert sides == {0: 1, 1: -1, 2: 1}
 
@@ -64,20 +66,24 @@ def test_there_is_no_picture_without_steps() -> None:
 
 
 def test_a_students_text_is_escaped() -> None:
-    html = counterexample_picture(found(FormattedStep(Step("timer", "n1", None, HOSTILE))))
+    html = counterexample_picture(found(FormattedStep(ScheduleStep("timer", "n1", None, HOSTILE))))
     assert html.count("<") == 1
     ElementTree.fromstring(svg_in(html))
 
 
 def test_a_label_that_does_not_fit_is_dropped() -> None:
     changes = ("log", "", "+ " + "entry " * 40), ("data", "1", "(0, … 9 more)"), ("term", "1", "2")
-    texts = svg_texts(spacetime(found(FormattedStep(Step("timer", "n1", None, "beat"), changes))).svg())
+    texts = svg_texts(
+        spacetime(found(FormattedStep(ScheduleStep("timer", "n1", None, "beat"), changes))).svg()
+    )
     assert "term 1→2" in texts
     assert [text for text in texts if "…" in text or text.startswith(("log", "data"))] == []
 
 
 def test_a_leader_is_tinted_even_if_it_takes_no_step() -> None:
-    step = FormattedStep(Step("timer", "n2", None, "n1"), leaders_before=("n1",), leaders_after=("n1", "n2"))
+    step = FormattedStep(
+        ScheduleStep("timer", "n2", None, "n1"), leaders_before=("n1",), leaders_after=("n1", "n2")
+    )
     scene = spacetime(found(step)).scene
     assert scene.moments[0].text == "n2's timer 'n1' fires"
     assert [(span.text, span.start) for span in scene.leaders] == [("n1 leads", 0.4), ("n2 leads", 1)]

@@ -16,7 +16,7 @@ import pytest
 from labkit.figures import charts, history_figure, spacetime
 from labkit.figures.bars import STRIPES
 from labkit.figures.display import Figure, module, stylesheet
-from labkit.figures.panel import Snapshot
+from labkit.figures.panel import ClusterFigure
 from labkit.figures.theme import (
     CLIENT_COLOUR,
     DASHES,
@@ -29,7 +29,7 @@ from labkit.figures.theme import (
     node_colours,
     on_dark,
 )
-from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.counterexample import Counterexample, FormattedStep, ScheduleStep
 from labkit.nodes.formatting import sendings
 from tests.browser.elections import Put, cluster
 
@@ -221,9 +221,9 @@ def test_message_labels_do_not_overlap_state_changes() -> None:
     """The label along an arrow keeps its distance from the text beside a step."""
     ask = Put(4, "one espresso")
     changes = tuple((name, "None", "espresso") for name in ("answered", "tabs", "log"))
-    asked = FormattedStep(Step("timer", "n2", None, "retry"), (), sendings([("n1", ask)]))
-    meanwhile = FormattedStep(Step("timer", "n1", None, "beat"), changes)
-    steps = asked, meanwhile, FormattedStep(Step("deliver", "n1", "n2", ask))
+    asked = FormattedStep(ScheduleStep("timer", "n2", None, "retry"), (), sendings([("n1", ask)]))
+    meanwhile = FormattedStep(ScheduleStep("timer", "n1", None, "beat"), changes)
+    steps = asked, meanwhile, FormattedStep(ScheduleStep("deliver", "n1", "n2", ask))
     found = Counterexample("1.A", "once", "twice", steps, 40, "7", {})
     along, beside = [], []
     for word in ElementTree.fromstring(spacetime(found).svg()).iter("{http://www.w3.org/2000/svg}text"):
@@ -240,4 +240,4 @@ def test_message_labels_do_not_overlap_state_changes() -> None:
 
 def test_a_snapshot_needs_no_cluster() -> None:
     node = {"name": "n1", "status": "up", "role": "", "era": "", "entries": None, "committed": None}
-    assert "n1" in Snapshot({"nodes": [node], "cuts": [], "violation": ""}).svg()
+    assert "n1" in ClusterFigure({"nodes": [node], "cuts": [], "violation": ""}).svg()

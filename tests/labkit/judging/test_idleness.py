@@ -36,3 +36,8 @@ def test_a_call_that_is_only_preempted_may_finish(monkeypatch):
 def test_a_call_is_interrupted_if_it_waits_or_switches_are_not_counted(monkeypatch, waits, preemptions):
     with pytest.raises(watchdog.StillRunning, match="compute does not return"):
         call_without_cpu_time(monkeypatch, waits=waits, preemptions=preemptions)
+
+
+def test_two_samples_in_quick_succession_show_no_wait():
+    usage = ThreadUsage(1.0, waits=3, preemptions=7)
+    assert not usage.was_blocked_since(usage)

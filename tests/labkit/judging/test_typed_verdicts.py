@@ -4,7 +4,7 @@ import json
 
 from grading.classroom.flags import flags_for
 from labkit.judging.error_attribution import ODD_FORM
-from labkit.judging.evidence import Cause, Evidence, Outcome
+from labkit.judging.evidence import Cause, EvidenceItem, EvidenceOutcome
 from labkit.judging.parallel import decoded, encoded
 from labkit.judging.verdict import Check, expect, run_check, trial
 from labkit.loading.cell_loading import Omission
@@ -37,7 +37,9 @@ def test_a_report_shows_coverage_by_outcome_and_not_by_wording():
         verdict = verdict_of(lambda program: trial().evidence.extend([evidence, "x" * 200]))
         return str(Report("1.1", (verdict,))).splitlines()[0]
 
-    assert title(Evidence("reworded", Outcome.SEARCH_INCOMPLETE)).endswith("passed · search incomplete")
+    assert title(EvidenceItem("reworded", EvidenceOutcome.SEARCH_INCOMPLETE)).endswith(
+        "passed · search incomplete"
+    )
     assert title("search incomplete").endswith("passed")
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.counterexample import Counterexample, FormattedStep, ScheduleStep
 from labkit.nodes.formatting import as_words, brief, changes, sendings
 from labkit.nodes.message import message
 from labkit.state.declaration import Snapshot
@@ -18,16 +18,16 @@ class Vote:
 
 STEPS = (
     FormattedStep(
-        Step("timer", "n1", None, "election"), (("term", "0", "1"),), ("sends n2, n3 Vote(1, 'n1')",)
+        ScheduleStep("timer", "n1", None, "election"), (("term", "0", "1"),), ("sends n2, n3 Vote(1, 'n1')",)
     ),
     FormattedStep(
-        Step("deliver", "n2", "n1", Vote(1, "n1"), cut=1),
+        ScheduleStep("deliver", "n2", "n1", Vote(1, "n1"), cut=1),
         (("voted_for", "None", "n1"),),
         (),
         "n2 states x = 1",
     ),
-    FormattedStep(Step("start", "n2"), (), ()),
-    FormattedStep(Step("invoke", "c1", None, ("put", "x", 1))),
+    FormattedStep(ScheduleStep("start", "n2"), (), ()),
+    FormattedStep(ScheduleStep("invoke", "c1", None, ("put", "x", 1))),
 )
 EXAMPLE = Counterexample("9.E", "there is one leader", "two leaders", STEPS, 90, "seed", {"kind": "schedule"})
 
@@ -92,5 +92,5 @@ def test_only_the_changed_entries_of_a_long_log_are_shown():
 def test_storing_a_sent_message_is_a_state_change():
     vote = Vote(1, "n1")
     new = changes(Snapshot(), Snapshot({"last": vote, "term": 1}))
-    formatted = FormattedStep(Step("timer", "n1", None, "t"), new, sendings([("n2", vote)]))
+    formatted = FormattedStep(ScheduleStep("timer", "n1", None, "t"), new, sendings([("n2", vote)]))
     assert formatted.details == ["last = Vote(1, 'n1')", "term = 1", "sends n2 Vote(1, 'n1')"]

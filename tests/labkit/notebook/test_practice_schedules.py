@@ -8,7 +8,7 @@ import pytest
 
 from labkit import practice
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.study.practice_model import Model
+from labkit.notebook.study.practice_model import ProtocolModel
 from labkit.notebook.study.practice_puzzles import PUZZLE_FILE, Puzzle, puzzle_text
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -23,7 +23,12 @@ NODES = [["client", "C1", "idle = True"], ["server", "S1", "total = 0; seen = Fa
 PROPERTIES = [["At most once", "The total is <b>at most 1.", "S1.total <= 1"]]
 SOLUTION = [["fire", "C1", "call"], ["deliver", 1], ["fire", "S1", "restart"], ["deliver", 1]]
 PUZZLES = [
-    Puzzle("Adding", Model("Add once.", NODES, CODE, CODE.replace("pass", new), PROPERTIES), why, solution)
+    Puzzle(
+        "Adding",
+        ProtocolModel("Add once.", NODES, CODE, CODE.replace("pass", new), PROPERTIES),
+        why,
+        solution,
+    )
     for new, why, solution in [("seen = False", "It forgets.", SOLUTION), ("total = 0", "It only falls.", [])]
 ]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from labkit import Node, expect, message, node_harness
 from labkit.judging.evidence import searched
 from labkit.judging.verdict import Check, Verdict, run_check, trial
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.formatting import brief
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.display.report import Report
@@ -46,8 +46,12 @@ def test_a_short_form_is_used_unless_it_raises():
 
 
 def test_an_invocation_uses_the_short_form_unless_it_raises():
-    assert str(Step("invoke", "c1", None, ("put", "k", Block(4, "x" * 100)))) == "c1 put('k', Block 25)"
-    assert str(Step("invoke", "c1", None, ("put", None, Block(0, "y")))) == f"c1 put({Block(0, 'y')!r})"
+    assert (
+        str(ScheduleStep("invoke", "c1", None, ("put", "k", Block(4, "x" * 100)))) == "c1 put('k', Block 25)"
+    )
+    assert (
+        str(ScheduleStep("invoke", "c1", None, ("put", None, Block(0, "y")))) == f"c1 put({Block(0, 'y')!r})"
+    )
 
 
 def test_a_large_message_is_shown_as_a_difference_from_an_earlier_one():
@@ -92,7 +96,7 @@ def test_only_waits_is_true_only_without_failed_or_unwritten_checks():
 
 
 def test_a_large_argument_of_an_operation_is_abbreviated():
-    text = str(Step("invoke", "c1", None, ("add", None, tuple(range(3000)))))
+    text = str(ScheduleStep("invoke", "c1", None, ("add", None, tuple(range(3000)))))
     assert text.startswith("c1 add((0, 1, 2")
     assert text.endswith("2999))")
     assert len(text) < 120

@@ -7,7 +7,7 @@ from bugs import raft
 from bugs.bank import PAXOS, RAFT, RPC
 
 from labkit import Simulation, System, Walk
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.runs.explorer import Experiment, random_walk, schedule_of
 
 
@@ -21,13 +21,13 @@ def test_the_enabled_steps_are_timers_deliveries_and_invocations():
     assert {(s.kind, s.node) for s in world.steps()} == {("timer", f"n{i}") for i in (1, 2, 3)} | {
         ("invoke", "c1")
     }
-    world.perform(Step("timer", "n1", None, "election"))
+    world.perform(ScheduleStep("timer", "n1", None, "election"))
     assert len([s for s in world.steps() if s.kind == "deliver"]) == 2
 
 
 def test_a_delivered_message_can_be_duplicated():
     world = experiment(RAFT).world()
-    world.perform(Step("timer", "n1", None, "election"))
+    world.perform(ScheduleStep("timer", "n1", None, "election"))
     ask = next(s for s in world.steps() if s.node == "n2" and s.kind == "deliver")
     assert world.perform(ask) == ask
     assert ask not in world.steps()
@@ -39,27 +39,27 @@ def test_a_delivered_message_can_be_duplicated():
 def test_a_missing_message_is_matched_by_the_newest_of_its_type():
     world = experiment(RAFT).world()
     for _ in range(3):
-        world.perform(Step("timer", "n1", None, "election"))
-    taken = world.perform(Step("deliver", "n2", "n1", raft.RequestVote(99, 0, 0)))
+        world.perform(ScheduleStep("timer", "n1", None, "election"))
+    taken = world.perform(ScheduleStep("deliver", "n2", "n1", raft.RequestVote(99, 0, 0)))
     assert taken.data == raft.RequestVote(3, 0, 0)
-    assert world.perform(Step("deliver", "n2", "n1", raft.Vote(1, True))) is None
-    assert world.perform(Step("timer", "n1", None, "no such timer")) is None
-    assert world.perform(Step("timer", "nobody", None, "election")) is None
+    assert world.perform(ScheduleStep("deliver", "n2", "n1", raft.Vote(1, True))) is None
+    assert world.perform(ScheduleStep("timer", "n1", None, "no such timer")) is None
+    assert world.perform(ScheduleStep("timer", "nobody", None, "election")) is None
 
 
 def test_a_crash_and_the_restart_after_it_are_one_step():
     world = experiment(RAFT).world()
-    world.perform(Step("timer", "n1", None, "election"))
-    world.perform(Step("start", "n1"))
+    world.perform(ScheduleStep("timer", "n1", None, "election"))
+    world.perform(ScheduleStep("start", "n1"))
     assert world.observe("n1")["term"] == 1
     assert world.observe("n1")["role"] == "follower"
 
 
 def test_a_cut_step_crashes_between_effects():
     world = experiment(RAFT).world()
-    world.perform(Step("timer", "n1", None, "election", cut=0))
+    world.perform(ScheduleStep("timer", "n1", None, "election", cut=0))
     assert world.observe("n1")["term"] == 0
-    world.perform(Step("timer", "n1", None, "election", cut=1))
+    world.perform(ScheduleStep("timer", "n1", None, "election", cut=1))
     assert world.observe("n1")["term"] == 1
     assert not [s for s in world.steps() if s.kind == "deliver"]
 

@@ -12,7 +12,7 @@ from bugs.raft import Entry
 
 from labkit.judging.node_harness import node_harness
 from labkit.judging.verdict import Check, Trial, expect, run_trial
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.handle import view
 from labkit.nodes.message import canonical, encode
@@ -46,7 +46,7 @@ def test_a_saved_tuple_is_checked_again_when_it_grows(good, bad):
 
 
 def test_a_fast_constructor_keeps_defaults_keywords_and_immutability():
-    step = Step("timer", "n1", data="retry")
+    step = ScheduleStep("timer", "n1", data="retry")
     assert astuple(replace(step, cut=2)) == ("timer", "n1", None, "retry", 2)
     with pytest.raises(FrozenInstanceError):
         step.cut = 1
@@ -101,9 +101,9 @@ def test_the_inlined_draws_of_a_random_walk_match_stream_chance():
     for step in steps:
         is_duplicate = stream.chance(DUPLICATE_RATE) and world.has_copies
         if stream.chance(RESTART_RATE):
-            assert step == Step("start", stream.choice(experiment.system.node_ids))
+            assert step == ScheduleStep("start", stream.choice(experiment.system.node_ids))
         else:
-            assert step == Step(*stream.choice(world.copies() if is_duplicate else world.options()))
+            assert step == ScheduleStep(*stream.choice(world.copies() if is_duplicate else world.options()))
         world.perform(step)
     assert world.faults["crash"]
     assert world.faults["duplication"]

@@ -22,7 +22,7 @@ from labkit import (
     walks,
 )
 from labkit.cluster import Cluster
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.program import LocalProgram
 from labkit.runs.explorer import Experiment
 from labkit.runs.fifo import FifoSpace
@@ -144,7 +144,7 @@ def test_the_search_reaches_exactly_the_states_that_schedules_reach():
         if (state := (views, tuple(world.steps()), has_restarted)) not in seen:
             seen.add(state)
             reached.add(views)
-            restarts = [] if has_restarted else [Step("start", "n1"), Step("start", "n2")]
+            restarts = [] if has_restarted else [ScheduleStep("start", "n1"), ScheduleStep("start", "n2")]
             schedules += [[*schedule, step] for step in (*world.steps(), *restarts)]
     space = FifoSpace(experiment, restarts=1)
     everything = FifoSearch(space, space.start()[0])

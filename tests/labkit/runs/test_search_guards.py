@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labkit import Node, System, message
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import RAISED
 from labkit.nodes.program import LocalProgram
 from labkit.runs.explorer import Experiment
@@ -110,7 +110,7 @@ def test_a_search_terminates_when_nodes_send_unboundedly_many_messages():
 def test_an_exception_is_a_violation_with_its_schedule():
     found = search_one(Divides)
     assert found.violation.rule == RAISED
-    assert found.schedule == (Step("timer", "n1", None, "t"),)
+    assert found.schedule == (ScheduleStep("timer", "n1", None, "t"),)
 
 
 def test_an_incomparable_attribute_is_rejected_by_name():

@@ -9,7 +9,7 @@ import pytest
 
 from labkit import Link, Node, Simulation, System, Walk, message, scenarios, walks
 from labkit.judging.verdict import Check, Verdict, run_check
-from labkit.nodes.counterexample import Counterexample, Step
+from labkit.nodes.counterexample import Counterexample, ScheduleStep
 from labkit.nodes.program import LocalProgram
 from labkit.runs.duplicates import duplicates_of
 from labkit.runs.explorer import Experiment, schedule_of
@@ -54,8 +54,8 @@ def program(node: type[Node]) -> LocalProgram:
 
 
 SYSTEM = System.of(2, "Shop")
-CHARGE, HELLO = (Step("deliver", "n2", "n1", content) for content in (Charge(), Hello()))
-RETRY = Step("timer", "n1", None, "retry")
+CHARGE, HELLO = (ScheduleStep("deliver", "n2", "n1", content) for content in (Charge(), Hello()))
+RETRY = ScheduleStep("timer", "n1", None, "retry")
 
 
 def verdict(function: Any, node: type[Node], saved: Counterexample | None = None) -> Verdict:
@@ -63,7 +63,7 @@ def verdict(function: Any, node: type[Node], saved: Counterexample | None = None
 
 
 @pytest.mark.parametrize("prefix", [[], [HELLO, HELLO]], ids=["no duplicate", "another duplicate"])
-def test_a_retry_is_not_replaced_by_a_duplicate(prefix: list[Step]) -> None:
+def test_a_retry_is_not_replaced_by_a_duplicate(prefix: list[ScheduleStep]) -> None:
     experiment, schedule = Experiment(program(Retries), SYSTEM), [*prefix, CHARGE, RETRY, CHARGE]
     violation = experiment.replay(schedule)[2]
     assert violation is not None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from labkit.nodes.counterexample import Step
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.handle import origin
 from labkit.nodes.message import message
 from labkit.nodes.node import Client, Node
@@ -40,7 +40,7 @@ class Patient(Node):
 
 PROGRAM, SYSTEM = LocalProgram({"Patient": Patient, "Hello": Hello}), System.of(2, "Patient")
 PACE = Pace(1_000, 200_000, 0, 0)
-SOON, LATE = (Step("timer", "n1", None, name) for name in ("soon", "late"))
+SOON, LATE = (ScheduleStep("timer", "n1", None, name) for name in ("soon", "late"))
 
 
 def is_feasible(*steps, pace=PACE):
@@ -50,12 +50,12 @@ def is_feasible(*steps, pace=PACE):
 def test_timers_fire_in_deadline_order():
     assert is_feasible(SOON, LATE)
     assert not is_feasible(LATE)
-    assert is_feasible(Step("start", "n1"), SOON), "a crash ends a timer"
+    assert is_feasible(ScheduleStep("start", "n1"), SOON), "a crash ends a timer"
 
 
 def test_a_message_delay_cannot_exceed_the_observed_maximum():
-    greeted = Step("deliver", "n2", "n1", Hello())
-    other = [Step("timer", "n2", None, name) for name in ("soon", "late")]
+    greeted = ScheduleStep("deliver", "n2", "n1", Hello())
+    other = [ScheduleStep("timer", "n2", None, name) for name in ("soon", "late")]
     assert is_feasible(*other[:1], SOON, LATE, other[1], greeted)
     assert not is_feasible(*other[:1], SOON, LATE, other[1], greeted, pace=Pace(1_000, 50_000, 0, 0))
 
@@ -64,8 +64,8 @@ def test_a_message_on_a_slow_link_has_that_links_delay():
     run = Simulation(PROGRAM, SYSTEM, seed=1)
     run.set_link("n1", "n2", delay_ms=(50, 60))
     run.run(90)
-    there, back = Step("deliver", "n2", "n1", Hello()), Step("deliver", "n1", "n2", Hello())
-    greeted = SOON, Step("timer", "n2", None, "soon")
+    there, back = ScheduleStep("deliver", "n2", "n1", Hello()), ScheduleStep("deliver", "n1", "n2", Hello())
+    greeted = SOON, ScheduleStep("timer", "n2", None, "soon")
     assert not is_feasible(*greeted, there, back, pace=pace_of(run.trace, run.network.channels))
     assert is_feasible(*greeted, back, there, pace=pace_of(run.trace, run.network.channels))
     assert is_feasible(*greeted, there, back, pace=pace_of(run.trace)), "of links, only their run can tell"
@@ -80,7 +80,7 @@ def test_a_client_waits_between_two_calls():
     program = LocalProgram({"Patient": Patient, "Caller": Caller, "Hello": Hello})
     system = System.of(1, "Patient", client="Caller", workload={"c1": [("ask",), ("ask",)]}, gap_ms=50)
     pace = pace_of(Simulation(program, system, seed=1).run(400).trace)
-    call = Step("invoke", "c1", None, ("ask", None, None))
+    call = ScheduleStep("invoke", "c1", None, ("ask", None, None))
 
     def could_be(*steps):
         return fits(Experiment(program, system).replay(steps)[0].trace, pace)

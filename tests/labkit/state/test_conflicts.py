@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from labkit import Node, Simulation, System, Violation, debug, expect, scenarios, simulate, walks
-from labkit.debugger.view import View
+from labkit.debugger.view import ViewState
 from labkit.figures.replicas import tables_html
 from labkit.judging.verdict import Check, run_check
 from labkit.nodes.counterexample import Counterexample
@@ -120,7 +120,7 @@ def test_the_debugger_offers_the_origins_and_marks_nothing_before_the_violation(
     debugger = debug(Simulation(Committer, System.of(3, "Committer")).run(20))
     first, second = debugger.origins
     assert (first.text, second.text) == ("entry 1 is a according to n1", "entry 1 is b according to n2")
-    view = View(lambda: debugger)
+    view = ViewState(lambda: debugger)
     view.apply({"name": "open"})
     page = view.look()
     assert json.dumps(page["replicas"]).count("lk-conflict") == 2

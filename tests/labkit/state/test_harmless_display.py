@@ -9,7 +9,7 @@ from enum import Enum, Flag
 import pytest
 
 from labkit import Node, Simulation, System, compare_replicas, debug, expect, node_harness, scenarios
-from labkit.debugger.view import View
+from labkit.debugger.view import ViewState
 from labkit.figures.replicas import html
 from labkit.judging.verdict import Check, run_check
 from labkit.nodes.node_state import snapshot_of
@@ -127,7 +127,7 @@ def test_a_report_survives_untidy_state(make, check):
 @pytest.mark.parametrize("make", UNTIDY.values(), ids=UNTIDY)
 def test_the_debugger_survives_untidy_state(make):
     debugger = debug(Simulation(holding(make), System.of(2, "Server")).run(3))
-    view = View(lambda: debugger)
+    view = ViewState(lambda: debugger)
     view.apply({"name": "open"})
     assert "ticks" in str(view.look())
     assert debugger.search("ticks")

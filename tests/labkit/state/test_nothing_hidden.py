@@ -10,7 +10,7 @@ import pytest
 from labkit import Node, message
 from labkit.nodes.node import make_node
 from labkit.nodes.node_state import snapshot_of
-from labkit.state.cells import Row, strip
+from labkit.state.cells import ReplicaRow, strip
 from labkit.state.declaration import TABLE, Field, Snapshot
 from labkit.state.diff import differences
 from labkit.state.mismatch import mismatch
@@ -40,7 +40,7 @@ class Peer:
 
 def table_of(entries, mentioned=()):
     field = Field("data", "data", TABLE)
-    row = Row("n1", "n1", field, entries, entries, entries, entries, {})
+    row = ReplicaRow("n1", "n1", field, entries, entries, entries, entries, {})
     return "\n".join(strip(field, [row], mentioned, None).lines())
 
 

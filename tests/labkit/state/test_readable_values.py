@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from labkit import System, debug, expect, message, node_harness, scenarios
-from labkit.debugger.view import View
+from labkit.debugger.view import ViewState
 from labkit.figures import spacetime
 from labkit.judging.verdict import Check, run_check
-from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.counterexample import Counterexample, FormattedStep, ScheduleStep
 from labkit.nodes.formatting import Sending, sendings
 from labkit.nodes.program import LocalProgram
 from labkit.runs.simulation import Simulation
@@ -117,7 +117,7 @@ def test_a_report_tells_a_dict_from_pairs_and_hides_only_given_private_fields(pr
 
 def test_the_debugger_shows_private_fields_when_asked(program):
     debugger = debug(Simulation(program, System.of(1, "Leader")).run(5))
-    view = View(lambda: debugger)
+    view = ViewState(lambda: debugger)
     view.apply({"name": "open"})
     assert [name for name in ("_mine", "_ticks", "_stalls") if name in str(view.look())] == ["_mine"]
     assert "(2 changes to private fields)" in view.look()["step"]["changes"]
@@ -128,8 +128,8 @@ def test_the_debugger_shows_private_fields_when_asked(program):
 
 def exchange(sent, append):
     steps = (
-        FormattedStep(Step("timer", "n1", None, "tick"), sent=sent),
-        FormattedStep(Step("deliver", "n2", "n1", append)),
+        FormattedStep(ScheduleStep("timer", "n1", None, "tick"), sent=sent),
+        FormattedStep(ScheduleStep("deliver", "n2", "n1", append)),
     )
     return Counterexample("1.1", "rule", "what", steps, 2, "1", {})
 
