@@ -14,7 +14,7 @@ from functools import lru_cache
 from types import CodeType, MemberDescriptorType
 from typing import Any
 
-from labkit.nodes.field_checks import SMALL_INT_LIMIT, Fits, options_of
+from labkit.nodes.field_validators import SMALL_INT_LIMIT, Fits, options_of
 from labkit.nodes.frozen_dataclass import Frozen
 from labkit.nodes.message_validation import (
     check_fields,

@@ -12,7 +12,7 @@ from dataclasses import MISSING
 from functools import cached_property
 from typing import Any
 
-from labkit.nodes.field_checks import Fits, check_field, compile_annotation
+from labkit.nodes.field_validators import Fits, check_field, compile_annotation
 from labkit.nodes.plain import NotPlainData, field_types
 
 FieldCheck = tuple[str, frozenset[type], Fits | None, Any]

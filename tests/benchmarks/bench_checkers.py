@@ -163,9 +163,9 @@ def main(largest: int) -> None:
         make, draw = WORKLOADS[name]
         model = make()
         history = Run(model, draw, clients, keys, unanswered).record(count, wrong)
-        explain, check.prove = check.prove, lambda *_: Violation("")
+        explain, check.build_counterexample = check.build_counterexample, lambda *_: Violation("")
         judgement, ms, mb = measured(check_linearizable, history, model)
-        check.prove = explain
+        check.build_counterexample = explain
         moves = min(MOVES, 4_000_000_000 * keys // count)
         base, base_ms, base_mb = measured(wing_gong.check, history, model, moves)
         start = time.process_time()
