@@ -140,6 +140,7 @@ def test_the_ray_cluster_conforms(scenario: Scenario, tmp_path: Path) -> None:
     assert_conforms(scenario, "ray", tmp_path / "run.json")
 
 
+@pytest.mark.slow
 def test_random_numbers_are_the_same_in_the_simulator_and_on_real_processes() -> None:
     (scenario,) = (s for s in SCENARIOS if s.role is programs.Dicing)
     run = Simulation(PROGRAM, scenario.system).run(100)
@@ -149,6 +150,7 @@ def test_random_numbers_are_the_same_in_the_simulator_and_on_real_processes() ->
         assert cluster.observe("n1") != run.observe("n1"), "a new life has new dice"
 
 
+@pytest.mark.slow
 def test_prints_are_traced_in_order_with_other_effects() -> None:
     (scenario,) = (s for s in SCENARIOS if s.role is programs.Speaking)
     with running(scenario, "subprocess") as cluster:

@@ -135,6 +135,7 @@ def test_global_state_does_not_persist_across_runs_or_crashes(text: str, host: T
             run.close()
 
 
+@pytest.mark.slow
 def test_the_process_of_a_node_without_global_state_is_reused_across_runs(
     host: Template, monkeypatch: pytest.MonkeyPatch
 ) -> None:

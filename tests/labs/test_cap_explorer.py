@@ -60,6 +60,7 @@ def test_the_tour_draws_no_conclusion_that_the_run_does_not_support():
     assert not [word for word in ("stale", "lost", "not linearizable", "CAP theorem") if word in text]
 
 
+@pytest.mark.slow
 def test_latency_is_the_measured_round_trip_to_a_majority(cap, given):
     assert {id: regions.AZURE_NAMES[name] for id, name in explorer.REGIONS.items()} == given.PLACES
     cp, ap = cap.read("Singapore")  # its majority is Tokyo (73 ms) and Amsterdam (190 ms)
@@ -279,6 +280,7 @@ def test_names_stay_text_in_the_view_and_in_the_picture():
         assert '<img src="x">' in "".join(root.itertext())
 
 
+@pytest.mark.slow
 def test_the_strips_are_drawn_to_scale(cap):
     drawing, session = load("drawing"), cap.tour().session
     root = ElementTree.fromstring(f"<g>{drawing.draw_strips(session, session.sides[0])}</g>")

@@ -28,6 +28,7 @@ def test_larger_quorums_cost_latency_and_availability():
     assert points[0].lost_writes > 0
 
 
+@pytest.mark.slow
 def test_a_timeout_longer_than_the_partition_turns_errors_into_waiting():
     assert measure(3, 3, 3000, 1000).availability == 1
     assert 0.6 <= measure(3, 3, 1000, 8000).availability < measure(3, 3, 1000, 2000).availability < 1

@@ -69,6 +69,7 @@ def test_a_pasted_demonstration_method_fails_the_exercise(exercise, method):
     assert not passes(function)
 
 
+@pytest.mark.slow
 def test_the_explorer_does_not_import_the_labs_given_code():
     code = "import sys, explorer; explorer.cap_explorer(); assert 'given' not in sys.modules"
     subprocess.run([sys.executable, "-c", code], cwd=LAB, check=True)

@@ -33,6 +33,7 @@ def test_terms_are_unique_and_in_alphabetical_order() -> None:
     assert terms == sorted(set(terms))
 
 
+@pytest.mark.slow
 def test_each_linked_notebook_uses_the_term_in_its_prose() -> None:
     """An entry may list several terms, separated by commas. A qualifier in parentheses is not required."""
     missing = [
@@ -44,6 +45,7 @@ def test_each_linked_notebook_uses_the_term_in_its_prose() -> None:
     assert missing == []
 
 
+@pytest.mark.slow
 def test_each_identifier_occurs_in_the_code_of_its_lab() -> None:
     missing = []
     for lab, names in IDENTIFIERS:

@@ -23,6 +23,7 @@ def runs(lab):
     return {store: lab.play(store, workload) for store in lab.STORES}
 
 
+@pytest.mark.slow
 def test_careful_stores_leave_one_side_without_an_answer_and_the_others_none(lab, runs):
     east = {store: lab.answered_in(run.history, lab.CUT_MS)["east"] for store, run in runs.items()}
     assert east == {"primary-backup": 0, "majority": 0, "R = W = 1": 100, "last writer wins": 100}
@@ -43,6 +44,7 @@ def test_the_controls_show_what_they_call(lab, capsys):
     assert "('n1', 'n2') for 1200 ms" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_no_choice_of_n_r_and_w_answers_both_sides_with_fresh_answers(lab):
     """The CAP theorem as a sum: whoever reads in the east and writes in the west has R + W <= N."""
     cut_ms = 300, 1_300

@@ -56,6 +56,7 @@ def test_the_simulated_recordings_are_what_the_reference_solution_does() -> None
     assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
 
 
+@pytest.mark.slow
 def test_the_recordings_of_real_processes_agree_with_the_reference_solution(experiments_of) -> None:
     lab = experiments_of(program("04", "05", "06"))
 
@@ -68,6 +69,7 @@ def test_the_recordings_of_real_processes_agree_with_the_reference_solution(expe
         assert outcome(lab.processes.recorded_on_processes(store, "a test")) == outcome(simulated), store
 
 
+@pytest.mark.slow
 def test_the_primary_and_backup_start_on_the_majority_side_when_all_links_are_alike() -> None:
     """As on real processes. If both were in Asia, Singapore would stay available, against the text."""
     given = program("04").load().given
@@ -87,6 +89,7 @@ def test_every_recording_is_smaller_than_one_megabyte() -> None:
     assert max(path.stat().st_size for path in (LAB.lab.folder / "recorded").rglob("*.json")) < 1_000_000
 
 
+@pytest.mark.slow
 def test_only_a_store_that_is_not_built_is_shown_as_a_recording(experiments_of) -> None:
     lab = experiments_of(program(*SEMESTER_ROUTE))
     runs = lab.run_stores(lab.scenarios.ONE_WRITER)
@@ -145,6 +148,7 @@ def test_check_7c_passes_without_lab_06_and_says_what_was_recorded() -> None:
     assert "last writer wins: recorded run" in report.verdicts[0].evidence
 
 
+@pytest.mark.slow
 def test_check_7c_judges_recordings_and_waits_for_the_stores_that_must_run() -> None:
     wrong = '@exercise("7.2", into=Evidence)\ndef level(self):\n    return "linearizable"'
     levels, workload, _ = check_bundle(LAB.lab, program(answer=wrong), "7.C").verdicts

@@ -46,6 +46,7 @@ def run_with_faults(program: LocalProgram, count: int, seed: int) -> Simulation:
     return run.run(12_000)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [3, 4, 5])
 def test_orderers_deliver_one_chain_and_lose_no_transaction(count: int) -> None:
     program = LocalProgram(vars(open_lab("17").given))

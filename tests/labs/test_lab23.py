@@ -72,6 +72,7 @@ def test_the_reference_solutions_define_different_names():
     assert len(names) == len(set(names)) > len(EXERCISES)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "reason"),
     [

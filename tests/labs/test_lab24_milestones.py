@@ -66,6 +66,7 @@ def test_duplicates_that_wait_in_a_queue_do_not_count_as_a_memory_leak():
     assert program.runner(LAB).run("replication_costs", budget="public").verdict.passed
 
 
+@pytest.mark.slow
 def test_costs_are_measured_over_the_whole_workload_when_all_clients_finish_together():
     loaded = bundle_of(LAB, read_program(designs(LAB)["batched"])).load()
     modules = LAB.lab.load_checks_modules(loaded.given)

@@ -71,6 +71,7 @@ def test_a_program_that_never_commits_or_only_pretends_to_earns_nothing_after_mi
     assert not any(passed for milestone in range(2, 6) for passed in results(edits, milestone))
 
 
+@pytest.mark.slow
 def test_a_command_counts_as_executed_if_a_snapshot_saved_it_just_before_a_crash():
     result = Runner(LAB, edited(REPLY_AFTER_SNAPSHOT)).run("snapshot_recovery")
     assert result.verdict.passed, result.summary

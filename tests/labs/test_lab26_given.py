@@ -75,6 +75,7 @@ def with_own_raft(design):
     return LocalProgram(loaded.namespace)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("design", ["reference", "pipelined"])
 def test_the_store_runs_on_a_raft_from_lab_25(design):
     nodes = {f"{group}{letter}": "ShardServer" for group in ("g1", "g2") for letter in "abc"}

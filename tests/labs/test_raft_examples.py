@@ -13,6 +13,7 @@ pytestmark = pytest.mark.lab("09")
 RECORD = Path(__file__).resolve().parents[2] / "grading" / "09_raft" / "record.py"
 
 
+@pytest.mark.slow
 def test_the_recordings_are_up_to_date() -> None:
     script = runpy.run_path(str(RECORD))
     current = json.loads(json.dumps(script["recordings"]()))

@@ -55,6 +55,7 @@ def program_with(exercise, answer):
     return program, lab.lab.load_checks_modules(program.given)["checks_b_log"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rule", "exercise", "answer"),
     [

@@ -39,6 +39,7 @@ def test_the_steps_end_at_the_stale_promise_that_starts_phase_2():
     assert verdict.counterexample.events == 5
 
 
+@pytest.mark.slow
 def test_the_steps_end_at_the_first_command_that_is_not_applied():
     verdict = verdict_after_edit(
         "10.1", "clients_count_for_themselves", "if number > last:", "if number > 5:"
@@ -47,6 +48,7 @@ def test_the_steps_end_at_the_first_command_that_is_not_applied():
     assert "leader_commit=2" in str(verdict.counterexample.steps[-1])
 
 
+@pytest.mark.slow
 def test_the_steps_end_where_the_high_watermark_advances_before_any_fetch():
     verdict = verdict_after_edit("13.1", "waits_for_all", "min(ends)", "max(ends)")
     assert verdict.what.endswith("no follower has fetched; the high watermark is 1, expected 0")

@@ -42,6 +42,7 @@ def program(lab: CourseLab, solved: list[str]) -> Bundle:
     return Bundle(lab.lab.given_source, (*lab.submitted(), *answers), bases)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("route", ROUTES)
 def test_a_notebook_uses_only_answers_from_earlier_on_the_route(route: str) -> None:
     found = list(steps(route))

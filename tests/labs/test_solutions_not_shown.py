@@ -73,6 +73,7 @@ def visible_texts(lab: CourseLab) -> Iterator[tuple[str, str]]:
             yield from ((name, given[name]) for name in re.findall(r"[\w.]+", arguments))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("id", CORE)
 def test_no_cell_shows_most_of_a_solution(id):
     lab = open_lab(id)

@@ -143,7 +143,8 @@ def _walk(tree: ast.AST, package: list[str], lazy: bool = False) -> Iterator[Imp
         inside = lazy or isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda)
         if isinstance(node, ast.Import | ast.ImportFrom):
             yield from (Import(name, node.lineno, lazy) for name in _targets(node, package))
-        yield from _walk(node, package, inside)
+        if not isinstance(node, ast.expr):  # an expression contains no import statement
+            yield from _walk(node, package, inside)
 
 
 @cache
@@ -272,6 +273,7 @@ def test_no_threads_below_the_cluster(module: str) -> None:
     assert not used, f"labkit.{module} must run without threads, but imports {used}"
 
 
+@cache
 def grader_imports(module: str) -> set[str]:
     """The modules of the grader that one of them imports."""
     names = (found.name for found in _walk(ast.parse(GRADER[module].read_text()), []))

@@ -64,6 +64,7 @@ def test_the_grader_prints_its_clone_or_its_installed_version(printed, monkeypat
     assert printed(grader, "--version") == "labkit-grader 2027.1\n"
 
 
+@pytest.mark.slow
 def test_a_name_completes_before_its_first_use():
     code = "import labkit, rlcompleter; print(rlcompleter.Completer(vars()).attr_matches('labkit.sim'))"
     assert python(code) == "['labkit.simulate(']\n"

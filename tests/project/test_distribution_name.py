@@ -81,6 +81,7 @@ def test_the_scan_accepts_paths_urls_and_warnings(line: str) -> None:
     assert not leads_to_pypi(line)
 
 
+@pytest.mark.slow
 def test_no_message_or_page_suggests_installing_by_name() -> None:
     files = sorted({path for pattern in TEXTS for path in ROOT.glob(pattern) if path.is_file()})
     assert ROOT / "labkit/command/doctor.py" in files

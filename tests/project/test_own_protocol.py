@@ -132,6 +132,7 @@ def test_verify_accepts_model_based_testing():
     assert verify(lambda program: model_based_test(program, Actions), Ticker) == ""
 
 
+@pytest.mark.slow
 def test_an_invalid_system_gives_a_clear_error():
     with pytest.raises(TypeError, match='pass "Node", in quotes'):
         System.of(2, Node)

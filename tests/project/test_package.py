@@ -64,6 +64,7 @@ def test_the_package_contains_the_student_files_and_the_kit(package: dict[str, b
     assert {re.sub(r"-[\d.]+", " ", name.split("/")[0]) for name in package} == {"labkit", "labkit dist-info"}
 
 
+@pytest.mark.slow
 def test_the_package_contains_the_jupyter_settings_of_labkit_lab(package: dict[str, bytes]) -> None:
     settings = {path.relative_to(ROOT).as_posix() for path in SETTINGS.rglob("*.json")}
     assert len(settings) == 3
@@ -82,6 +83,7 @@ def test_the_package_contains_no_grader_files(package: dict[str, bytes]) -> None
     assert not any("grading" in Path(name).parts for name in package)
 
 
+@pytest.mark.slow
 def test_the_package_contains_no_solutions(package: dict[str, bytes]) -> None:
     """This includes the recorded runs of labs that build on earlier ones."""
     written = solutions()
@@ -105,6 +107,7 @@ def test_pytest_loads_the_kits_plugin_if_the_grader_is_not_installed(package: di
     config.pluginmanager.import_plugin.assert_called_once_with("labkit.command.nbval_plugin")
 
 
+@pytest.mark.slow
 def test_the_reference_solutions_are_a_separate_package(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

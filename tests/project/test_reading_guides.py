@@ -63,6 +63,7 @@ def test_a_renamed_copy_of_the_notes_counts_as_a_leak(tmp_path):
     assert leaks([copy, ROOT / "README.md"]) == [copy]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("builder", "project"),
     [(WheelBuilder, "."), (SdistBuilder, "."), (WheelBuilder, "grading")],

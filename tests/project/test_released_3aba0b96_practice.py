@@ -44,6 +44,7 @@ def test_the_history_still_applies_after_an_update_has_reworded_the_questions():
     assert practice("27").number == 4
 
 
+@pytest.mark.slow
 def test_an_answer_applies_to_the_question_that_was_shown_last():
     third = read_practice(load_lab("27").folder / "practice.json")[2]
     session = practice("27", answer=[part.answer_text for part in third.parts])

@@ -43,6 +43,7 @@ def texts(notebook):
     return {cell["id"]: source(cell) for cell in cells(notebook)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("student", PROGRAM_FILES)
 def test_progress_and_predictions_are_read(student, tmp_path, monkeypatch):
     monkeypatch.chdir(student_folder(student, tmp_path))

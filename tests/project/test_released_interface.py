@@ -104,6 +104,7 @@ def test_functions_and_classes_accept_the_released_parameters() -> None:
     assert [f"{name}{old} is now {new}" for name, old, new in pairs if not accepts_all_calls(old, new)] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_every_command_and_flag_is_accepted(
     program: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

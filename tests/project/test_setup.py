@@ -126,6 +126,7 @@ def test_the_dev_extra_includes_the_other_extras(extra: str) -> None:
     assert set(extras[extra]) <= set(extras["dev"])
 
 
+@pytest.mark.slow
 def test_students_and_make_test_do_not_need_the_websites_generator() -> None:
     generator = {
         canonicalize_name(Requirement(line).name) for line in PROJECT["optional-dependencies"]["site"]
@@ -194,6 +195,7 @@ def run_python(*arguments: str, home: Path, **environment: str) -> str:
     ).stdout
 
 
+@pytest.mark.slow
 def test_the_kernel_uses_this_environment_even_if_another_kernel_has_the_same_name(tmp_path: Path) -> None:
     other = tmp_path / ".local/share/jupyter/kernels/python3"
     other.mkdir(parents=True)

@@ -125,10 +125,12 @@ def test_git_dir_of_another_repository_is_ignored(
     assert version(project) == VERSION
 
 
+@pytest.mark.slow
 def test_the_solutions_package_has_the_same_version(project: Path) -> None:
     assert build(project / "grading", "wheel").name.startswith(f"labkit_solutions-{NORMALIZED}-")
 
 
+@pytest.mark.slow
 def test_a_wheel_built_from_the_sdist_has_the_same_version(project: Path, other: Path) -> None:
     with tarfile.open(build(project, "sdist")) as archive:
         for member in archive.getmembers():

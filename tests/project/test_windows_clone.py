@@ -40,6 +40,7 @@ def test_a_new_clone_has_the_committed_bytes(tmp_path):
     assert (clone / with_crlf).read_bytes() == grades
 
 
+@pytest.mark.slow
 def test_every_data_set_loads_in_an_older_clone_that_has_crlf(tmp_path, monkeypatch):
     expected = {name: dataset(name) for name in DATA_SETS}
     clone = windows_clone(tmp_path, "datasets", "labs/01_*/given.py")

@@ -264,6 +264,7 @@ def key(lab):
     return cache_path(lab, notebook_of(lab).name, lab.lab.root)
 
 
+@pytest.mark.slow
 def test_the_cache_key_covers_code_solutions_and_files_but_not_prose(lab):
     first = key(lab)
     lab = edited(lab, new="\n# %% [markdown]\n# More prose.\n")

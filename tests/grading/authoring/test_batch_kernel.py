@@ -12,6 +12,7 @@ from grading.content.course import open_lab
 CHART = {"data": {"values": [{"x": 1}]}, "mark": "point", "encoding": {"x": {"field": "x"}}}
 
 
+@pytest.mark.slow
 def test_the_chart_server_returns_the_images_and_errors_of_vl_convert() -> None:
     with chart_server() as connection:
         render = remote_renderer(connection)
@@ -20,6 +21,7 @@ def test_the_chart_server_returns_the_images_and_errors_of_vl_convert() -> None:
         assert render(CHART) == vl_convert.vegalite_to_svg(CHART)
 
 
+@pytest.mark.slow
 def test_a_course_copy_shares_no_file_that_a_notebook_may_write() -> None:
     lab = open_lab("01")
     with course_copy(lab, "submitted.ipynb") as folder:

@@ -281,6 +281,7 @@ def test_release_makes_solutions_available_to_later_labs(lab: CourseLab, tmp_pat
     assert cell.source == lab.exercises[id].solved
 
 
+@pytest.mark.slow
 def test_a_notebook_is_run_with_earlier_solutions_but_not_its_own() -> None:
     def released(notebook: str) -> list[str]:
         with course_copy(open_lab("05", ROOT), notebook) as folder:

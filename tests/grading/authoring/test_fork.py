@@ -74,6 +74,7 @@ def test_the_advice_resolves_a_merge_in_which_both_sides_reworded_an_exercise(cl
     assert clone.cells() == handed_out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("exercises", [("90.1", "90.2"), ("90.2", "90.1")])
 def test_a_forks_new_cell_keeps_an_id_that_the_release_also_used(clone, capsys, exercises):
     for branch, exercise in zip(("release", "fork"), exercises, strict=True):

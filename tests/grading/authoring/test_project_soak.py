@@ -33,6 +33,7 @@ def test_the_reference_gets_50_seeds_and_other_programs_10(project):
     assert (status, Counter(design for design, _, _ in set(units))) == (0, {"reference": 50, "log": 10})
 
 
+@pytest.mark.slow
 def test_a_soak_resumes_and_repeats_only_what_has_changed(project, monkeypatch):
     kit = project.root / "kit" / "__init__.py"
     kit.parent.mkdir()

@@ -55,6 +55,7 @@ def test_a_drawn_variant_depends_on_the_seed_and_has_one_change_of_a_group(proje
     assert set(first) == {(), ("a",), ("b",), ("saves",), ("saves", "a"), ("saves", "b")}
 
 
+@pytest.mark.slow
 def test_the_soak_runs_each_change_on_each_design_that_it_fits_and_resumes(project):
     declare(project, SAVES, RENAMED)
     status, units, _ = soak(project)
@@ -65,6 +66,7 @@ def test_the_soak_runs_each_change_on_each_design_that_it_fits_and_resumes(proje
     assert {name for name in soak(project)[1] if name.count("+") == 1} == {"reference+renamed"}
 
 
+@pytest.mark.slow
 def test_a_rejected_variant_fails_the_soak_with_a_command_that_repeats_it(project):
     with_two_replies(project, costly=False)
     status, units, output = soak(project)
@@ -73,6 +75,7 @@ def test_a_rejected_variant_fails_the_soak_with_a_command_that_repeats_it(projec
     assert (status, "too many replies" in output) == (1, True)
 
 
+@pytest.mark.slow
 def test_a_costly_variant_may_fail_the_checks_of_cost_limits_and_no_others(project):
     with_two_replies(project, costly=True)
     status, _, output = soak(project)

@@ -111,6 +111,7 @@ def test_a_title_or_default_points_change_no_record(instructor):
     assert "weights" not in before
 
 
+@pytest.mark.slow
 def test_a_change_blocks_exports_and_flags_manual_points_even_with_the_same_total(instructor):
     manual = '[labs.90.adjustments.ada.questions]\n"90.2" = { points = 1 }\n'
     configure(manual)
@@ -126,6 +127,7 @@ def test_a_change_blocks_exports_and_flags_manual_points_even_with_the_same_tota
     assert f"bob/{LAB}: 3 -> 1 (the settings changed)" in instructor.run("diff", "grades")
 
 
+@pytest.mark.slow
 def test_the_row_of_a_missing_submission_follows_the_settings(instructor):
     instructor.submit("ada", **SOLVED)
     Path("submitted/bob").mkdir()
@@ -140,6 +142,7 @@ def test_the_row_of_a_missing_submission_follows_the_settings(instructor):
     assert "0 flagged" in instructor.grade("--lab", "90")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", [ALL_OPTIONAL, ALL_ZERO])
 def test_a_lab_without_points_is_not_exported_until_it_has_points_again(instructor, text):
     instructor.submit("ada", **SOLVED)

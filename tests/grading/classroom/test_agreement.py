@@ -74,6 +74,7 @@ def test_an_accidental_mistake_is_graded_or_flagged(lab, tmp_path, name):
     assert bool(record["flags"]) == bool(flag)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("prefix", "change", "flag"),
     [
@@ -94,6 +95,7 @@ def test_a_changed_cell_does_not_cost_points(lab, tmp_path, prefix, change, flag
     assert flag in " ".join(record["flags"])
 
 
+@pytest.mark.slow
 def test_a_demonstration_cell_of_another_release_is_not_part_of_the_program(lab, tmp_path):
     path = hand_in(lab, tmp_path, "ada", TWICE, "def twice(x): return 0", ex1=ADD, ex2=USES_TWICE)
     path.write_text(path.read_text().replace('"own1"', '"run-90-0123abcd"'))
@@ -110,7 +112,7 @@ def graded(id, folder, answer, host="process"):
 LABS = [id for id in all_labs() if open_lab(id).exercises]
 
 
-QUICK_LABS = ("01", "02", "04", "05", "06", "24", "25")
+QUICK_LABS = ("01", "02", "24")
 
 
 @pytest.mark.parametrize(

@@ -137,6 +137,7 @@ def test_the_notebook_runs_solved_and_as_handed_out(lab):
     assert list(both_ways(lab, "90a_first.ipynb")) == []
 
 
+@pytest.mark.slow
 def test_the_messages_of_other_reference_solutions_do_not_shadow_an_answers_own(lab, tmp_path):
     (tmp_path / "answers.py").write_text(ANSWERS)
     tried = try_answers(lab, tmp_path / "answers.py", host="process", budget="small")

@@ -41,6 +41,7 @@ def test_a_closed_pipe_ends_the_command_quietly(lab: CourseLab, tmp_path: Path, 
     assert points(grade(lab, tmp_path)["ada"]) == FULL
 
 
+@pytest.mark.slow
 def test_each_question_is_scored_separately(lab: CourseLab, tmp_path: Path) -> None:
     hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE)
     hand_in(lab, tmp_path, "bob", ex2=DOUBLE.replace("2 *", "3 *"))
@@ -53,12 +54,14 @@ def test_each_question_is_scored_separately(lab: CourseLab, tmp_path: Path) -> N
     assert [c["status"] for c in graded["eve"]["questions"]["90.1"]["checks"]] == ["unwritten"] * 2
 
 
+@pytest.mark.slow
 def test_an_exercise_is_graded_with_the_other_reference_solutions(lab: CourseLab, tmp_path: Path) -> None:
     """90.E needs both exercises, 90.1 only itself."""
     hand_in(lab, tmp_path, "ada", ex1=ADD, ex2="@exercise('90.2')\ndef double(number):\n    return 0")
     assert points(grade(lab, tmp_path)["ada"]) == {"90.1": 3, "90.2": 0, "90.E": 0}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("head", ["@exercise('90.2')", '@exercise(\n    id="90.2",\n)'])
 def test_the_exercise_decorator_is_recognised_in_any_formatting(
     head: str, lab: CourseLab, tmp_path: Path
@@ -67,6 +70,7 @@ def test_the_exercise_decorator_is_recognised_in_any_formatting(
     assert points(grade(lab, tmp_path)["ada"])["90.2"] > 0
 
 
+@pytest.mark.slow
 def test_an_added_helper_cell_is_used_and_a_cell_that_raises_is_skipped(
     lab: CourseLab, tmp_path: Path
 ) -> None:
@@ -150,6 +154,7 @@ def test_a_node_that_keeps_killing_its_process_is_not_restarted_forever(
     assert "program killed its parent process" in what(graded, "90.E")
 
 
+@pytest.mark.slow
 def test_the_table_has_nbgraders_columns_first_and_no_formulas(lab: CourseLab, tmp_path: Path) -> None:
     hand_in(lab, tmp_path, '=cmd|"x", y', ex2=DOUBLE)
     grade(lab, tmp_path)
@@ -162,6 +167,7 @@ def test_the_table_has_nbgraders_columns_first_and_no_formulas(lab: CourseLab, t
     assert row[7:11] == ["1.0", "0.0", "1.0", "6.0"]
 
 
+@pytest.mark.slow
 def test_the_counterexample_of_a_grade_can_be_replayed(lab: CourseLab, tmp_path: Path) -> None:
     hand_in(lab, tmp_path, "ada", ex1=ADD.replace("+=", "="))
     record = grade(lab, tmp_path)["ada"]

@@ -80,6 +80,7 @@ def test_a_due_date_with_an_uncertain_zone_or_year_is_flagged(instructor):
     assert (found["early"], "UTC was assumed" in found["close"], "years" in found["far"]) == ("", True, True)
 
 
+@pytest.mark.slow
 def test_an_adjustment_is_flagged_after_the_submission_changes(instructor):
     entry = '[labs.90.adjustments]\nada = { points = 3, comment = "Appeal" }'
     write_files(".", {"course.toml": entry})
@@ -151,6 +152,7 @@ def test_slip_days_are_used_before_the_penalty(instructor):
     assert [record["slip_days_left"] for record in instructor.records().values()] == [2, 1, 0]
 
 
+@pytest.mark.slow
 def test_the_documented_policy_can_be_appended_to_a_new_course_toml(tmp_path):
     page = (ROOT / "docs/teaching.md").read_text(encoding="utf-8")
     block = re.search(r"```toml\n(.*?)```", page, re.S)[1]
@@ -161,6 +163,7 @@ def test_the_documented_policy_can_be_appended_to_a_new_course_toml(tmp_path):
         assert (found.late_policy.slip_days, found.max_slip_days("01")) == (3, 2)
 
 
+@pytest.mark.slow
 def test_the_sample_class_has_four_flags_to_review(instructor, monkeypatch):
     instructor.run("sample", "sample", "--lab", "90")
     monkeypatch.chdir("sample")
@@ -180,6 +183,7 @@ def record(lab, submitted, score):
     return result | {"timestamp": submitted.isoformat(), "questions": questions}
 
 
+@pytest.mark.slow
 def test_slip_days_are_spent_in_the_order_of_the_due_dates_whatever_the_order_of_grading():
     generator = random.Random(44)
     for _ in range(200):

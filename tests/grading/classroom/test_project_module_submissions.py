@@ -145,6 +145,7 @@ def test_a_changed_module_is_graded_again(teacher):
     assert teacher.records()["ada"]["digest"] != before
 
 
+@pytest.mark.slow
 def test_collect_keeps_the_imported_files_only_and_never_a_late_one(teacher):
     blank = {NOTEBOOK: notebook(teacher.lab)}
     own = blank | PROGRAM | {"test_mirror.py": "import accounts"}
@@ -162,6 +163,7 @@ def test_collect_keeps_the_imported_files_only_and_never_a_late_one(teacher):
         assert not read_origin(folder).marked_late
 
 
+@pytest.mark.slow
 def test_collect_dates_the_work_in_a_home_directory_by_its_newest_module(teacher):
     course = Path("home", "ada", "course")
     shutil.copytree(teacher.lab.lab.root / "labs", course / "labs")

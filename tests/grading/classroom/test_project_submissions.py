@@ -115,6 +115,7 @@ def test_a_syntax_error_in_a_cell_is_flagged_once(teacher):
     assert (score, flags.count(f"line {line_of(BROKEN, 'def added')}: ")) == (0, 1)
 
 
+@pytest.mark.slow
 def test_every_way_of_submitting_gets_its_points_or_a_flag(teacher):
     lab, blank = teacher.lab, notebook(teacher.lab)
     helpers, _, nodes = REFERENCE.partition("class Server")
@@ -172,6 +173,7 @@ def test_every_way_of_submitting_gets_its_points_or_a_flag(teacher):
     assert {(check["status"], check["what"]) for check in checks} == {("unwritten", "not written yet")}
 
 
+@pytest.mark.slow
 def test_all_milestones_grade_the_same_version_of_a_program(teacher):
     content = json.loads(notebook(teacher.lab, REFERENCE, below=[RAISING]))
     cells = content["cells"]
@@ -196,6 +198,7 @@ def test_a_later_cell_that_reuses_a_builtin_or_given_name_does_not_delay_the_pro
     assert graded(teacher) == {"ada": (10, "")}
 
 
+@pytest.mark.slow
 def test_two_versions_of_a_class_are_flagged_but_an_extension_is_not(teacher):
     lab = teacher.lab
     submit("twice", {NOTEBOOK: notebook(lab, FORGETFUL, above=[REFERENCE])})
@@ -240,6 +243,7 @@ def test_a_file_that_is_uploaded_later_sets_the_time_only_if_it_is_graded(teache
     assert ("so an earlier one counts" in flags) == is_embedded
 
 
+@pytest.mark.slow
 def test_collect_reads_the_file_in_a_home_directory_and_dates_the_work_by_it(teacher):
     course = Path("home", "ada", "course")
     shutil.copytree(teacher.lab.lab.root / "labs", course / "labs")

@@ -39,6 +39,7 @@ def test_only_a_changed_submission_is_graded_again(three):
     assert three.run("diff", "grades").startswith("bob/90_tiny: 1 -> 6 (the submission changed)")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "options"),
     [
@@ -54,6 +55,7 @@ def test_everything_that_can_change_a_grade_causes_a_regrade(three, files, optio
     assert "3 graded, 0 unchanged" in three.grade(*options)
 
 
+@pytest.mark.slow
 def test_regrading_one_student_keeps_the_others(three):
     three.grade()
     three.submit("eve", **SOLVED)
@@ -66,6 +68,7 @@ def test_regrading_one_student_keeps_the_others(three):
     assert "No student matches 'zoe'" in three.grade("--student", "zoe", status=2)
 
 
+@pytest.mark.slow
 def test_diff_names_the_students_and_the_check_that_was_changed(three):
     three.grade()
     assert three.run("diff", "grades") == "Points changed in 0 of 0 regraded submissions.\n"
@@ -91,6 +94,7 @@ def test_a_half_written_record_is_graded_again(three):
     assert Path("grades/grades.json").read_bytes() == before
 
 
+@pytest.mark.slow
 def test_grades_of_the_first_release_stay_in_the_table(three):
     released = read_released("graded/grades.jsonl").decode()
     write_files("grades", {"grades.jsonl": released})

@@ -81,6 +81,7 @@ def test_a_damaged_titles_file_is_an_error(lab: CourseLab, text: str) -> None:
         build(lab)
 
 
+@pytest.mark.slow
 def test_a_saved_counterexample_still_fails_after_rewording(tmp_path: Path) -> None:
     for name in ("labs", "grading"):
         (tmp_path / name).mkdir()

@@ -65,6 +65,7 @@ def test_the_syllabus_states_the_rates():
     assert stated == [1, duration.WORDS_PER_MINUTE, duration.MINUTES_PER_CELL, *rates]
 
 
+@pytest.mark.slow
 def test_the_second_course_adds_up_its_notebooks():
     section = SYLLABUS.read_text(encoding="utf-8").split("## A second course")[1].split("##")[0]
     rows = re.findall(r"(?m)^\| \d.* \| (\d.*) \| (\d.*) \|$", section)

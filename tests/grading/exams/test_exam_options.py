@@ -32,6 +32,7 @@ def questions_and_keys():
     return {name: text[text.index("<section") :] for name, text in files(EXAM).items() if "<section" in text}
 
 
+@pytest.mark.slow
 def test_kinds_can_be_chosen_excluded_and_weighted(exam):
     exam("--exclude", "schedules")
     assert headings() == [("Raft elections", 12), ("Raft's commit rule", 9)]
@@ -60,6 +61,7 @@ def test_a_weight_for_one_kind_takes_precedence_over_its_family(exam, weights):
     assert headings()[0][1] == 2 * KINDS["raft_schedule"].points
 
 
+@pytest.mark.slow
 def test_unused_kinds_and_unused_time_are_reported(exam):
     assert "There was no time for" in exam("--minutes", 10)
     assert "No further question" in exam("--minutes", 60, "--kinds", "raft_commit", "--name", "long")
@@ -87,6 +89,7 @@ def test_a_question_has_all_of_its_data_without_its_rules(kind):
     assert (bare == question) == kind.startswith(("paxos", "raft", "two_phase"))
 
 
+@pytest.mark.slow
 def test_own_questions_end_every_version_and_take_their_share_of_the_time(exam):
     Path("own.toml").write_text(OWN.replace("Leases", "<Leases>"), encoding="utf-8")
     printed = exam("--append", "own.toml", "./own.toml", "--minutes", 22, "--versions", 2)
@@ -131,6 +134,7 @@ def test_a_list_as_the_answer_asks_for_all_options_that_apply(tmp_path):
         read_questions(path)
 
 
+@pytest.mark.slow
 def test_the_answer_sheet_has_a_row_for_each_short_question(exam):
     exam("--answer-sheet")
     assert re.findall(r'"row">\n<b>(\d+)', files(EXAM)["answer-sheet-A.html"]) == ["1", "2"]
@@ -162,6 +166,7 @@ def test_a_later_generator_leaves_an_exam_untouched(exam):
     exam("--name", "resit")
 
 
+@pytest.mark.slow
 def test_a_changed_key_is_detected_even_if_the_generator_has_the_same_version(exam, monkeypatch):
     exam()
     before = files(EXAM)

@@ -64,6 +64,7 @@ def test_a_file_without_a_time_joins_the_latest_attempt(student):
     assert choice.notes == []
 
 
+@pytest.mark.slow
 def test_notebooks_over_the_limit_are_named(student):
     for number in range(NOTEBOOKS_MAX + 1):
         student.upload(f"{number}.ipynb", student.notebooks[0], MONDAY)

@@ -52,6 +52,7 @@ def test_a_probe_reports_whenever_its_change_matters_but_not_always():
         assert differs <= reports < set(INPUTS), candidate.mutant.after
 
 
+@pytest.mark.slow
 def test_a_changed_program_announces_its_change_without_computing_anything_else():
     for candidate in candidates_in(PROGRAM):
         changed, announced = candidate.applied_to(PROGRAM), candidate.announced_in(PROGRAM)

@@ -51,5 +51,6 @@ def test_raft_logs_repeat_whatever_their_term_numbers_and_whatever_is_asked():
     assert digest("raft_commit", {"logs": logs}) != question.fingerprint
 
 
+@pytest.mark.slow
 def test_different_scenarios_have_different_fingerprints():
     assert len({generate(kind, seed).fingerprint for kind in KINDS for seed in (0, 1)}) == 2 * len(KINDS)

@@ -55,6 +55,7 @@ def answer():
     nbformat.write(notebook, NOTEBOOK)
 
 
+@pytest.mark.slow
 def test_a_students_folder_follows_each_change_and_keeps_the_work(instructor, monkeypatch):
     monkeypatch.setattr(handout, "source_of", lambda _: PACKAGE_FILE)  # it allows the fewest changes
     deliver(instructor, "")
@@ -75,12 +76,14 @@ def test_a_students_folder_follows_each_change_and_keeps_the_work(instructor, mo
     assert "self.total +=" in NOTEBOOK.read_text()
 
 
+@pytest.mark.slow
 def test_nothing_about_a_student_is_handed_out(instructor):
     personal = "[labs.90.extensions]\nZelda = 2031-02-05\n[labs.90.adjustments]\nZelda = { points = 1 }"
     deliver(instructor, SETTINGS + personal)
     assert not [path for path in HANDOUT.rglob("*") if path.is_file() and b"Zelda" in path.read_bytes()]
 
 
+@pytest.mark.slow
 def test_a_run_without_the_settings_keeps_them(instructor):
     deliver(instructor, f"{SETTINGS}[labs.90]\nscale = 0.5")
     before = (HANDOUT / SETTINGS_FILE).read_text()
@@ -100,6 +103,7 @@ def test_invalid_settings_stop_the_handout(instructor, text):
     assert not HANDOUT.exists()
 
 
+@pytest.mark.slow
 def test_hand_in_and_grade_agree(instructor, capsys):
     deliver(instructor, f"{SETTINGS}90.2 = 0\n90.E = 0")
     answer()
@@ -147,6 +151,7 @@ def labs():
     return {id: open_lab(id) for id in ("04", "05", "06", "07", "09", "10", "22")}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("optional", "unmet"),
     [

@@ -80,6 +80,7 @@ def test_changes_from_the_same_source_are_listed_once(instructor, root):
     assert "Changes" not in instructor.run("handout", HANDOUT, "--solutions", "90")
 
 
+@pytest.mark.slow
 def test_another_clone_does_not_replace_the_labs(instructor, root, colleague):
     append(root / CHECKS)
     instructor.run("handout", HANDOUT)
@@ -92,6 +93,7 @@ def test_another_clone_with_the_same_labs_is_only_reported(instructor, colleague
     assert "now has another source" in colleague.run("handout", HANDOUT)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("record", [None, "[", "[]"])
 def test_a_customised_handout_without_a_source_is_kept(instructor, root, colleague, record):
     append(root / CHECKS)
@@ -102,6 +104,7 @@ def test_a_customised_handout_without_a_source_is_kept(instructor, root, colleag
     assert "no record of its source" in refusal(colleague)
 
 
+@pytest.mark.slow
 def test_an_older_grader_stops(instructor, root, monkeypatch):
     instructor.run("handout", HANDOUT)
     append(root / CHECKS)
@@ -109,6 +112,7 @@ def test_an_older_grader_stops(instructor, root, monkeypatch):
     assert f"this one is {OLD}" in refusal(instructor)
 
 
+@pytest.mark.slow
 def test_an_edit_in_the_handout_stops_only_an_update_that_would_replace_it(instructor, root):
     instructor.run("handout", HANDOUT)
     append(HANDOUT / CHECKS)
@@ -117,6 +121,7 @@ def test_an_edit_in_the_handout_stops_only_an_update_that_would_replace_it(instr
     assert f"{CHECKS} (edited in the handout)" in refusal(instructor)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("version", "reason"), [("2", "of the same version"), ("3", "never had")])
 def test_a_wheel_may_upgrade_the_labs_but_not_undo_edits(instructor, colleague, monkeypatch, version, reason):
     monkeypatch.setattr(handout, "source_of", lambda root: PACKAGE_FILE)
@@ -155,6 +160,7 @@ def test_a_hub_starts_with_the_labs_of_another_source(instructor, root, colleagu
     assert snapshot(HANDOUT) == before
 
 
+@pytest.mark.slow
 def test_the_minimum_rises_only_with_the_labs_in_the_handout(instructor, root, monkeypatch):
     write_files(root, {DECLARATION: f'all = "{OLD}"\n91 = "{SUPPORTED}"'})
     assert f"Students need labkit {OLD}" in instructor.run("handout", HANDOUT)
@@ -190,6 +196,7 @@ def test_upgrading_a_released_handout_says_that_students_must_upgrade(has_record
     assert "Changes" not in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_an_instructor_in_the_right_clone_is_not_sent_to_another(instructor, root):
     instructor.run("handout", HANDOUT)
     append(HANDOUT / CHECKS, "# edited in the handout\n")

@@ -111,6 +111,7 @@ def test_answers_get_their_declared_verdicts_on_every_host(lab: CourseLab, file:
     assert try_(lab, file, "--host", host) == 0
 
 
+@pytest.mark.slow
 def test_both_hosts_give_the_same_json_output(lab: CourseLab, capsys: pytest.CaptureFixture[str]) -> None:
     said = []
     for host in ("local", "process"):
@@ -124,6 +125,7 @@ def test_both_hosts_give_the_same_json_output(lab: CourseLab, capsys: pytest.Cap
     }  # fmt: skip
 
 
+@pytest.mark.slow
 def test_a_wrong_answer_that_passes_is_reported(lab: CourseLab, capsys: pytest.CaptureFixture[str]) -> None:
     file = lab.own / "wrong.py"
     file.write_text(file.read_text().replace("number * number", "number + number"))
@@ -131,6 +133,7 @@ def test_a_wrong_answer_that_passes_is_reported(lab: CourseLab, capsys: pytest.C
     assert "! double is square: 90.2 double is twice (must reject it): passed" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_a_right_answer_that_fails_is_reported(lab: CourseLab, capsys: pytest.CaptureFixture[str]) -> None:
     file = lab.own / "right.py"
     file.write_text(file.read_text().replace("    self.storage.save(total=self.total)\n", ""))

@@ -54,6 +54,7 @@ def test_cpu_time_adds_up_over_the_processes_of_a_check():
         meter.charge(0, Usage("R", 3))
 
 
+@pytest.mark.slow
 def test_a_correct_answer_keeps_its_points_however_long_each_reply_takes(lab, tmp_path, monkeypatch):
     """Every limit on elapsed time is made tiny, and every reply is sampled, as on a starved machine."""
     monkeypatch.setattr(limits, "SAMPLE_S", 1e-9)
@@ -64,6 +65,7 @@ def test_a_correct_answer_keeps_its_points_however_long_each_reply_takes(lab, tm
     assert (points(record), record["flags"]) == (FULL, [])
 
 
+@pytest.mark.slow
 def test_sleeping_costs_its_own_exercise_and_is_flagged(lab, tmp_path):
     record = graded(
         lab, tmp_path, ex1=ADD, ex2=DOUBLE.replace("    ret", "    import time; time.sleep(1)\n    ret")

@@ -36,6 +36,7 @@ def test_the_users_threads_are_counted_again_for_each_submission(monkeypatch: py
     assert launch.processes_allowed() > 10**6
 
 
+@pytest.mark.slow
 def test_a_submission_can_fork_after_another_program_has_started(monkeypatch: pytest.MonkeyPatch) -> None:
     """Root is exempt from the limit, so the test also checks the number that the template is given."""
     started, counted = [], launch.processes_allowed()

@@ -38,6 +38,7 @@ def loaded(*cells, prune=True):
     return (pruned(bundle) if prune else bundle).load()
 
 
+@pytest.mark.slow
 @given(st.lists(st.builds(lambda text, a, b: text.format(a=a, b=b), STATEMENTS, NAMES, NAMES)), NAMES)
 def test_an_answer_computes_the_same_with_and_without_pruning(statements, name):
     cells = (START, "\n".join(statements), ANSWER.format(name))

@@ -27,6 +27,7 @@ from tests.support.cluster_runs import heard, make, wait
 # -- fault injection ------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_a_crash_ends_the_process_and_loses_no_event(beats: Cluster) -> None:
     member = beats._fleet.members["n1"]
     wait(beats, heard(beats, "n2"))
@@ -41,6 +42,7 @@ def test_a_crash_ends_the_process_and_loses_no_event(beats: Cluster) -> None:
     assert beats.faults["crash"] == 1, "a dead node does not die again"
 
 
+@pytest.mark.slow
 def test_since_with_a_limit_of_zero_returns_only_lifecycle_events(beats: Cluster) -> None:
     wait(beats, heard(beats, "n2"))
     events, place = beats.since(0, 0)
@@ -50,6 +52,7 @@ def test_since_with_a_limit_of_zero_returns_only_lifecycle_events(beats: Cluster
         beats.since(0, -1)
 
 
+@pytest.mark.slow
 def test_each_event_is_unread_exactly_once(beats: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(LiveMember, "eager_bytes", 0)
     positions: dict[str, int] = {}
@@ -61,6 +64,7 @@ def test_each_event_is_unread_exactly_once(beats: Cluster, monkeypatch: pytest.M
     assert delivered == sorted(event.id for event in beats.trace.of_kind("deliver")) != []
 
 
+@pytest.mark.slow
 def test_rows_omitted_from_the_live_view_are_still_in_the_trace(
     beats: Cluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -72,6 +76,7 @@ def test_rows_omitted_from_the_live_view_are_still_in_the_trace(
     assert len(got) >= beats.observe("n2")["got"] >= 3
 
 
+@pytest.mark.slow
 def test_a_restarted_node_is_a_new_process_that_its_peers_can_reach(beats: Cluster) -> None:
     pid = beats._fleet.members["n1"].pid
     beats.crash("n1")
@@ -84,6 +89,7 @@ def test_a_restarted_node_is_a_new_process_that_its_peers_can_reach(beats: Clust
     assert len(numbers) == len(set(numbers)), "no two messages of two lives share a number"
 
 
+@pytest.mark.slow
 def test_a_paused_node_stays_observable_and_continues_after_resume(beats: Cluster) -> None:
     wait(beats, heard(beats, "n1"))
     before = beats.observe("n1")
@@ -99,6 +105,7 @@ def test_a_paused_node_stays_observable_and_continues_after_resume(beats: Cluste
     assert beats.lag_ms < 1000, "being paused is not being starved"
 
 
+@pytest.mark.slow
 def test_clock_skew_persists_across_a_crash_as_in_a_simulation(beats: Cluster) -> None:
     beats.set_clock("n1", skew_ms=1e6)
     beats.crash("n1")
@@ -111,6 +118,7 @@ def test_clock_skew_persists_across_a_crash_as_in_a_simulation(beats: Cluster) -
     assert beats.faults["clock"] == 2
 
 
+@pytest.mark.slow
 def test_a_finished_client_accepts_more_operations() -> None:
     system = System.of(2, "Counter", client="Asker", workload={"c1": [("add", None, 1)]})
     with Cluster(p.Counter, system, launcher="subprocess") as cluster:
@@ -120,6 +128,7 @@ def test_a_finished_client_accepts_more_operations() -> None:
         assert [op.value for op in cluster.history] == [1, 2]
 
 
+@pytest.mark.slow
 def test_an_invoked_operation_reaches_the_client_with_its_tuples() -> None:
     source = """
 from labkit import Client, Node
@@ -135,6 +144,7 @@ class Echo(Client):
         assert run.history.operations[0].result == "(('x', 1), (('append', 'y', frozenset({2})),))"
 
 
+@pytest.mark.slow
 def test_the_time_scale_slows_both_timers_and_clocks() -> None:
     with make(p.Beat, time_scale=3) as cluster:
         wait(cluster, heard(cluster, "n1"))
@@ -143,6 +153,7 @@ def test_the_time_scale_slows_both_timers_and_clocks() -> None:
         assert cluster.now_ms < times[-1] / 1000
 
 
+@pytest.mark.slow
 def test_scheduled_actions_run_during_a_wait() -> None:
     with make(p.Beat) as cluster:
         soon = cluster.now_ms + 20
@@ -209,6 +220,7 @@ def test_operations_that_may_have_overlapped_are_recorded_as_overlapping() -> No
     assert (one.result, three.returned, three.outcome) == (5, None, "info")
 
 
+@pytest.mark.slow
 def test_a_wait_ends_at_the_first_violation() -> None:
     with make(p.Torn) as cluster:
         assert asyncio.run(cluster.until(lambda: False, 20)) is False
@@ -217,6 +229,7 @@ def test_a_wait_ends_at_the_first_violation() -> None:
         assert cluster.trace[cluster.violation.at].kind == "fact"
 
 
+@pytest.mark.slow
 def test_facts_can_be_derived_from_sent_messages() -> None:
     def one_first_beat(event: Any) -> Any:
         if event.kind == "send" and event.data == p.Copied(1):
@@ -227,6 +240,7 @@ def test_facts_can_be_derived_from_sent_messages() -> None:
         assert cluster.violation is not None
 
 
+@pytest.mark.slow
 def test_a_timeout_names_the_awaited_condition(beats: Cluster) -> None:
     with pytest.raises(
         TimeoutError, match=r'timed out after 0.1 s .*observe\("n1"\)\["got"\] < 0.*timeout_s'
@@ -234,6 +248,7 @@ def test_a_timeout_names_the_awaited_condition(beats: Cluster) -> None:
         asyncio.run(beats.until(lambda: beats.observe("n1")["got"] < 0, 0.1))
 
 
+@pytest.mark.slow
 def test_output_that_is_not_printed_is_traced_too() -> None:
     with make(p.Loud) as cluster:
         wait(cluster, lambda: len(cluster.trace.of_kind("print")) == 4)
@@ -255,6 +270,7 @@ def cluster_verdict(play: Any) -> Verdict:
     return run_check(check, program_of(p.Beat, System.of(3, "Beat"))[0])  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 def test_a_check_can_run_the_program_on_real_processes() -> None:
     async def kill(cluster: Cluster) -> None:
         await cluster.until(heard(cluster, "n2"))
@@ -270,6 +286,7 @@ def test_a_check_can_run_the_program_on_real_processes() -> None:
     assert cluster_verdict(kill).what == "a node died"
 
 
+@pytest.mark.slow
 def test_a_real_time_timeout_is_undecided_rather_than_failed() -> None:
     async def wait_for_nothing(cluster: Cluster) -> None:
         await cluster.until(lambda: False, 0.1)

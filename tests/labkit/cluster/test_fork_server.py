@@ -48,6 +48,7 @@ def test_forked_hosts_crash_restart_and_exit(beats: Cluster) -> None:
     assert not any(map(start_time, pids))
 
 
+@pytest.mark.slow
 def test_a_dead_fork_server_is_reported(beats: Cluster) -> None:
     send_signal(server_of(beats), "SIGKILL")
     beats.crash("n1")

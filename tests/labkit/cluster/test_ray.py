@@ -36,6 +36,7 @@ from tests.support.ray_runs import called, fresh, processes
 pytestmark = pytest.mark.ray
 
 
+@pytest.mark.slow
 def test_nodes_on_ray_recover_from_crashes_pauses_and_cuts(tmp_path: Path) -> None:
     system = System.of(3, "Counter", client="Asker", workload={"c1": [("add",)] * 20})
     with Cluster(p.Counter, system) as cluster:
@@ -231,6 +232,7 @@ def test_an_externally_started_ray_can_be_used(tmp_path: Path) -> None:
         shutil.rmtree(folder, ignore_errors=True)
 
 
+@pytest.mark.slow
 def test_an_unreachable_address_is_reported_immediately() -> None:
     done = fresh(OTHERS, f"127.0.0.1:{free_port()}")
     assert "ClusterError: Cannot connect to 127.0.0.1:" in done.stderr.splitlines()[-1]

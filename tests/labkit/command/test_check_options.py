@@ -242,6 +242,7 @@ def test_an_option_that_would_be_ignored_is_refused(terminal, arguments):
     assert "error:" in terminal.err
 
 
+@pytest.mark.slow
 def test_the_printed_seed_belongs_to_the_reported_version_of_the_program(terminal):
     """The program is also tried without its top-level loop, and then fails with another seed."""
     source = PROGRAM.format(count=0, unlucky="?").replace("'?'", "SEEDS[-1]")

@@ -53,6 +53,7 @@ def test_a_solved_notebook_passes_the_checks_that_it_contains(
     assert capsys.readouterr().out.endswith(f"{count} of {count} passed\n")
 
 
+@pytest.mark.slow
 def test_a_notebook_is_checked_in_its_enclosing_course_folder(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -64,6 +65,7 @@ def test_a_notebook_is_checked_in_its_enclosing_course_folder(
     assert "waits for 4." in capsys.readouterr().out, "nobody has written 4a there"
 
 
+@pytest.mark.slow
 def test_a_notebook_that_belongs_to_no_lab_is_rejected(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

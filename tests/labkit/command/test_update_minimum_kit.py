@@ -31,6 +31,7 @@ def opened(instructor, monkeypatch, tmp_path):
     return folders
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [["--from", "handout"], ["--from", "handout", "--downgrade"], []])
 def test_the_folder_opens_unchanged(options, opened, monkeypatch, capsys):
     monkeypatch.setenv("LABKIT_SOURCE", "" if options else "handout")

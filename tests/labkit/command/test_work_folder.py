@@ -87,6 +87,7 @@ def handed_in(folder):
     return "".join(json.loads(notebooks_in(folder / ARCHIVE)[NOTEBOOK])["cells"][-1]["source"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [NAME, "team", "2026 project", "labs/team", "12_december", f"a/labs/{NAME}"])
 @pytest.mark.parametrize("lab", [["91"], []])
 def test_a_copied_folder_is_checked_and_handed_in_under_any_name(copy, run, name, lab):
@@ -101,6 +102,7 @@ def test_a_copied_folder_is_checked_and_handed_in_under_any_name(copy, run, name
     assert run(folder, "check", "91.2", "--replay")[0] == 1
 
 
+@pytest.mark.slow
 def test_a_replay_prints_every_step_or_those_of_one_node(copy, run):
     folder = copy("team", FORGETFUL)
     run(folder, "check", "91.2")
@@ -179,6 +181,7 @@ def test_the_starter_code_is_not_called_complete(copy, run):
     assert "has only the starter code" in output
 
 
+@pytest.mark.slow
 def test_the_students_own_files_are_enough(built, home, run):
     (folder := home / "mine").mkdir()
     (folder / FILE).write_text(REFERENCE)
@@ -200,6 +203,7 @@ def test_the_only_copy_below_is_used_and_several_are_listed(copy, home, run):
     assert run(home, "hand-in", "team")[0] == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["check", "hand-in"])
 def test_a_copy_beside_the_course_is_used_from_inside_and_named_from_outside(copy, home, run, command):
     copy(f"distributed-systems/labs/{NAME}", FORGETFUL)
@@ -209,6 +213,7 @@ def test_a_copy_beside_the_course_is_used_from_inside_and_named_from_outside(cop
     assert (status, f"! {home / 'team'} also has work on lab 91" in output) == (1, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_whole_folder", [False, True])
 def test_a_backup_in_labs_does_not_hide_the_lab(built, copy, home, run, is_whole_folder):
     folder = copy(f"labs/{NAME}")
@@ -245,6 +250,7 @@ def test_a_script_that_is_named_like_the_labs_files_is_not_run(copy, run):
         (folder / name).unlink()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["team", f"course/labs/{NAME}"])
 def test_an_edit_of_the_given_code_is_named_but_reformatting_is_not(copy, home, run, name):
     given = copy(name) / "given.py"
@@ -286,6 +292,7 @@ def merge(folder, name, ours, theirs, style):
     assert subprocess.run(command, cwd=folder, check=False).returncode > 0
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("git"), reason="needs git")
 @pytest.mark.parametrize(("style", "newline"), [("merge", "\n"), ("diff3", "\r\n")])
 def test_a_merge_conflict_in_the_notebook_stops_only_a_program_in_cells(copy, run, style, newline):

@@ -61,6 +61,7 @@ def test_an_unanswered_write_follows_all_earlier_operations_of_its_process(check
         assert check(history).verdict == ("ok" if holds(history) else "violation"), history.to_lines()
 
 
+@pytest.mark.slow
 def test_verdicts_on_repeated_values_agree_with_the_definition() -> None:
     """The search prunes orders when a value is written only once. Here most values are written repeatedly."""
 

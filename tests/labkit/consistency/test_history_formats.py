@@ -259,6 +259,7 @@ def test_a_line_longer_than_16_megabytes_is_rejected(command: Command) -> None:
     assert "line 1: longer than 16000000 bytes" in command.err
 
 
+@pytest.mark.slow
 def test_a_damaged_file_never_crashes_the_command(command: Command) -> None:
     random = Random(8)
     statuses = set()

@@ -80,6 +80,7 @@ FORMATS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FORMATS)
 def test_joining_lines_never_hides_a_violation(check: Check, name: str) -> None:
     model, template, functions = FORMATS[name]

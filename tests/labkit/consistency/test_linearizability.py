@@ -26,6 +26,7 @@ from tests.support.checker_workloads import WORKLOADS, histories
 HISTORIES = int(os.environ.get("LABKIT_HISTORIES", "400"))  # per workload; use 20,000 for a thorough run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_verdicts_agree_with_brute_force(workload: str) -> None:
     model, draw = WORKLOADS[workload]
@@ -65,6 +66,7 @@ def explains(order: Any, model: Model, operations: list[Operation]) -> bool:
     return True
 
 
+@pytest.mark.slow
 def test_the_witness_is_one_linearization_across_all_keys() -> None:
     model, draw = WORKLOADS["register"]
     legal = 0
@@ -82,6 +84,7 @@ def test_the_witness_is_one_linearization_across_all_keys() -> None:
     assert legal > 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_a_core_is_a_minimal_violation(workload: str) -> None:
     """The core violates linearizability with all other operations weakened, but not if one of its

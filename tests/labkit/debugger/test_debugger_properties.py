@@ -121,6 +121,7 @@ def random_action(debugger, rng):
             rng.choice([debugger.back, debugger.forward])(rng.choice(["step", "fault", "loss", "n2"]))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(16))
 def test_moves_and_branches_agree_with_running_the_schedule_from_the_start(seed):
     fifo = seed % 4 < 2

@@ -58,6 +58,7 @@ def generated(draw):
     return f"def handler(a, b, c):\n    seen = []\n    for _ in range(2):\n{body}\n"
 
 
+@pytest.mark.slow
 def test_each_outcome_is_the_value_of_its_condition():
     draw = random.Random(1)
     outcomes = []

@@ -89,6 +89,7 @@ def test_a_storm_shows_its_cycle_once_with_the_faults_before_it_and_the_state_th
         assert all(part in shown for part in (cycle[1], "handlers in the cycle", "length = 0"))
 
 
+@pytest.mark.slow
 def test_a_saved_storm_replays_and_opens_at_its_cycle():
     verdict, program = storm(), LocalProgram.of(Replica)
     saved = Counterexample.from_encoded(
@@ -112,6 +113,7 @@ def test_a_storm_of_timers_shows_the_timer():
     assert cycle.endswith("timer 'poll' fires")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("safety", "rule"), [(True, "no lost write"), (False, STORM)])
 def test_a_storm_does_not_hide_a_safety_violation_in_the_same_run(safety, rule):
     def judge(run):

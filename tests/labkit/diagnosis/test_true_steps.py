@@ -125,6 +125,7 @@ def assert_lists_effects(text, script):
     assert not serials or found.count(None) < len(found), text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", [from_harness, from_schedule, from_timed_run])
 def test_a_report_shows_what_the_handler_did(source):
     for script in map(script_for, range(60)):

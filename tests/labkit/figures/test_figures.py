@@ -197,6 +197,7 @@ class TestBundle:
         assert HOSTILE in json.loads(data)["arrows"][0][7].encode().decode("unicode_escape")
 
 
+@pytest.mark.slow
 def test_the_package_loads_no_plotting_library() -> None:
     program = "import labkit.figures, sys; print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", program], check=True, capture_output=True, text=True)

@@ -94,6 +94,7 @@ def test_the_state_after_an_event_reflects_all_earlier_saves() -> None:
     assert [dict(state) for state in states] == list(saved.values())
 
 
+@pytest.mark.slow
 @needs_node
 def test_the_compressed_time_axis_is_invertible() -> None:
     figure = spacetime(cluster(nodes=3).run(160))
@@ -175,6 +176,7 @@ def test_a_message_type_keeps_its_line_and_no_two_types_share_one() -> None:
     assert len(set(message_lines("ABCDEFGH").values())) == len(DASHES)
 
 
+@pytest.mark.slow
 def test_dash_patterns_distinguish_series_in_greyscale() -> None:
     """Two of the colours map to the same grey, so each coloured series also has its own dash pattern."""
     greys = [_cielab(_linear(colour))[0] for colour in NODE_COLOURS]

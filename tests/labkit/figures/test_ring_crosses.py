@@ -33,6 +33,7 @@ def test_a_cross_touches_only_its_own_link(count):
         assert min(distance_to_line(cross, other) for cross in crosses for other in others) > CROSS_RADIUS
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(shutil.which("node") is None, reason="needs node")
 def test_the_panel_places_its_crosses_like_the_static_ring():
     cuts = [cut for count in range(2, 8) for cut in cuts_in_ring(count)]

@@ -173,6 +173,7 @@ def test_a_sweep_finds_the_bug_that_needs_its_fault_and_names_the_fault(node, sw
     assert verdict_of(node, sweep, replaying=failure.counterexample).what == failure.what
 
 
+@pytest.mark.slow
 def test_the_grader_runs_every_case_and_a_small_budget_a_sample():
     every = runs_of(EVERYTHING)
     assert runs_of(EVERYTHING, budget="hidden") == every

@@ -144,6 +144,7 @@ def counterexample_of(function):
     return verdict_of(function).counterexample
 
 
+@pytest.mark.slow
 def test_repeated_steps_are_collapsed():
     def add_up(program):
         node = node_harness(program, "Adder", clients=("c1",))

@@ -95,6 +95,7 @@ def test_a_plain_function_that_never_returns_is_reported_too() -> None:
     assert verdict.what.startswith("endless does not return: it loops forever or blocks")
 
 
+@pytest.mark.slow
 def test_many_short_calls_do_not_trigger_the_watchdog() -> None:
     def ask(program):
         for _ in range(3_000):

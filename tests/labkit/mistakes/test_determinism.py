@@ -188,6 +188,7 @@ UNSORTED = SORTED.replace("sorted(self.heard)[0]", "next(iter(self.heard))")
 SYSTEM = System.of(["alice", "bob", "carol", "dave", "eve"], "Teller")
 
 
+@pytest.mark.slow
 def test_a_second_process_detects_state_that_depends_on_set_order():
     report = differs_in_another_process(Bundle(sections=(Section("cell 1", UNSORTED),)), SYSTEM)
     assert report is not None
@@ -196,5 +197,6 @@ def test_a_second_process_detects_state_that_depends_on_set_order():
     assert "Use sorted(...)" in report
 
 
+@pytest.mark.slow
 def test_a_second_process_agrees_with_a_deterministic_program():
     assert differs_in_another_process(Bundle(sections=(Section("cell 1", SORTED),)), SYSTEM) is None

@@ -17,6 +17,7 @@ from labkit.notebook.study.help import hint, predict, progress, solution
 from tests.labkit.notebook.first_lab import LAB, bundle_with, course, notebook, solutions, wrong  # noqa: F401
 
 
+@pytest.mark.slow
 def test_a_correct_answer_passes_and_reports_its_evidence_and_limits(notebook):
     for id, cell in solutions().items():
         notebook(f"ex-01-{id[2:]}", cell)
@@ -28,6 +29,7 @@ def test_a_correct_answer_passes_and_reports_its_evidence_and_limits(notebook):
     assert "This check does not show: that an order survives a crash" in html
 
 
+@pytest.mark.slow
 def test_an_unwritten_exercise_says_so_in_one_line(notebook):
     notebook(
         "ex-01-1",
@@ -75,6 +77,7 @@ def test_replay_reproduces_the_failure_and_detects_the_fix(notebook, course):
     assert "no longer fails" in str(mended)
 
 
+@pytest.mark.slow
 def test_a_step_check_can_be_replayed(notebook):
     _, text = wrong("the message itself can go back")
     notebook("ex-01-1", f'@exercise("1.1", into=EchoServer)\n{text}')
@@ -82,6 +85,7 @@ def test_a_step_check_can_be_replayed(notebook):
     assert not replay("1.1", failed.counterexample.name).passed
 
 
+@pytest.mark.slow
 def test_an_unknown_counterexample_or_exercise_gives_a_clear_error(notebook):
     with pytest.raises(CourseError, match="counterexample 'beef.json' was not found"):
         replay("1.1", "beef")
@@ -93,12 +97,14 @@ def test_an_unknown_counterexample_or_exercise_gives_a_clear_error(notebook):
         check("77.1")
 
 
+@pytest.mark.slow
 def test_an_invalid_counterexample_file_gives_a_clear_error(notebook, tmp_path):
     (tmp_path / "mine.json").write_text("{")
     with pytest.raises(CourseError, match=r"mine.json is not a counterexample file: it is not valid JSON"):
         replay("1.A", file=tmp_path / "mine.json")
 
 
+@pytest.mark.slow
 def test_strict_mode_raises_after_showing_the_report(notebook, monkeypatch, capsys):
     monkeypatch.setenv("LABKIT_STRICT", "1")
     notebook("ex-01-1", '@exercise("1.1", into=EchoServer)\ndef on_echo(self, s, r):\n    self.send(s, r)')
@@ -107,6 +113,7 @@ def test_strict_mode_raises_after_showing_the_report(notebook, monkeypatch, caps
     assert "what happened" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_a_report_renders_as_text_and_as_escaped_html(course):
     report = check_bundle(load_lab("01"), bundle_with("the message itself can go back", "EchoServer"), "1.1")
     shown = report._repr_mimebundle_()
@@ -115,6 +122,7 @@ def test_a_report_renders_as_text_and_as_escaped_html(course):
     assert "&#x27;" in shown["text/html"]
 
 
+@pytest.mark.slow
 def test_an_undefined_helper_gives_a_warning(notebook):
     notebook(
         "ex-01-1",
@@ -123,6 +131,7 @@ def test_an_undefined_helper_gives_a_warning(notebook):
     assert "Not defined in your program: reply_to (in on_echo)" in str(check("1.1"))
 
 
+@pytest.mark.slow
 def test_a_cell_that_raises_is_named_in_the_report(notebook):
     notebook("mine", "x = 1 / 0")
     notebook("ex-01-1", solutions()["1.1"])
@@ -174,6 +183,7 @@ def test_a_prediction_is_saved(notebook):
     assert "your guess: a" in repr(predict("1.1", "Which?", answer="a"))
 
 
+@pytest.mark.slow
 def test_a_solution_is_shown_after_one_attempt(notebook):
     with pytest.raises(CourseError, match="try exercise 1.1 first"):
         solution("1.1")
@@ -183,6 +193,7 @@ def test_a_solution_is_shown_after_one_attempt(notebook):
     assert "BEGIN SOLUTION" not in repr(solution("1.1"))
 
 
+@pytest.mark.slow
 def test_solution_fails_if_the_reference_solutions_are_not_installed(notebook, course):
     shutil.rmtree(course / "grading")
     with pytest.raises(CourseError, match="are not installed"):
@@ -205,6 +216,7 @@ def test_a_check_that_is_expected_to_fail_is_complete_once_it_fails(notebook):
     assert not answers.kept(lab_of("1.1"))["answers"], "what failed is no answer to build on"
 
 
+@pytest.mark.slow
 def test_a_damaged_answers_file_is_renamed(notebook, course):
     folder = course / ".labkit" / "answers"
     folder.mkdir(parents=True)
@@ -219,6 +231,7 @@ def test_an_exercise_number_identifies_its_lab(course):
     assert lab_of("1.A").id == "01"
 
 
+@pytest.mark.slow
 def test_a_counterexample_from_a_hidden_check_is_shown_without_a_verdict(course, tmp_path):
     bundle = bundle_with("one client at a time", "AtMostOnceServer")
     found = check_bundle(load_lab("01"), bundle, "1.A").verdicts[0].counterexample

@@ -43,6 +43,7 @@ def test_a_failing_answer_is_not_saved(notebook, capsys):
     assert capsys.readouterr().out == "1.1: reference solution\n"
 
 
+@pytest.mark.slow
 def test_a_saved_notebook_includes_the_answers_named_in_its_setup_cell(notebook):
     setup = Cell("setup-01-1", SETUP + 'use_answers("1.1", "1.2")')
     named = [cell.id for cell in with_earlier([setup, Cell("ex-01-3", "x = 1")])]
@@ -60,6 +61,7 @@ class Parrot(lab01.EchoServer):
 """
 
 
+@pytest.mark.slow
 def test_a_lab_builds_on_the_answers_of_an_earlier_one(notebook, course):
     bundle = Bundle(LATER, (), answers.bases(LATER, course))
     again = Bundle.from_encoded(json.loads(json.dumps(bundle.encoded())))
@@ -74,6 +76,7 @@ def parrot_of(bundle):
     return program, node_harness(program, "Parrot", "n1", clients=("c1",))
 
 
+@pytest.mark.slow
 def test_a_missing_answer_from_an_earlier_lab_raises_unwritten(notebook, course):
     shutil.rmtree(course / "grading")
     program, parrot = parrot_of(Bundle(LATER, (), answers.bases(LATER, course)))
@@ -81,6 +84,7 @@ def test_a_missing_answer_from_an_earlier_lab_raises_unwritten(notebook, course)
         parrot.deliver("c1", program.classes["Echo"]("hello"))
 
 
+@pytest.mark.slow
 def test_a_notebook_lists_the_missing_answers_from_earlier_labs(notebook, course, capsys):
     earlier_lab("01")
     assert capsys.readouterr().out == ""

@@ -70,6 +70,7 @@ def pass_first(notebook, id="ex-01-1"):
     assert check("1.1").passed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("id", ["ex-01-1", "4b1f0a77", VSCODE, None, "", "run-01-c8cc3143"])
 def test_an_answer_is_saved_regardless_of_the_front_ends_cell_id(notebook, id):
     notebook("another" if id else None, "def helper(x):\n    return x")
@@ -79,6 +80,7 @@ def test_an_answer_is_saved_regardless_of_the_front_ends_cell_id(notebook, id):
     assert helper.source.startswith("def helper")
 
 
+@pytest.mark.slow
 def test_two_answers_in_one_cell_are_both_saved(notebook):
     notebook(VSCODE, solutions()["1.1"] + "\n" + solutions()["1.2"])
     assert check("1.1").passed
@@ -86,6 +88,7 @@ def test_two_answers_in_one_cell_are_both_saved(notebook):
     assert kept(load_lab("01"))["answers"].keys() == {"1.1", "1.2"}
 
 
+@pytest.mark.slow
 def test_answers_are_saved_without_file_locking_support(notebook, monkeypatch, capsys):
     def refuse(*_):
         raise OSError(errno.ENOLCK, "No locks available")
@@ -96,6 +99,7 @@ def test_answers_are_saved_without_file_locking_support(notebook, monkeypatch, c
     assert capsys.readouterr().out == ""
 
 
+@pytest.mark.slow
 def test_a_full_disk_is_reported_once_and_leaves_no_temporary_file(notebook, course, monkeypatch, capsys):
     def half(record, file, **how):
         file.write(json.dumps(record, **how)[:9])
@@ -131,6 +135,7 @@ def test_read_only_answers_are_loaded_and_new_ones_are_saved_in_the_home_directo
         assert "●●○" in repr(progress())
 
 
+@pytest.mark.slow
 def test_unreadable_answers_are_reported(notebook, monkeypatch, capsys):
     pass_first(notebook)
 
@@ -173,6 +178,7 @@ def test_nbgrader_gives_points_only_for_passing_checks(course, monkeypatch, why,
     assert found == ([3, 7] if solved else [0, 0])
 
 
+@pytest.mark.slow
 def test_nbgrader_does_not_see_the_answers_of_the_previous_student(notebook, monkeypatch):
     pass_first(notebook)
     monkeypatch.setenv("NBGRADER_EXECUTION", "autograde")

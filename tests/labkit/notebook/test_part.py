@@ -38,6 +38,7 @@ def course(tmp_path, monkeypatch):
     monkeypatch.setenv("LABKIT_BUDGET", "small")
 
 
+@pytest.mark.slow
 def test_a_part_that_passes_has_the_report_of_one_process():
     lab = load_lab("01")
     whole = check_bundle(lab, bundle_with(), "1.A", budget="small")
@@ -58,6 +59,7 @@ def test_a_part_ends_with_its_first_failure_and_says_how_much_is_left(monkeypatc
     assert not soon.passed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("run", [check_part, check_in_shares])
 def test_only_a_failure_points_to_changed_requirements(run, tmp_path, monkeypatch):
     monkeypatch.setattr("labkit.notebook.checking.workers.PROCESSES", 0)
@@ -70,6 +72,7 @@ def test_only_a_failure_points_to_changed_requirements(run, tmp_path, monkeypatc
     assert (passing.passed, passing.warnings) == (True, ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("executor", [in_process, in_workers])
 def test_a_failing_part_points_to_the_changed_requirements_of_its_exercises(executor, tmp_path, monkeypatch):
     monkeypatch.setattr("labkit.notebook.checking.workers.PROCESSES", 0)
@@ -179,6 +182,7 @@ def test_an_interactive_report_grows_and_the_saved_output_is_one_report(client, 
     assert any("more check" in text for text in running.shown) == grows
 
 
+@pytest.mark.slow
 def test_a_later_milestone_points_to_a_projects_changed_requirements(tmp_path, monkeypatch):
     monkeypatch.setattr("labkit.notebook.checking.workers.PROCESSES", 0)
     shutil.copytree(load_lab("25").folder, tmp_path / "copy" / "labs" / "25_lab")

@@ -32,6 +32,7 @@ def steps_that_printed(text: str) -> list[str]:
     return [next(line for line in reversed(lines[:place]) if " → " in line) for place in places]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("exercise", "body"),
     [("5.1", [REPLY, COUNT]), ("5.C", [COUNT, REPLY]), ("5.M", [COUNT, REPLY, SAVE])],
@@ -51,6 +52,7 @@ def test_a_print_is_shown_under_its_step_and_changes_no_counterexample(
     assert capsys.readouterr().out == ""
 
 
+@pytest.mark.slow
 def test_a_print_added_before_a_crash_point_shows_in_the_replay(lab: Lab) -> None:
     """The crash comes between the reply and the save. It must stay there."""
     found = check_bundle(lab, program(lab, COUNT, REPLY, SAVE), "5.C").verdicts[0].counterexample
@@ -69,6 +71,7 @@ def test_a_failure_that_depends_on_time_shows_prints_too(lab: Lab) -> None:
     assert "printed: count <" in found.text()
 
 
+@pytest.mark.slow
 def test_check_part_reports_minimization_progress(lab: Lab) -> None:
     reword(lab, ".run(1_000)\n", '.run(1_000)\n        expect(False, "too slow")\n')
     percentages = []

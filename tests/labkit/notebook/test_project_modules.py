@@ -89,6 +89,7 @@ def test_the_starter_cell_does_not_hide_an_imported_class(lab, names):
     assert check("91.2").passed
 
 
+@pytest.mark.slow
 def test_an_edited_module_changes_the_digest_and_the_next_check_and_replay(lab):
     save(lab, with_addition("amount += 1"))
     before = current_bundle(lab).digest

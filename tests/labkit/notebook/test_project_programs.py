@@ -167,6 +167,7 @@ def test_files_from_windows_editors_are_read(file, start, encoding):
     assert load_project().AUTHOR == "Zoë – é"
 
 
+@pytest.mark.slow
 def test_replay_and_debug_use_the_edited_file(file):
     file.write_text(FORGETFUL)
     assert "the sums are [1, 4], not [1, 5]" in str(check("91.2"))

@@ -43,6 +43,7 @@ def without(found: Counterexample, key: str) -> Counterexample:
     return replace(found, setup={name: value for name, value in found.setup.items() if name != key})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CHECKS)
 def test_rewording_the_invariant_and_its_message_keeps_the_verdict(lab: Lab, name: str) -> None:
     found = found_by(lab, name)
@@ -54,6 +55,7 @@ def test_rewording_the_invariant_and_its_message_keeps_the_verdict(lab: Lab, nam
         assert replayed(lab, saved, *DURABLE) == (name, "passed")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CHECKS)
 def test_code_that_now_raises_or_is_unwritten_is_not_fixed(lab: Lab, name: str) -> None:
     found = found_by(lab, name)
@@ -61,12 +63,14 @@ def test_code_that_now_raises_or_is_unwritten_is_not_fixed(lab: Lab, name: str) 
     assert replayed(lab, found, 'raise NotImplementedError("Exercise 5.1: todo")')[1] == "waits"
 
 
+@pytest.mark.slow
 def test_a_fix_that_reads_the_clock_passes_a_timed_check(lab: Lab) -> None:
     found = found_by(lab, "own_numbers_over_crashes")
     assert replayed(lab, found, "self.seen = self.now_ms", *DURABLE)[1] == "passed"
     assert replayed(lab, found, "self.seen = self.now_ms", *FORGETFUL)[1] == "failed"
 
 
+@pytest.mark.slow
 def test_a_fix_passes_even_if_the_judge_rejects_the_truncated_schedule(lab: Lab) -> None:
     found = found_by(lab, "own_numbers_over_crashes")
     reword(
@@ -75,6 +79,7 @@ def test_a_fix_passes_even_if_the_judge_rejects_the_truncated_schedule(lab: Lab)
     assert replayed(lab, found, *DURABLE)[1] == "passed"
 
 
+@pytest.mark.slow
 def test_a_model_checking_counterexample_without_a_check_name_finds_its_check(lab: Lab) -> None:
     """Earlier releases saved counterexamples without the check name."""
     found = without(found_by(lab, "two_doors"), "name")

@@ -52,12 +52,14 @@ def test_a_cell_without_a_recording_says_that_it_can_be_skipped(monkeypatch):
         start_cluster(cluster_programs.Beat)
 
 
+@pytest.mark.slow
 def test_the_alternative_suggested_by_a_cluster_error_works_in_a_notebook():
     run = start_cluster(cluster_programs.Beat, nodes=1, **eval(f"dict({WITHOUT.split()[-1][:-1]})"))
     assert isinstance(run._fleet._launcher, SubprocessLauncher)
     run.close()
 
 
+@pytest.mark.slow
 def test_a_recording_for_students_contains_no_solutions(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("LABKIT_RECORD", "1")

@@ -113,6 +113,7 @@ def test_a_pass_that_an_older_release_saved_counts(lab):
     assert CHANGED in warning(lab)
 
 
+@pytest.mark.slow
 def test_an_earlier_labs_answer_counts_only_if_it_is_the_learners(real_labs):
     raft, store = load_lab("09"), load_lab("10")
     check_history.record_failure(raft, "9.1")

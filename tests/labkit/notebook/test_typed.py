@@ -105,6 +105,7 @@ def test_a_missing_given_py_error_names_its_location_and_the_command(shell, cour
         shell.run(setup, id)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["Ada's course", 'a "b"  $HOME {1}', r"back\new"])
 def test_the_command_that_finds_given_py_works_for_any_folder_name(shell, tmp_path, monkeypatch, name):
     folder = tmp_path / name / "labs" / LAB
@@ -139,6 +140,7 @@ def saved(shell, course, monkeypatch):
     return save
 
 
+@pytest.mark.slow
 def test_a_check_warns_about_a_helper_deleted_from_the_notebook(shell, saved):
     shell.run(HELPER, "4b1f0a77")
     shell.run(ANSWER, "ex-01-1")
@@ -148,12 +150,14 @@ def test_a_check_warns_about_a_helper_deleted_from_the_notebook(shell, saved):
     assert "! the cell that defines told was deleted" in shell.run('check("1.1")')
 
 
+@pytest.mark.slow
 def test_a_check_warns_about_an_answer_edited_after_it_ran(shell, saved):
     shell.run(solutions()["1.1"], "ex-01-1")
     saved(solutions()["1.1"] + "    1 / 0")
     assert "! exercise 1.1 has changed since it ran" in shell.run('check("1.1")')
 
 
+@pytest.mark.slow
 def test_a_check_does_not_warn_about_unsaved_or_unused_cells(shell, saved):
     saved()
     os.utime(os.environ["JPY_SESSION_NAME"], (time.time() - 60,) * 2)
@@ -164,6 +168,7 @@ def test_a_check_does_not_warn_about_unsaved_or_unused_cells(shell, saved):
     assert "!" not in shell.run('check("1.1")')
 
 
+@pytest.mark.slow
 def test_a_check_warns_about_a_name_defined_in_two_cells(shell):
     shell.run(SETUP, "setup-01-93c39f3e")
     shell.run(HELPER + "\n" + ANSWER, "ex-01-1")
@@ -172,6 +177,7 @@ def test_a_check_warns_about_a_name_defined_in_two_cells(shell):
     assert "! told is defined in two cells" in shell.run('check("1.1")')
 
 
+@pytest.mark.slow
 def test_a_check_warns_that_a_local_module_will_not_be_graded(shell, monkeypatch):
     Path("my_tools.py").write_text(HELPER)
     monkeypatch.delitem(sys.modules, "my_tools", raising=False)
@@ -183,6 +189,7 @@ def test_a_check_warns_that_a_local_module_will_not_be_graded(shell, monkeypatch
     assert "! my_tools is a local module, but only the notebook is graded" in shell.run('check("1.1")')
 
 
+@pytest.mark.slow
 def test_a_front_end_without_cell_ids_causes_no_false_warning(shell):
     shell.run(HELPER)
     shell.run(SETUP)

@@ -166,6 +166,7 @@ def test_calling_a_function_that_only_has_a_placeholder_names_its_exercise() -> 
         LocalProgram({"Writer": Writer}).call("on_start")
 
 
+@pytest.mark.slow
 def test_the_history_of_a_stopped_cluster_names_the_exercise() -> None:
     system = System.of(1, "Node", client="Writer", workload={"c1": [("write", "k", 1)]})
     source = (

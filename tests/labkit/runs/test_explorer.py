@@ -80,6 +80,7 @@ def test_a_walk_respects_its_limits():
         assert sum(step.cut is not None for step in taken) <= 1
 
 
+@pytest.mark.slow
 def test_walks_find_a_bug_that_random_delays_miss():
     def broken(play):
         return sum(play(seed) is not None for seed in range(400))

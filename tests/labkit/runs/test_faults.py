@@ -245,6 +245,7 @@ class StormsLater(Storms):
             self.broadcast(Ping(0))
 
 
+@pytest.mark.slow
 def test_the_counterexample_of_a_storm_that_starts_late_shows_its_messages():
     run = Simulation(StormsLater, System.of(3, "StormsLater"), events_max=5_000).run(10_000)
     experiment = Experiment(StormsLater, run.system)

@@ -86,6 +86,7 @@ def test_the_search_of_paxos_with_one_ballot_per_node_is_complete():
     assert found.violation is None
 
 
+@pytest.mark.slow
 def test_the_search_of_a_three_node_election_up_to_term_two_is_complete():
     found = search(experiment(RAFT, system=System.of(3, "Raft")), Bounds(within=within(term=2)))
     assert found.is_complete
@@ -100,6 +101,7 @@ def test_a_search_that_ends_early_does_not_claim_to_be_complete():
     assert "search incomplete" in str(found)
 
 
+@pytest.mark.slow
 def test_handlers_run_once_for_many_global_states():
     found = search(experiment(RAFT), Bounds(within=within(term=2, log=2), states_max=30_000))
     assert found.handlers * 5 < found.states

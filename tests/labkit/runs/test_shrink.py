@@ -131,6 +131,7 @@ class Restless(Node):
         self.set_timer("t", 0)
 
 
+@pytest.mark.slow
 def test_a_livelocked_run_is_shown_by_its_first_steps_and_not_replayed():
     run = Simulation(Restless, System.of(1, "Restless")).run(100)
     one = Experiment(LocalProgram({"Restless": Restless}), run.system)
