@@ -68,7 +68,7 @@ def main(argv: Sequence[str]) -> int:
 def _execute(args: argparse.Namespace) -> int:
     try:
         require_matching_kit()
-        _default_roster(args)
+        _apply_default_roster(args)
         return int(args.run(args))
     except (AnswersError, CourseError, HostFailed, SourceError) as error:
         print(error, file=sys.stderr)
@@ -80,7 +80,7 @@ def _execute(args: argparse.Namespace) -> int:
         return 2
 
 
-def _default_roster(args: argparse.Namespace) -> None:
+def _apply_default_roster(args: argparse.Namespace) -> None:
     """Give a command that takes --roster the one in ``course.toml``, unless the option was passed."""
     if "roster" in args and args.roster is None:
         args.roster = configured_roster(args.root, getattr(args, "settings", None))
@@ -122,7 +122,7 @@ def _build_lab(
     problems = list(record(lab)) if args.record else []
     if args.check:
         problems += stale(lab)  # generated files that are out of date
-        problems += both_ways(lab, notebook)  # runs with and without the solutions
+        problems += both_ways(lab, only=notebook)  # runs with and without the solutions
         return problems
     for path in build(lab, declared):
         print(path.relative_to(args.root))
@@ -159,6 +159,7 @@ def _is_notebook(target: str) -> bool:
 
 
 def _notebook(lab: CourseLab, prefix: str) -> str:
+    """Return the file name of the notebook that starts with `prefix`, such as "09b"."""
     names = list(lab.cells_by_notebook)
     for name in names:
         if name.startswith(prefix):
@@ -169,7 +170,8 @@ def _notebook(lab: CourseLab, prefix: str) -> str:
 def _new(args: argparse.Namespace) -> int:
     for path in write_skeleton(args.name, args.root):
         print(path.relative_to(args.root))
-    return _build(argparse.Namespace(root=args.root, labs=[args.name[:2]], record=False, check=False))
+    lab_id = args.name[:2]
+    return _build(argparse.Namespace(root=args.root, labs=[lab_id], record=False, check=False))
 
 
 def _try(args: argparse.Namespace) -> int:
@@ -189,8 +191,10 @@ def _matrix(args: argparse.Namespace) -> int:
     """Show which check rejects which wrong answer."""
     lab = open_lab(args.lab, args.root)
     _require_exercises(lab, args.exercises)
-    rejected = kills(lab, args.budget, args.exercises)
-    print("\n".join([matrix(lab, rejected, args.exercises), *late(lab, rejected)]))
+    rejections = kills(lab, args.budget, args.exercises)
+    table = matrix(lab, rejections, args.exercises)
+    checks_needing_several_runs = late(lab, rejections)
+    print("\n".join([table, *checks_needing_several_runs]))
     return 0
 
 

@@ -11,6 +11,8 @@ functions without ``@answer``) is *shared code*, which runs before each answer.
 An answers file is parsed, never imported. The functions ``answer``, ``edit`` and ``bug`` below therefore do
 nothing. They only define the arguments that an author may write.
 
+An answer may span several functions. They then share a *variant* name: ``@answer("9.1", variant="lazy")``.
+
 A long wrong answer is an ``edit(...)`` call, which lists its differences from the reference solution.
 
 A project is a lab in which the student writes one whole program, graded in milestones. Its wrong answers are
@@ -180,7 +182,7 @@ class _Reader:
                 edit_calls.append(call)
             elif not _imports_this_module(statement):
                 shared_statements.append(self._source(statement))
-        if not (definitions or edit_calls):
+        if not definitions and not edit_calls:
             raise AnswersError(f"{self._file} has no function decorated with @{MARK}(...)")
 
         shared_code = "\n\n".join(shared_statements)
@@ -336,7 +338,7 @@ def _imports_this_module(statement: ast.stmt) -> bool:
 
 
 def _grouped_by_variant(definitions: list[_AnswerDefinition]) -> list[list[_AnswerDefinition]]:
-    """Group the answers by variant, in file order. An answer without a variant forms its own group."""
+    """Group the definitions by variant, in file order. Each that has no variant forms its own group."""
     groups: dict[object, list[_AnswerDefinition]] = {}
     for number, definition in enumerate(definitions):
         groups.setdefault(definition.variant or number, []).append(definition)

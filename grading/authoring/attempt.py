@@ -2,6 +2,9 @@
 
 A wrong answer must fail the check named in its ``rejected_by``. A right answer must pass every check of its
 exercises. It must also pass the integration checks (such as 9.E), which test a notebook's exercises together.
+
+An ``Answer`` is right if its `rejected_by` is empty. Its `rejecting` has the function names of all checks
+that must reject it.
 """
 
 from __future__ import annotations
@@ -57,8 +60,8 @@ def try_answers(
             if only_named and answer.rejected_by:
                 checks = [check for check in checks if check.name in answer.rejecting]
             names = {check.name for check in checks}
-            for verdict in judge.verdicts(answer.bundle(lab), names, lambda _: seed, budget):
-                yield _tried(answer, verdict)
+            for verdict in judge.verdicts(answer.bundle(lab), names, seed=lambda _: seed, budget=budget):
+                yield _compare_with_expected(answer, verdict)
 
 
 def as_json(tried: Iterable[Tried]) -> str:
@@ -82,10 +85,11 @@ def _is_relevant(lab: CourseLab, answer: Answer, check: Check) -> bool:
     """
     if answer.rejected_by:
         return check.exercise in answer.exercises or check.name in answer.rejecting
-    return bool(lab.exercises_of(check.exercise) & set(answer.exercises))
+    tested_exercises = lab.exercises_of(check.exercise)
+    return bool(tested_exercises & set(answer.exercises))
 
 
-def _tried(answer: Answer, verdict: Verdict) -> Tried:
+def _compare_with_expected(answer: Answer, verdict: Verdict) -> Tried:
     check = verdict.check
     must_reject = check.name in answer.rejecting
     if must_reject:

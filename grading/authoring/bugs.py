@@ -140,9 +140,10 @@ def _bugs_of(call: ast.Call, file: str) -> Iterator[Bug]:
 
     texts = {name: _literal(value, file) for name, value in arguments.items()}
     texts.setdefault("rejected_by", "")
-    if not (all(isinstance(text, str) for text in texts.values()) and texts["misconception"]):
+    are_strings = all(isinstance(text, str) for text in texts.values())
+    if not are_strings or not texts["misconception"]:
         raise AnswersError(f"{place}: give the milestone, the misconception and rejected_by as strings")
-    if not (isinstance(edits, ast.Dict) and _literal(edits, file)):
+    if not isinstance(edits, ast.Dict) or not _literal(edits, file):
         raise AnswersError(f"{place}: edits must be a dict with at least one design")
 
     for entry in _design_edits(edits, file):

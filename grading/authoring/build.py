@@ -117,7 +117,7 @@ def recordings(lab: CourseLab) -> list[Path]:
 def record(lab: CourseLab) -> Iterator[str]:
     """Run the solved notebooks on Ray and save their recordings. Yield a message for each failure.
 
-    With LABKIT_RECORD=1, a cluster writes its run to ``recorded/`` next to the notebook.
+    Each notebook runs in a temporary copy of the lab, whose ``recorded/`` folder is then copied back.
     """
     for name, text in lab.notebooks(solved=True).items():
         run = execute(lab, name, text, keep="recorded", strict=False, cluster="ray", bring_back="recorded")
@@ -146,7 +146,7 @@ def both_ways(lab: CourseLab, only: str = "") -> Iterator[str]:
     If `only` is a file name, execute just that notebook.
     """
     for name, text in lab.notebooks(solved=True).items():
-        if only not in ("", name):
+        if only and name != only:
             continue
         claims = lab.claims(name, solved=True)
         solved_run = execute(lab, name, text, keep="solved", strict=True, cluster="subprocess", claims=claims)
@@ -191,21 +191,23 @@ def _premature_verdicts(name: str, run: Iterable[Executed], lab: CourseLab) -> I
         if cell.id not in check_ids or cell.error:
             continue
         says_unanswered = any(phrase in cell.text for phrase in SILENT)
-        if "✗" in cell.text or not says_unanswered:
+        shows_failure = "✗" in cell.text
+        if shows_failure or not says_unanswered:
             yield f'{name}, as handed out: {cell.id} does not say "{NOT_WRITTEN}": {_excerpt(cell.text)}'
 
 
 def _require_matching_checks(lab: CourseLab) -> None:
     """Raise CourseError unless every check cell has checks, and every check has a cell."""
     cells = _check_cells(lab)
-    if without_checks := cells.keys() - lab.points.keys():
+    exercises_with_checks = lab.points.keys()
+    if without_checks := cells.keys() - exercises_with_checks:
         name = min(without_checks)
         file, line = cells[name].place
         raise CourseError(
             f"{lab.own / file}:{line}: lab {lab.id} has a cell check={name}, but no @checks({name!r}, ...). "
             f"Add one to the checks in {lab.lab.folder}, or delete the cell."
         )
-    if without_cell := lab.points.keys() - cells.keys():
+    if without_cell := exercises_with_checks - cells.keys():
         name = min(without_cell)
         places = "\n".join(f"  {_location_of(check)}" for check in lab.checks if check.exercise == name)
         raise CourseError(

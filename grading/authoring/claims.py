@@ -27,7 +27,9 @@ def kernel_code(source: str, file: str, line: int, output: str) -> str:
 def evaluate(source: str, file: str, line: int, output: str, notebook: dict[str, Any]) -> None:
     """Run `source`, which starts at `line` of `file`, on a copy of the notebook's variables.
 
-    >>> evaluate("assert n == 3", "source.py", 7, "", {"n": 4})
+    `output` is the text that the cell displayed. The claim can read it as the variable ``output``.
+
+    >>> evaluate("assert n == 3", "source.py", line=7, output="", notebook={"n": 4})
     Traceback (most recent call last):
     grading.authoring.claims.FalseClaim: source.py:7: false claim: assert n == 3, where n is 4
     """

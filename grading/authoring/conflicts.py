@@ -44,7 +44,7 @@ def require_no_conflicts(labs: Iterable[CourseLab]) -> None:
 
 
 def _conflicts(lab: CourseLab) -> Iterator[tuple[Path, int]]:
-    """Yield each conflicted file, and the line of its first conflict."""
+    """Yield each conflicted file in the lab's grading and student folders, and its first conflict's line."""
     for path in sorted([*lab.own.rglob("*"), *lab.lab.folder.rglob("*")]):
         is_ignored = path.name in OVERWRITTEN or path.parent.name.startswith(".")
         if is_ignored or path.suffix not in TEXT_SUFFIXES or not path.is_file():
@@ -81,7 +81,8 @@ def _has_duplicate_ids(lab: CourseLab) -> bool:
     """
     ids = []
     try:
-        for name in read_history(lab.lab.folder):
+        notebook_names = read_history(lab.lab.folder).keys()
+        for name in notebook_names:
             path = lab.lab.folder / name
             if path.exists():
                 ids += [cell["id"] for cell in json.loads(path.read_bytes())["cells"]]

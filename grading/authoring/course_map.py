@@ -159,7 +159,7 @@ def _most_advanced_prerequisite(lab_id: str, listings: Mapping[str, Listing]) ->
 
 
 def _descendants(parents: Mapping[str, str], parent: str, depth: int) -> Iterator[tuple[str, int]]:
-    """Yield (lab id, depth) for each descendant of `parent`, in depth-first order."""
+    """Yield (lab id, depth) for each descendant of `parent`, in depth-first order. "" is above the roots."""
     for lab_id in parents:
         if parents[lab_id] == parent:
             yield lab_id, depth
@@ -209,7 +209,8 @@ def _notes(folder: Path) -> str:
 
 def _notebooks(folder: Path) -> list[Path]:
     """Return the lab's generated notebooks, ignoring any copies that an author left in the folder."""
-    return [folder / name for name in sorted(read_history(folder)) if (folder / name).exists()]
+    generated_names = sorted(read_history(folder))
+    return [folder / name for name in generated_names if (folder / name).exists()]
 
 
 def hours(folder: Path) -> float:

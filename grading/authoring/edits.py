@@ -60,7 +60,9 @@ def _tree(source: str) -> str:
 def without_docstrings(source: str) -> str:
     """Remove the docstrings of top-level definitions. A docstring often quotes the code to be replaced."""
     lines = source.splitlines()
-    for node in reversed(ast.parse(source).body):
-        if isinstance(node, Definition) and ast.get_docstring(node) and len(node.body) > 1:
-            del lines[node.body[0].lineno - 1 : node.body[0].end_lineno]
+    for node in reversed(ast.parse(source).body):  # bottom up, so that deletions keep line numbers valid
+        if isinstance(node, Definition) and ast.get_docstring(node):
+            docstring, *code = node.body
+            if code:  # a definition with an empty body would not compile
+                del lines[docstring.lineno - 1 : docstring.end_lineno]
     return "\n".join(lines)

@@ -38,7 +38,7 @@ SAMPLE = 20
 IGNORED_STEP = re.compile(r"last in step (\d+)")
 """Matches a step's number in a report's list of the inputs that a node ignored."""
 PRINTED_STEP = re.compile(r"ms\s+\(step\s+(\d+)\)")
-"""Matches the number of a step that a report prints."""
+"""Matches the number of a step that a report prints, as in "250 ms (step 17)"."""
 
 
 class Measured(NamedTuple):

@@ -126,8 +126,8 @@ def executed_path(lab: CourseLab, keep: str, name: str) -> Path:
 async def _evaluate_claim(kernel: Any, lab: CourseLab, claim: Claim, output: str) -> str:
     """Evaluate a claim in the kernel. Return a failure message with file and line, or "" if it holds."""
     file = f"grading/{lab.name}/{claim.cell.file}"
-    line = claim.cell.line
-    code = kernel_code(claim.cell.text, file, line + 1, output)
+    marker_line = claim.cell.line  # the claim's code starts below its cell marker
+    code = kernel_code(claim.cell.text, file, marker_line + 1, output)
     options = {"silent": True, "store_history": False, "stop_on_error": False, "allow_stdin": False}
     # Wait until the kernel is idle, not just for its reply. Otherwise, the interrupt signal that starts the
     # kernel's shutdown could arrive while the kernel is still busy with the last claim.
@@ -139,7 +139,7 @@ async def _evaluate_claim(kernel: Any, lab: CourseLab, claim: Claim, output: str
         return ""
     if reply.get("ename") == "FalseClaim":  # its message already has the file and line
         return str(reply["evalue"])
-    return f"{file}:{line}: the claim raised {reply.get('ename')}"
+    return f"{file}:{marker_line}: the claim raised {reply.get('ename')}"
 
 
 @contextmanager

@@ -27,12 +27,17 @@ EMPTY = re.compile(
 def misleading(
     cells: Mapping[str, SourceCell], solved: Iterable[Executed], handed_out: Iterable[Executed]
 ) -> Iterator[str]:
-    """Yield a message for each misleading output. `cells` maps ids to one notebook's cells, in order."""
+    """Yield a message for each misleading output.
+
+    `cells` maps ids to one notebook's cells, in order. `handed_out` is its run without any answers.
+    """
     solved_outputs = {cell.id: cell.text for cell in solved}
     nondeterministic_ids = set(_cluster_dependent_ids(cells))
     for run in handed_out:
         cell = cells.get(run.id)
-        if cell is None or cell.kind not in RESULT_KINDS or run.error or EXPLAINED.search(run.text):
+        if cell is None or cell.kind not in RESULT_KINDS:  # not an experiment, a chart or a cluster cell
+            continue
+        if run.error or EXPLAINED.search(run.text):
             continue
         solved_output = solved_outputs.get(run.id, "")
         if run.id in nondeterministic_ids:
@@ -55,7 +60,7 @@ def _cluster_dependent_ids(cells: Mapping[str, SourceCell]) -> Iterator[str]:
     """Yield the ids of the cluster cells, and of the cells that depend on their results."""
     cluster_variables: set[str] = set()  # the variables whose current value derives from a cluster
     for cell_id, cell in cells.items():
-        if cell.kind not in RESULT_KINDS:  # only experiments, charts and cluster cells show results
+        if cell.kind not in RESULT_KINDS:
             continue
         flow = Dataflow(cell.text)
         reads_cluster_variable = not cluster_variables.isdisjoint(flow.inputs)

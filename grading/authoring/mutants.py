@@ -107,7 +107,7 @@ NEVER = Trigger(NOWHERE, is_statement=True, when=When.EXECUTED)
 
 
 class Change(NamedTuple):
-    """A range of a solution, and the text that replaces it."""
+    """A range of a solution, and the text that replaces it. Applying a change produces a ``Mutant``."""
 
     span: SourceSpan
     after: str
@@ -148,13 +148,14 @@ def survivors(lab: CourseLab, exercise: str, host: str, budget: str) -> Iterator
     with judging(lab, host, Limits(submission_s=math.inf)) as judge:
         for mutant in mutants(lab.exercises[exercise].solved):
             answer = Section(f"exercise {exercise}", mutant.text)
-            program = lab.program([*lab.submitted(), answer], [exercise])
+            setup_cells = lab.submitted()
+            program = lab.program([*setup_cells, answer], [exercise])
             if all(_survives(judge, program, names, budget_name) for budget_name in budgets):
                 yield mutant
 
 
 def _survives(judge: LabJudge, program: Bundle, check_names: Collection[str], budget: str) -> bool:
-    verdicts = judge.verdicts(program, check_names, lambda _: "mutants", budget)
+    verdicts = judge.verdicts(program, check_names, seed=lambda _: "mutants", budget=budget)
     return all(verdict.status in ("passed", "not exercised") for verdict in verdicts)
 
 
@@ -274,7 +275,7 @@ def _branch_changes(node: ast.AST) -> Iterator[Change]:
         case ast.If(test=test, body=body, orelse=orelse):
             # "False" drops the guard in `if is_stale: return`. "True" drops it in `if is_valid: apply()`.
             exits_early = isinstance(body[-1], ast.Return | ast.Continue | ast.Pass)
-            guards_body = not (exits_early or orelse)
+            guards_body = not exits_early and not orelse
             yield _replacement(
                 test, "True", MutationKind.GUARD_DROPPED if guards_body else MutationKind.OTHER, When.FALSE
             )
@@ -284,7 +285,8 @@ def _branch_changes(node: ast.AST) -> Iterator[Change]:
         case ast.IfExp(test=test):
             yield from (_replacement(test, "True"), _replacement(test, "False"))
         case ast.match_case(guard=ast.expr() as guard, body=body):
-            if isinstance(body[0], ast.Pass | ast.Return):
+            exits_early = isinstance(body[0], ast.Pass | ast.Return)
+            if exits_early:
                 yield _replacement(guard, "False", MutationKind.GUARD_DROPPED, When.TRUE)
             else:
                 yield _replacement(guard, "True", MutationKind.GUARD_DROPPED, When.FALSE)
@@ -325,7 +327,8 @@ def _comparison_changes(node: ast.Compare) -> Iterator[Change]:
     else:
         yield _replacement(node, with_operator(NEIGHBOURS[operator]))
     has_string_operand = any(
-        isinstance(getattr(side, "value", 0), str) for side in (node.left, *node.comparators)
+        isinstance(side, ast.Constant) and isinstance(side.value, str)
+        for side in (node.left, *node.comparators)
     )
     if has_string_operand:
         return
@@ -362,7 +365,9 @@ def _delayed_saves(
 
         following = through_send[0]
         send = through_send[-1]
-        indent = source.at(SourceSpan(moved.lineno, 0, moved.lineno, moved.col_offset))
+        indent = source.at(
+            SourceSpan(line=moved.lineno, column=0, end_line=moved.lineno, end_column=moved.col_offset)
+        )
         has_lines_to_itself = indent.isspace() and following.lineno > (moved.end_lineno or 0)
         if has_lines_to_itself:
             reordered = (

@@ -52,7 +52,8 @@ def generated_files(lab: CourseLab) -> dict[Path, str]:
     if not notes.exists():
         raise CourseError(f"Lab {lab.id} has no notes. Write them in {notes}.")
     functions = runpy.run_path(str(source)) if source.exists() else {}
-    reference = lab.program(lab.submitted(), exercises=())
+    setup_cells = lab.submitted()
+    reference = lab.program(setup_cells, exercises=())
     program = LocalProgram(reference.load().namespace)
     files: dict[Path, str] = {}
 
@@ -62,12 +63,13 @@ def generated_files(lab: CourseLab) -> dict[Path, str]:
             raise CourseError(f"{notes.name} has the example {name}. Define that function in {source}.")
         example = functions[name](program)
         # isinstance(example, Picture) would fail under python -m, which loads this module a second time.
-        is_picture = not isinstance(example, str)
-        if is_picture:
+        if isinstance(example, str):
+            markdown = example
+        else:
             link = f"figures/{lab.id}_{name}.svg"
             files[notes.parent / link] = example.svg.rstrip() + "\n"
-            example = f"![{example.description}]({link})"
-        return f"<!-- example: {name} -->\n\n{example.strip()}\n\n<!-- end -->"
+            markdown = f"![{example.description}]({link})"
+        return f"<!-- example: {name} -->\n\n{markdown.strip()}\n\n<!-- end -->"
 
     files[notes] = EXAMPLE.sub(regenerate, notes.read_text(encoding="utf-8"))
     return files

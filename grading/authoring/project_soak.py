@@ -139,7 +139,8 @@ def _design_units(lab: CourseLab, seeds: int, budget: str) -> Iterator[Unit]:
     programs = {design: read_program(path) for design, path in designs(lab).items()}
     for number in range(1, seeds + 1):
         for design, program in programs.items():
-            if design == REFERENCE or number <= math.ceil(seeds / OTHERS_DIVISOR):
+            seed_count = seeds if design == REFERENCE else math.ceil(seeds / OTHERS_DIVISOR)
+            if number <= seed_count:
                 digest = _digest(inputs, program, number, budget)
                 yield Unit(
                     root=lab.lab.root,

@@ -163,8 +163,8 @@ Node ids are strings such as `"n1"`, and times are in milliseconds.
 
 def reference() -> str:
     """Return the API reference page as Markdown."""
-    groups = (line for title, names in GROUPS.items() for line in _group_section(title, names))
-    return "\n".join([HEAD, *groups, *_helper_table(), *_alias_table()])
+    group_lines = (line for title, names in GROUPS.items() for line in _group_section(title, names))
+    return "\n".join([HEAD, *group_lines, *_helper_table(), *_alias_table()])
 
 
 def _helper_table() -> Iterator[str]:

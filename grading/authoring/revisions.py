@@ -78,7 +78,10 @@ def declarations(labs: Sequence[CourseLab], stated: Sequence[tuple[str, Change]]
 
 
 def as_text(revisions: Mapping[str, Sequence[Revision]]) -> str:
-    """Format the revisions file as JSON, one revision per line. An exercise's first revision has no kind."""
+    """Format the revisions file as JSON, one revision per line.
+
+    An exercise's first revision is not an edit, so it has only digests: of the cell and of its definitions.
+    """
     entries = []
     for exercise, (first, *later) in revisions.items():
         rows = [{"cell": first.cell, "definitions": first.definitions}]

@@ -96,7 +96,8 @@ class OmitSends(Rewrite):
 
     def apply(self, node: Node, source: str | None, effects: list[Effect]) -> Iterator[Effect]:
         for effect in effects:
-            if not (self.messages.are_sent_by(effect) and node.random.random() < self.probability):
+            is_omitted = self.messages.are_sent_by(effect) and node.random.random() < self.probability
+            if not is_omitted:
                 yield effect
 
 
@@ -202,7 +203,7 @@ def _update_highest_terms(node: Node, received: Any, sent: list[Any]) -> None:
         name = type(message).__name__
         seen = max(seen, message.term)
         may_be_ignored = message is received and name == "RequestVote"
-        if not (may_be_ignored or name.startswith("PreVote")):
+        if not may_be_ignored and not name.startswith("PreVote"):
             adopted = max(adopted, message.term)
     if seen:
         vars(node)["_highest_terms"] = seen, adopted

@@ -60,7 +60,9 @@ def kills(
 
     rows = {}
     for answer in answers:
-        verdicts = _run_checks(lab, answer.bundle(lab), "public", budget, _relevant_checks(lab, answer))
+        verdicts = _run_checks(
+            lab, answer.bundle(lab), seed="public", budget=budget, names=_relevant_checks(lab, answer)
+        )
         rejections = (verdict for verdict in verdicts if verdict.rejects)
         rows[_label(answer)] = {verdict.check.name: _failing_run(verdict) for verdict in rejections}
     return rows
@@ -101,7 +103,8 @@ def witnesses(
 
         candidates = [answer for answer, names in relevant_checks if check.name in names]
         preferred = try_first.get(check.name)
-        for answer in sorted(candidates, key=lambda answer: _label(answer) != preferred):
+        preferred_first = sorted(candidates, key=lambda answer: _label(answer) != preferred)
+        for answer in preferred_first:
             if _is_rejected(lab, answer, check.name, budget):
                 checks_by_witness[_label(answer)].append(check.name)
                 break
@@ -198,7 +201,7 @@ def soak(lab: CourseLab, seeds: int, budget: str = "soak") -> Iterator[str]:
 
             # The smallest budget may have too few runs to trigger the fault that a check is about.
             is_excused = budget == "soak" and verdict.status == "not exercised"
-            if not (verdict.passed or is_excused):
+            if not verdict.passed and not is_excused:
                 has_failed = True
                 yield f"seed {seed}, {answer.name}: {verdict.check.title}: {verdict.status} {verdict.what}"
         if not has_failed:
@@ -207,7 +210,8 @@ def soak(lab: CourseLab, seeds: int, budget: str = "soak") -> Iterator[str]:
 
 
 def _right_answers(lab: CourseLab) -> list[_SoakedAnswer]:
-    reference = lab.program(lab.submitted(), exercises=[])
+    setup_cells = lab.submitted()
+    reference = lab.program(setup_cells, exercises=[])
     answers = [_SoakedAnswer("the reference solutions", reference, {check.name for check in lab.checks})]
     for answer in _read_answers(lab, "right"):
         answers.append(_SoakedAnswer(answer.name, answer.bundle(lab), _relevant_checks(lab, answer)))

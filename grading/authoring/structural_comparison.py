@@ -46,7 +46,7 @@ class _StructuralComparison:
         """Compare two objects' common attributes. Objects without attributes are compared by repr."""
         wrong_attributes = _attributes(wrong)
         right_attributes = _attributes(right)
-        if not (wrong_attributes or right_attributes):
+        if not wrong_attributes and not right_attributes:
             repr_method: object = type(wrong).__repr__
             repr_shows_value = repr_method is not object.__repr__  # the default shows only an address
             return repr_shows_value and repr(wrong) != repr(right)

@@ -55,7 +55,8 @@ def program_of(lab: CourseLab, wrong: str = "") -> Bundle:
         return matching[0].bundle(lab)
     if is_project(lab):
         return bundle_of(lab, read_program(designs(lab)["reference"]))
-    return lab.program(lab.submitted(), exercises=())
+    setup_cells = lab.submitted()
+    return lab.program(setup_cells, exercises=())
 
 
 def with_pause(step: TourStep, pause_s: float) -> TourStep:

@@ -90,7 +90,7 @@ class Variant:
 
     def includes(self, other: Variant) -> bool:
         """Whether this variant has the design and all changes of `other`, whose design may be "*"."""
-        return other.design in ("*", self.design) and {*other.changes} <= {*self.changes}
+        return other.design in ("*", self.design) and set(other.changes) <= set(self.changes)
 
 
 class Variants:
@@ -136,7 +136,8 @@ class Variants:
         """Return the public and hidden checks that the variant's design can affect."""
         exercises = set(self._exercise_answers[variant.design].exercises if self._exercise_answers else ())
         checks = all_checks(self.lab)
-        if not exercises:  # a project's program, or the reference solutions
+        answers_whole_lab = not exercises  # a project's program, or the reference solutions
+        if answers_whole_lab:
             return checks
         return [check for check in checks if exercises & self.lab.exercises_of(check.exercise)]
 

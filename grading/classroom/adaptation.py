@@ -122,7 +122,8 @@ def _notebooks(lab: CourseLab, name: str) -> list[str]:
 
     if name not in choices:
         # A mistyped notebook must not lead to the advice to make its whole lab optional.
-        is_notebook = not name.isdecimal() and len(lab.parts) > 1
+        has_several_notebooks = len(lab.parts) > 1
+        is_notebook = not name.isdecimal() and has_several_notebooks
         suggestions = choices.keys() - {lab.id} if is_notebook else choices.keys()
         nearest = _most_similar(name.lower(), suggestions)
         raise ValueError(f"optional has the unknown notebook {name!r}; did you mean {nearest!r}?")
@@ -141,9 +142,10 @@ def _points(lab: CourseLab, question: str, value: Any, optional: Collection[str]
     for notebook in optional:
         if question in questions_in(lab, notebook):
             raise ValueError(f"{where} is in {notebook}, which is optional; remove one of the two settings")
-    if value and not lab.points[question]:
+    default_points = lab.points[question]
+    if value > 0 and default_points == 0:
         raise ValueError(f"{where} cannot have points, because its checks have none to scale")
-    return abs(round(float(value), DIGITS))  # TOML has -0.0
+    return abs(round(float(value), DIGITS))  # abs() turns TOML's -0.0 into 0.0
 
 
 def _most_similar(name: str, known: Collection[str]) -> str:
