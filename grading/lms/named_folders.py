@@ -28,6 +28,7 @@ LAYOUT = "files and folders named after students"
 """The name of this naming scheme in the output of ``collect``."""
 ADVICE = "describe the layout with --pattern, as in '{section}/{student}', or pass --roster"
 TIMESTAMP = re.compile(r"20\d\d-\d\d-\d\d|20\d{6}[ T_-]\d{4}")
+"""Matches a date in a name, such as "2027-02-01" or "20270201-2359"."""
 TIMESTAMP_BYTES_MAX = 1000
 
 
@@ -140,7 +141,8 @@ def _nbgrader_times(folder: SubmittedFolder) -> dict[Parts, str]:
 
 def _time_in(file: File) -> str:
     """Return the text of a timestamp file. An empty or unreadable one gives "?", which ``grade`` flags."""
+    truncate = True  # ``read`` takes only positional arguments
     try:
-        return file.read(TIMESTAMP_BYTES_MAX, True).decode("utf-8-sig").strip() or "?"
+        return file.read(TIMESTAMP_BYTES_MAX, truncate).decode("utf-8-sig").strip() or "?"
     except ValueError:
         return "?"

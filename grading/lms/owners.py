@@ -27,8 +27,8 @@ from labkit.notebook.course.lab import CourseError
 UNOWNED = "its path does not identify a student; collect it separately with --student NAME"
 
 
-_AuthorKey = tuple[str, Origin]
-"""A submitter's name and identifiers, as returned by ``_author_key``."""
+_SubmitterKey = tuple[str, Origin]
+"""A submitter's name and identifiers, as returned by ``_submitter_key``."""
 
 
 @dataclass
@@ -55,7 +55,7 @@ class OwnerAssignment:
         `lab_ids` has the lab that each download is for, or "" if that is unknown.
         """
         downloads = [self._drop_unowned(download) for download in downloads]
-        members = self._members_by_author(downloads, lab_ids)
+        members = self._members_by_submitter(downloads, lab_ids)
 
         everyone = [author for group in members.values() for author in group]
         if self.roster:
@@ -80,27 +80,28 @@ class OwnerAssignment:
         groups: dict[tuple[str, tuple[str, ...]], list[Upload]] = {}
         for upload in uploads:
             reason = upload.problem or UNOWNED
-            top_level = (upload.file.outer or upload.file).parts[:1]
+            archive_or_file = upload.file.outer or upload.file
+            top_level = archive_or_file.parts[:1]
             groups.setdefault((reason, top_level), []).append(upload)
         for (reason, _), group in groups.items():
             self.ledger.reject(group, reason)
 
-    def _members_by_author(
+    def _members_by_submitter(
         self, downloads: list[list[Upload]], lab_ids: list[str]
-    ) -> dict[_AuthorKey, list[Author]]:
+    ) -> dict[_SubmitterKey, list[Author]]:
         """Return the people behind each submitter: a group's members, or else just the submitter."""
-        members: dict[_AuthorKey, list[Author]] = {}
+        members: dict[_SubmitterKey, list[Author]] = {}
         for download, lab in zip(downloads, lab_ids, strict=True):
-            # Course notebooks come first, because an author's first upload determines their lab.
+            # Course notebooks come first, because a submitter's first upload determines their lab.
             for upload in sorted(download, key=lambda upload: not self._is_course_notebook(upload)):
-                key = _author_key(upload)
+                key = _submitter_key(upload)
                 if key not in members:
                     author = self._author(upload, lab or content(upload).lab)
                     members[key] = self.roster.members(author) if self.roster else [author]
         return members
 
     def _author(self, upload: Upload, lab: str | None) -> Author:
-        student, origin = _author_key(upload)
+        student, origin = _submitter_key(upload)
         if self.times and origin.service == "moodle" and self.times.has_namesakes(student):
             # Moodle's worksheet lists several students with this name. Append the participant number to keep
             # their folders distinct, even if only one of them has submitted so far.
@@ -111,7 +112,8 @@ class OwnerAssignment:
     def _assign_named_folder(self, authors: Sequence[Author], folders: StudentFolders) -> None:
         """Give authors without a roster row the ``--student`` folder. Warn if it is new (a likely typo)."""
         for author in authors:
-            if author.row is not None:
+            is_on_roster = author.row is not None
+            if is_on_roster:
                 continue
             author.folder = folders.named(self.student)
             if folders.is_known(self.student):
@@ -124,13 +126,13 @@ class OwnerAssignment:
                 )
 
     def _credit_members(
-        self, download: Sequence[Upload], members: Mapping[_AuthorKey, list[Author]]
+        self, download: Sequence[Upload], members: Mapping[_SubmitterKey, list[Author]]
     ) -> list[Upload]:
         """Return a copy of each upload for each of its authors. Report those whose author got no folder."""
         assigned = []
         rejected: dict[str, list[Upload]] = {}
         for upload in download:
-            for author in members[_author_key(upload)]:
+            for author in members[_submitter_key(upload)]:
                 if author.problem:
                     rejected.setdefault(author.problem, []).append(upload)
                 if author.folder:
@@ -157,8 +159,8 @@ def _all_owned_by(student: str, uploads: Sequence[Upload]) -> list[Upload]:
     return [Upload(upload.file, student, name=upload.name) for upload in uploads]
 
 
-def _author_key(upload: Upload) -> _AuthorKey:
-    """Return a key that is equal for all uploads of one author, by clearing the per-file metadata."""
+def _submitter_key(upload: Upload) -> _SubmitterKey:
+    """Return a key that is equal for all uploads of one submitter, by clearing the per-file metadata."""
     return upload.student, replace(upload.origin, return_as="", marked_late=False, notes="", upload_number=0)
 
 

@@ -21,7 +21,10 @@ REDUNDANT_ENDING = re.compile(r"(?:/\*+)?(?:\.ipynb|\.zip)?$")
 TIME = re.compile(r"(\d{4})\D?(\d\d)\D?(\d\d)\D?(\d\d)\D?(\d\d)(?:\D?(\d\d))?(Z?)")
 """Matches year, month, day, hour, minute, and optionally seconds and "Z", with any separators."""
 FORMS = {"id": r"(?=[^\W_]*\d)[^\W_]+", "time": r"\d{4}\D?\d\d\D?\d\d(?:\D?\d\d){0,3}Z?"}
-"""The regular expressions of the placeholders that do not match all text. An ID must contain a digit."""
+"""The regular expressions of the placeholders that do not match all text.
+
+An ID is alphanumeric with at least one digit, such as "s123". A time is like "2027-02-01" or "20270201-2359".
+"""
 SUFFIXES = r"(?: ?\(\d+\))?(?:\.(?:ipynb|json|txt|zip|tar|tgz|gz|pdf|html|py))*"
 """What may follow the pattern in a name: a copy's number, as in " (2)", and file extensions."""
 

@@ -9,6 +9,9 @@ and an *attempt* is the set of files submitted at the same time. Suppose that a 
 
 The submission then has Tuesday's time, Tuesday's main file and Monday's quorum.py. Warnings for the
 instructor, such as that a file is from an earlier attempt, are added to ``choice.notes``.
+
+Files can also be collected from a student's home directory (``is_in_home``). A later attempt never
+supersedes such a file.
 """
 
 from __future__ import annotations
@@ -81,7 +84,7 @@ def _add_imported_modules(choice: Choice, uploads: Sequence[Upload], order: Atte
     sources_to_scan += map(_source, choice.programs)
 
     while sources_to_scan:
-        for imported in imports_in("", sources_to_scan.pop()):
+        for imported in imports_in(name="", source=sources_to_scan.pop()):
             name = f"{imported.name}.py"
             if name not in versions_by_name:
                 continue

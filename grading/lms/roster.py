@@ -119,7 +119,7 @@ class Roster:
     def is_test_student(self, student: str, origin: Origin) -> bool:
         """Return True if a submission is from Test Student, the dummy account of Canvas's Student View."""
         person = Person.submitting(student, origin)
-        return any(person.values("canvas") & row.values("canvas") for row in self._test_students)
+        return any(person.values("canvas") & dummy.values("canvas") for dummy in self._test_students)
 
     def has_namesakes(self, name: str) -> bool:
         """Return True if `name` matches more than one roster row."""
@@ -196,6 +196,7 @@ class Roster:
                 yield "alias", alias
 
     def _is_added_by_canvas(self, row: Sequence[str]) -> bool:
+        """Return True for the rows "Points Possible" and "Test Student"."""
         return heading_key(row[0]) in NOT_STUDENTS or heading_key(self._full_name(row)) in NOT_STUDENTS
 
 

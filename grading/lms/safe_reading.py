@@ -37,7 +37,7 @@ def read_entry(
     archive: zipfile.ZipFile, entry: zipfile.ZipInfo, limit: int = NOTEBOOK_BYTES_MAX, truncate: bool = False
 ) -> bytes:
     """Return the contents of a zip archive's member."""
-    with open_entry(archive, entry, None if truncate else limit) as file:
+    with open_entry(archive, entry, limit=None if truncate else limit) as file:
         return file.read(limit if truncate else entry.file_size + 1)
 
 
@@ -65,7 +65,7 @@ def read_regular_file(
     path: Path, owner: int | None, limit: int = NOTEBOOK_BYTES_MAX, truncate: bool = False
 ) -> bytes:
     """Return the contents of a file. `owner` is the user ID that it must belong to, if any."""
-    with open_regular_file(path, owner, None if truncate else limit) as file:
+    with open_regular_file(path, owner, limit=None if truncate else limit) as file:
         return file.read(min(os.fstat(file.fileno()).st_size, limit))
 
 

@@ -191,7 +191,8 @@ def _brightspace_upload(file: File, match: re.Match[str]) -> Upload:
 
 
 def _receipt_start(file: File) -> str:
+    truncate = True  # ``read`` takes only positional arguments
     try:
-        return file.read(RECEIPT_START_BYTES, True).decode(errors="replace")
+        return file.read(RECEIPT_START_BYTES, truncate).decode(errors="replace")
     except ValueError:
         return ""

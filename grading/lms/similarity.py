@@ -28,15 +28,15 @@ def write_code(lab: CourseLab, records: Sequence[Record], folder: Path) -> Itera
         raise CourseError(f"{folder} already exists. Delete it, or name a new folder.")
     _write_course_code(lab, folder)
 
-    programs = _programs(records)
+    programs = _group_by_program(records)
     taken_names = {REFERENCE}
     for members in programs:
         name = _unused_name(members[0], taken_names)
         taken_names.add(folded(name))
         yield from _write_submission(folder, name, members)
 
-    if absent := [record["student"] for record in records if not record.get("code")]:
-        yield f"No code of their own, so left out: {'; '.join(absent)}"
+    if without_code := [record["student"] for record in records if not record.get("code")]:
+        yield f"No code of their own, so left out: {'; '.join(without_code)}"
     yield f"Wrote {counted(len(programs), 'submission')}, the reference and the starter code to {folder}"
 
 
@@ -71,7 +71,7 @@ def _write_submission(folder: Path, name: str, members: Sequence[Record]) -> Ite
         yield f"{name}.py is the code of {', '.join(students)}."
 
 
-def _programs(records: Sequence[Record]) -> list[list[Record]]:
+def _group_by_program(records: Sequence[Record]) -> list[list[Record]]:
     """Return the records of each submitted program. A group's program is listed once, with all members."""
     programs: dict[tuple[str, ...], list[Record]] = {}
     for record in filter(_sources, records):

@@ -21,6 +21,7 @@ from grading.lms.files import Content
 from grading.lms.uploads import Upload, has_copies
 
 STRAY_WORD = re.compile(r"(?i)(?<![a-z])(?:draft|old|backup|bak|copy|scratch|note|te?mp|untitled)s?(?![a-z])")
+"""Matches the "old" in "lab_old2.ipynb", but not the one in "goldberg"."""
 
 
 class PathRank(NamedTuple):
@@ -114,6 +115,6 @@ def _compare_with_main(copy: _NotebookCopy, main: _NotebookCopy) -> tuple[bool, 
         if main_has_answers:
             return True, f"{path} was not collected: it differs from {main_path}, in the course's folder"
         return False, f"{main_path} has no answers, so {path} was collected too"
-    if main_has_answers and copy.work > main.work:
+    if main_has_answers and copy.work > main.work:  # a proper superset
         return False, f"{path} looks like a copy of {main_path}, but has more in it; check which counts"
     return False, ""

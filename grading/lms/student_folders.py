@@ -58,8 +58,8 @@ class StudentFolders:
     def origin(self, student: str, assignment: str) -> Origin:
         """Return the metadata of the student's submission for `assignment`.
 
-        If there is no such submission, use another of the student's submissions. In that case, drop the
-        Moodle participant number, which is valid for only one assignment.
+        If there is no such submission, use another of the student's submissions, preferably one from a
+        service. In that case, drop the Moodle participant number, which is valid for only one assignment.
         """
         origins = self.origins[student]
         if assignment in origins:
@@ -178,6 +178,7 @@ def _sanitized(text: str, is_allowed: Callable[[str], bool]) -> str:
     name = "".join(character if is_allowed(character) else "_" for character in text)
     name = UNSAFE_CHARACTER.sub("_", name)
     name = name.encode()[:NAME_BYTES_MAX].decode(errors="ignore")
+    # ``grade`` would take a folder named "submitted" to hold the whole class.
     is_usable = name == text and name not in ("", "submitted")
     return name if is_usable else f"{name}-{_short_hash(text)}"
 

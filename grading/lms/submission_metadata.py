@@ -43,7 +43,8 @@ def write_metadata(
     folder: Path, choice: Choice, listing: Listed, times: Roster | None, zone: tzinfo | None
 ) -> None:
     """Write the timestamp and metadata files of the submission in `folder`, made of `choice`'s files."""
-    uploads = [*choice.used, *choice.programs] or [choice.latest]
+    notebooks_and_programs = [*choice.used, *choice.programs]
+    uploads = notebooks_and_programs or [choice.latest]
     last_saved = _last_saved(choice.graded() or uploads)
     time = listing.time or last_saved or choice.latest.time
     if time:
@@ -93,14 +94,14 @@ def _origins_by_student(
 
 def _share_times_in_groups(listings: dict[str, Listed], uploads: Sequence[Upload]) -> None:
     """Give a group member without a listed time the time of the member who submitted."""
-    submitter_by_group = {}
+    listing_by_group = {}
     for upload in uploads:
         listing = listings.get(upload.student, Listed())
         if upload.origin.group and listing.time:
-            submitter_by_group[upload.origin.group] = listing
+            listing_by_group[upload.origin.group] = listing
 
     for upload in uploads:
         listing = listings.get(upload.student, Listed())
-        submitter = submitter_by_group.get(upload.origin.group)
-        if submitter and not listing.time:
-            listings[upload.student] = replace(submitter, email="", due=listing.due or submitter.due)
+        group_listing = listing_by_group.get(upload.origin.group)
+        if group_listing and not listing.time:
+            listings[upload.student] = replace(group_listing, email="", due=listing.due or group_listing.due)

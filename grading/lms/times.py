@@ -1,4 +1,8 @@
-"""Read submission times for ``collect --times`` from a CSV file or from Canvas's JSON submission list."""
+"""Read submission times for ``collect --times`` from a CSV file or from Canvas's JSON submission list.
+
+Either format becomes a ``Roster``: a table whose rows can be matched to students. ``look_up`` matches them by
+each student's identifiers (``Origin``), and returns their submission time and due date as a ``Listed``.
+"""
 
 from __future__ import annotations
 
@@ -77,7 +81,8 @@ def look_up(times: Roster, students: Mapping[str, Origin]) -> tuple[dict[str, Li
     for student, match in zip(students, times.match(students.items()), strict=True):
         rows = [times.rows[index] for index in match.rows]
         matched_rows += rows
-        if match.row is not None:
+        is_unique_match = match.row is not None
+        if is_unique_match:
             entries[student] = _entry(times, rows[0], time_column, match.doubt)
         elif match.doubt:
             doubt = f"its time was not taken from {times.table.name}, where {match.doubt}"

@@ -34,6 +34,7 @@ def is_in_home(upload: Upload) -> bool:
 
 def original_name(upload: Upload) -> str:
     """Return the file name that the student chose, without a prefix that Canvas or the like added."""
+    # `outer` is the archive that holds the file, or else the file itself.
     is_in_archive = upload.file.outer is not None and upload.file.outer.parts != upload.file.parts
     if upload.name and not is_in_archive:
         return upload.name
@@ -71,8 +72,8 @@ def _is_boilerplate(upload: Upload) -> bool:
     """Return True for a file that came from a tool or from the course, such as a receipt or a README."""
     name = upload.file.parts[-1]
     is_receipt = upload.origin.service == "blackboard" and not upload.name and name.endswith(".txt")
-    is_known = name in ("timestamp.txt", MANIFEST, "README.md") or bool(content(upload).manifest)
-    return is_receipt or is_in_course_copy(upload) or is_known
+    is_standard_file = name in ("timestamp.txt", MANIFEST, "README.md") or bool(content(upload).manifest)
+    return is_receipt or is_in_course_copy(upload) or is_standard_file
 
 
 def is_from_service(upload: Upload) -> bool:

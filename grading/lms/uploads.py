@@ -16,6 +16,7 @@ class Upload:
     file: File
     student: str = ""
     origin: Origin = Origin()  # noqa: RUF009  (immutable)
+    """The submitter's identifiers, and warnings for the instructor."""
     time: str = ""
     layout: str = ""
     """The naming scheme that the file's path follows, such as "Canvas"."""
@@ -55,7 +56,10 @@ def listed(names: Iterable[str], most: int = 10) -> str:
 
 
 def has_copies(groups: Iterable[Iterable[File]]) -> bool:
-    """Return True if the same course notebook appears in at least two of the file groups."""
+    """Return True if the same course notebook appears in at least two of the file groups.
+
+    Two files are copies of the same notebook if they share an exercise ID.
+    """
     seen: set[str] = set()
     for files in groups:
         exercises: set[str] = set()

@@ -1,4 +1,8 @@
-"""List the files below pytest's arguments, and find out which lab each of them is for."""
+"""List the files below pytest's arguments, and find out which lab each of them is for.
+
+This is the first step of grading a class with ``pytest --nbval-lax class/``. The gradable files are notebooks
+and *hand-in files*, the zip archives that ``labkit hand-in`` writes.
+"""
 
 from __future__ import annotations
 
@@ -20,6 +24,7 @@ NO_FILE = "*"
 
 def paths_below(path: Path, is_excluded: Callable[[Path], bool], depth: int = 0) -> Iterator[Path]:
     """Yield the visible files at or below `path`. Links inside a student's folder are not followed."""
+    # Depth 0 is pytest's argument, such as class/, and depth 1 is class/ada/.
     is_students_link = depth > 1 and os.path.islink(path)
     if not os.path.isdir(path) or is_students_link or depth > DEPTH_MAX:
         yield path
@@ -52,7 +57,8 @@ def is_regular(path: Path) -> bool:
 
 
 def _content(path: Path) -> Content:
-    if SUSPECT.fullmatch(path.name) and path.suffix.lower() not in GRADABLE_SUFFIXES:
+    may_hold_notebook = SUSPECT.fullmatch(path.name)  # such as "lab.tar" or "lab.ipynb.txt"
+    if may_hold_notebook and path.suffix.lower() not in GRADABLE_SUFFIXES:
         return Content(problem=f"{path.name} was not read; run labkit-grader collect first")
     if path.suffix.lower() not in GRADABLE_SUFFIXES:
         return Content()

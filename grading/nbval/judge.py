@@ -97,7 +97,8 @@ class JudgedQuestion(pytest.Item):
             pytest.fail("\n".join(map(printable, _explanation(self.result))), pytrace=False)
 
     def reportinfo(self) -> tuple[Path, int, str]:
-        return self.path, 0, f"{self.name} of {printable(self.judged.work.submission.student)}"
+        line_number = 0
+        return self.path, line_number, f"{self.name} of {printable(self.judged.work.submission.student)}"
 
 
 def _explanation(result: QuestionResult) -> Iterator[str]:

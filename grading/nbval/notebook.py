@@ -91,10 +91,10 @@ class LabNotebook(CourseNotebook):
 
     def setup(self) -> None:
         """Start a kernel in a fresh course copy that includes the solutions to earlier notebooks."""
-        name = list(self.lab.cells_by_notebook)[self.submitted.number]
+        handout_name = list(self.lab.cells_by_notebook)[self.submitted.number]
         self._cleanup = ExitStack()
         self.addfinalizer(self._cleanup.close)
-        self._folder = self._cleanup.enter_context(course_copy(self.lab, name))
+        self._folder = self._cleanup.enter_context(course_copy(self.lab, handout_name))
         hide_installed_solutions(self._folder)
         if self.lab.project:
             self._extract_project_files(self.lab.project.file)
@@ -211,7 +211,8 @@ def _code_to_register_program(lab: CourseLab, cells: Sequence[Cell]) -> str:
     milestone = next(iter(lab.exercises))  # a project's exercises are called milestones
     if work.code is None or work.code.file_text or work.code.unwritten:
         return ""
-    program = [cell.source for cell in work.order(milestone).as_checked(milestone) if is_in_program(cell)]
+    checked_cells = work.order(milestone).as_checked(milestone)
+    program = [cell.source for cell in checked_cells if is_in_program(cell)]
     # labkit's recorder tracks the cells that have run. This expression reaches it without defining a name.
     recorder = '__import__("importlib").import_module("labkit.notebook.program.exercise").recorder'
     # Omit the last cell, which is not student code: labkit appends it to mark the classes as answers.

@@ -47,7 +47,7 @@ ALL_OR_NOTHING = (
 )
 
 PLAN = pytest.StashKey[Plan]()
-"""The submissions that this run grades."""
+"""The submissions that this run grades. Their paths are *claimed*: pytest's own search must skip them."""
 TABLE = pytest.StashKey[list[Points]]()
 """The points of each question that has run."""
 FLAGS = pytest.StashKey[dict[str, tuple[str, ...]]]()
@@ -124,6 +124,7 @@ def pytest_report_header(config: pytest.Config) -> str | None:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Skip the claimed paths. For other paths, None leaves the decision to pytest and its plugins."""
     return True if collection_path in config.stash[PLAN].claimed else None
 
 
@@ -232,4 +233,4 @@ def _notes(plan: Plan) -> Iterator[str]:
 
 
 def _is_active(config: pytest.Config) -> bool:
-    return bool(config.getoption("nbval", False) or config.getoption("nbval_lax", False))
+    return bool(config.getoption("nbval", default=False) or config.getoption("nbval_lax", default=False))

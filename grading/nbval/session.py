@@ -143,7 +143,8 @@ def _is_excluded(config: pytest.Config, path: Path) -> bool:
     is_ignored_explicitly = path in (argument_path(config, name) for name in config.option.ignore or ())
     is_skipped_by_default = path.name in SKIPPED_BY_DEFAULT or os.path.exists(path / "pyvenv.cfg")
     if is_skipped_by_default and not is_ignored_explicitly:
-        return not any(file.suffix in GRADABLE_SUFFIXES for file in paths_below(path, lambda _: False))
+        files = paths_below(path, is_excluded=lambda _: False)
+        return not any(file.suffix in GRADABLE_SUFFIXES for file in files)
     return bool(config.hook.pytest_ignore_collect(collection_path=path, config=config))
 
 
@@ -158,11 +159,12 @@ def _paths_to_claim(
 
     In a class, these are the students' whole folders, since one student's ``conftest.py`` or tests could stop
     the whole run. If there is only one student, pytest still runs the other tests and notebooks.
+    The `submitters` are the students who have at least one notebook of this course.
     """
     if len(submitters) <= 1:
         return {path for student in submitters for path in _course_files(student, labs)}
-    others = (student for student in folder.students if student.name != INSTRUCTORS_TESTS)
-    return {path for student in (*submitters, *others) for path in folder.own_paths(student)}
+    possible_students = (student for student in folder.students if student.name != INSTRUCTORS_TESTS)
+    return {path for student in (*submitters, *possible_students) for path in folder.own_paths(student)}
 
 
 class Collectors:

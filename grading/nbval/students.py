@@ -149,7 +149,8 @@ def _root(arguments: Sequence[Path], course_folders: Collection[str]) -> Path:
 def _belongs_to_one_student(uploads: Sequence[Upload], course_folders: Collection[str]) -> bool:
     """Whether the folder holds one person's work, rather than that of a class."""
     work = [upload for upload in uploads if content(upload).lab or content(upload).problem]
-    if not work or any(upload.problem for upload in work):
+    has_unclear_layout = any(upload.problem for upload in work)
+    if not work or has_unclear_layout:
         return False
     if _names_nobody(work):
         return not _has_repeated_downloads(work)
@@ -159,7 +160,8 @@ def _belongs_to_one_student(uploads: Sequence[Upload], course_folders: Collectio
 def _names_nobody(work: Sequence[Upload]) -> bool:
     """Whether the paths give no student's name, or only one generic name such as "backup"."""
     names = {upload.student for upload in work if upload.student}
-    return len(names) <= 1 and not any(map(without_versions, names))
+    personal_names = map(without_versions, names)  # a generic name becomes ""
+    return len(names) <= 1 and not any(personal_names)
 
 
 def _are_renamed_notebooks(work: Sequence[Upload], course_folders: Collection[str]) -> bool:

@@ -122,12 +122,12 @@ def _triage_notebooks(
     return by_lab
 
 
-def _add_metadata(work: StudentWork, student: Student, only: CourseLab | None) -> None:
+def _add_metadata(work: StudentWork, student: Student, only_lab: CourseLab | None) -> None:
     """Add the name and the warnings that ``collect`` recorded, if it wrote the student's folder."""
     for parent in sorted({path.parent for path in student.uploads}):
         origin = read_origin(parent)
         work.full_name = work.full_name or origin.name
-        if only is None or parent.name == only.name:
+        if only_lab is None or parent.name == only_lab.name:
             work.notes += filter(None, [origin.notes, origin.history_notes, origin.uncollected])
 
 
@@ -150,7 +150,7 @@ def _read_lab(
     ranked = sorted(notebooks, key=lambda path: path_rank(lab, student.uploads[path]), reverse=True)
     originals = {}
     for path in [*ranked, *_accompanying_files(folder, student, ranked)]:
-        copy = _free_path(target, path, student.uploads.get(path))
+        copy = _unused_path(target, path, student.uploads.get(path))
         if is_regular(path) and path.stat().st_size <= NOTEBOOK_BYTES_MAX:
             shutil.copyfile(path, copy)
         else:
@@ -173,7 +173,7 @@ def _accompanying_files(folder: ClassFolder, student: Student, notebooks: Sequen
             )
 
 
-def _free_path(target: Path, path: Path, upload: Upload | None) -> Path:
+def _unused_path(target: Path, path: Path, upload: Upload | None) -> Path:
     """Return an unused path in `target` for a copy. If the file's name is taken, add that of its folder."""
     copy = target / (upload.name if upload and upload.name else path.name)
     number = 1

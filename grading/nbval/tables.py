@@ -109,7 +109,7 @@ def _maximum(plan: Plan, lab: CourseLab) -> float:
 
 
 def in_order(results: list[Points]) -> list[Points]:
-    """Sort results by notebook and drop repeated ones, so that a parallel run gives the same tables."""
+    """Sort by student and notebook, and drop repeats, so that a parallel run gives the same tables."""
     latest = {(result.notebook, result.question): result for result in results}
     return sorted(latest.values(), key=lambda result: (result.student.casefold(), result.notebook))
 

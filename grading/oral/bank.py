@@ -2,6 +2,9 @@
 
 An oral check asks about small *changes* to the student's own program. General questions about the project's
 design, from the *bank*, fill the rest of the sheet.
+
+A *milestone* is one graded stage of the project. The search runs changed programs in the simulator, so its
+*budget* is a number of simulated events.
 """
 
 from __future__ import annotations
@@ -109,7 +112,7 @@ def _parse_bank(raw: dict[str, Any], lab: CourseLab) -> Bank:
     if not isinstance(entries, list) or len(entries) < SHEET_QUESTIONS:
         raise ValueError(f"it needs at least {SHEET_QUESTIONS} [[question]] tables")
 
-    questions = tuple(_parse_question(number, entry, lab) for number, entry in enumerate(entries, 1))
+    questions = tuple(_parse_question(number, entry, lab) for number, entry in enumerate(entries, start=1))
     return Bank(questions, GRADINGS * events, tuple(skipped), synonyms, clients)
 
 
@@ -132,6 +135,7 @@ def _parse_question(number: int, entry: Any, lab: CourseLab) -> BankQuestion:
     has_keys = isinstance(entry, dict) and entry.keys() == {"milestone", "text", "answer"}
     if not has_keys or not all(isinstance(value, str) and value.strip() for value in entry.values()):
         raise ValueError(f"question {number} must have exactly the strings milestone, text and answer")
-    if entry["milestone"] not in lab.points:
-        raise ValueError(f"the milestone of question {number} must be one of {', '.join(lab.points)}")
+    milestones = lab.points.keys()
+    if entry["milestone"] not in milestones:
+        raise ValueError(f"the milestone of question {number} must be one of {', '.join(milestones)}")
     return BankQuestion(**{key: " ".join(value.split()) for key, value in entry.items()})

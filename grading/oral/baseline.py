@@ -1,5 +1,8 @@
 """Use the runs of a student's unchanged program to decide which changes to try, and on which scenarios.
 
+An oral check asks the student about changes that make their program fail. A *scenario* is one test case of a
+check. A check without scenarios runs as a whole (``is_whole_check``).
+
 A *candidate* is a small change to the program. Its *probe* counts how often a run of the unchanged program
 reaches a point at which the change would make a difference. Such a run *exercises* the candidate.
 """
@@ -54,7 +57,7 @@ class BaselineRuns:
         """Return the runs that could reveal a change, with the most promising ones first."""
         runs = [run for run in self.runs if _could_reveal(run, candidate)]
         # Prefer runs with faults, and among those the simple ones that exercise the change often.
-        runs.sort(key=lambda run: (not run.faults, effort(run) / run.probes[candidate.probe] ** 0.5))
+        runs.sort(key=lambda run: (not run.faults, _discounted_effort(run, candidate)))
         if any(run.has_clients for run in runs):  # only a client can see harm
             runs = [run for run in runs if run.has_clients]
 
@@ -75,6 +78,13 @@ def effort(run: ScenarioResult) -> float:
     return run.events * (1 + outages / 2 + run.faults["loss"] / 10)
 
 
+def _discounted_effort(run: ScenarioResult, candidate: Candidate) -> float:
+    """Discount a run's effort by how often it exercises the candidate, with diminishing returns."""
+    times_exercised = run.probes[candidate.probe]
+    discount: float = times_exercised**0.5
+    return effort(run) / discount
+
+
 def _could_reveal(run: ScenarioResult, candidate: Candidate) -> bool:
     if not run.probes[candidate.probe]:
         return False
@@ -82,9 +92,8 @@ def _could_reveal(run: ScenarioResult, candidate: Candidate) -> bool:
         return True
     if candidate.mutant.kind in SAVES and not run.faults["restart"]:  # storage is read only after a restart
         return False
-    if (
-        candidate.mutant.kind == MutationKind.SAVE_DELAYED
-    ):  # the crash must fall between the send and the save
+    if candidate.mutant.kind == MutationKind.SAVE_DELAYED:
+        # The crash must fall between the send and the save.
         return run.faults["crash within a handler"] > 0
     return True
 

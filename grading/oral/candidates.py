@@ -51,7 +51,10 @@ class Candidate:
         return _with_source(program, self.section, self.mutant.text)
 
     def announced_in(self, program: Bundle, *, compares: bool = True) -> Bundle:
-        """Return the program with this change, instrumented to report when the change takes effect."""
+        """Return the program with this change, instrumented to report when the change takes effect.
+
+        With `compares`, a changed condition is evaluated in both versions, which repeats its side effects.
+        """
         source = announcing(self.section.source, self.mutant, compares=compares)
         return _with_source(program, self.section, source)
 
@@ -125,7 +128,7 @@ def _mutants_of(section: Section) -> Iterator[Mutant]:
 
 def _diff(old: Sequence[str], new: Sequence[str], first_number: int) -> list[DiffLine]:
     lines: list[DiffLine] = []
-    for tag, old_start, old_end, new_start, new_end in difflib.SequenceMatcher(None, old, new).get_opcodes():
+    for tag, old_start, old_end, new_start, new_end in difflib.SequenceMatcher(a=old, b=new).get_opcodes():
         sign = " " if tag == "equal" else "-"
         lines += [(sign, first_number + index, old[index]) for index in range(old_start, old_end)]
         if tag != "equal":

@@ -9,7 +9,8 @@ the *decisive* step. To find it, the failed run is repeated with several version
 3. The changed version is compared with one that switches just before that step. The runs are the same until
    then, so both versions of the code get the same input in the same state.
 
-A step's *place* is its index in the run's calls.
+A step's *place* is its index in the run's calls. A run's *harm* is the failure that a client sees, and the
+harm's *witness* is the client operation that shows it.
 """
 
 from __future__ import annotations
@@ -142,8 +143,8 @@ def _first_difference(
     """Compare the changed program's `run` with one in which the change is `switched` off from `window` on."""
     places = _places_of_change(announced)
     background = run.background()
-    written = run.harm.value if run.harm else ""
-    comparison = CallComparison(SheetWording(written), background)
+    written_value = run.harm.value if run.harm else ""
+    comparison = CallComparison(SheetWording(written_value), background)
 
     for place, (changed, submitted) in enumerate(zip(run.calls, switched.calls, strict=False)):
         if changed.event != submitted.event:  # the runs have diverged
@@ -218,16 +219,16 @@ def _recorded_places(run: Observation, decisive_place: int, first_place: int) ->
 
     # Add each node's boots, and its last call.
     latest_of_node: dict[str, int] = {}
-    previous: dict[int, int] = {}
+    previous_on_same_node: dict[int, int] = {}
     for place, call in enumerate(run.calls):
-        previous[place] = latest_of_node.get(call.event.node, place)
+        previous_on_same_node[place] = latest_of_node.get(call.event.node, place)
         latest_of_node[call.event.node] = place
         if call.event.kind == "start":
             chosen.add(place)
     chosen.update(latest_of_node.values())
 
     # The state before a call is the state after its node's previous call.
-    return chosen | {previous[place] for place in chosen if place in previous}
+    return chosen | {previous_on_same_node[place] for place in chosen if place in previous_on_same_node}
 
 
 def _harmless_count(total: int, fails: Callable[[int], bool]) -> int:
@@ -268,7 +269,7 @@ def _blamed_place(run: Observation, places: Sequence[int]) -> int:
 
 
 def _harm_identity(run: Observation) -> tuple[object, ...] | None:
-    """Identify the harm (what a client saw go wrong), so that bisection cannot drift to another failure."""
+    """Identify the harm, so that bisection cannot drift to another failure."""
     harm = run.harm
     if harm and harm.kind == WRONG_RESULT and harm.witness:
         return harm.witness.client, harm.witness.key, harm.witness.result

@@ -160,9 +160,12 @@ class OralRun:
         student = task.location.student
         team = self.teams[student]
         change_count = len(prepared["changes"])
-        started = {milestone for milestone, check in checks_of(team[0]) if check["points"]}
+        milestones_with_points = {milestone for milestone, check in checks_of(team[0]) if check["points"]}
         questions = self.bank.draw(
-            SHEET_QUESTIONS - change_count, started, self._seed(student), self._earlier_questions(student)
+            SHEET_QUESTIONS - change_count,
+            milestones_with_points,
+            self._seed(student),
+            self._earlier_questions(student),
         )
 
         name = ", ".join(self.names[record["student"]] for record in team)
@@ -225,6 +228,7 @@ def _oral(args: argparse.Namespace) -> int:
     graded = [record for record in records if _has_program(record)]
     all_teams = {team[0]["student"]: team for team in _teams(graded)}
     teams = _teams_with(students, all_teams)
+    # The run gets a copy of `teams`, because the skipped teams are removed from it.
     run = OralRun(lab, bank, settings, args.grades / "oral" / lab.id, dict(teams), names, args.attempt)
 
     # A class can take hours, so lock only the sheets' folder. The grader can run in the meantime.
@@ -345,8 +349,8 @@ def _require_secret(settings: Settings) -> None:
 
 
 def _require_sandbox() -> None:
-    if why := sandbox.lacking():
+    if reason := sandbox.lacking():
         raise CourseError(
             "Oral checks run changed versions of the students' programs, and do so only in the sandbox. "
-            f"This machine cannot create one ({why}).\n{advice(why, read_system())}"
+            f"This machine cannot create one ({reason}).\n{advice(reason, read_system())}"
         )

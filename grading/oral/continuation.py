@@ -88,11 +88,11 @@ class FailedSchedule:
             run.follow(self.script, program.classes)
             stuck = run.continue_with(continuation)
             harm = wrong_read(run.history) or self._wrong_result(run)
-            if stuck and continuation.requires_progress and not (harm or run.violation):
+            if stuck and continuation.requires_progress and not harm and not run.violation:
                 harm = no_progress(stuck, run.now_us, self.clients.progress_ms, continuation.servers)
-            passes = not (harm or run.violation or stuck)
+            passes = not harm and not run.violation and not stuck
             return Observation(program.calls, run, fails=harm is not None, passes=passes, harm=harm)
-        return Observation(program.calls)  # the run reached a limit
+        return Observation(program.calls)  # the run reached a limit, and ``metered`` suppressed the error
 
     def _wrong_result(self, run: _ContinuedRun) -> Harm | None:
         """Apply the check's own test of a finished run, such as linearizability, to the clients' history.
@@ -116,7 +116,7 @@ class FailedSchedule:
 
 
 class _ContinuedRun(ScriptedSimulation):
-    """A simulation without invariants. Only an exception stops it."""
+    """A simulation without invariants. Only an exception stops it, and becomes its `violation`."""
 
     def __init__(self, program: MeteredProgram, schedule: FailedSchedule) -> None:
         experiment = schedule.experiment
@@ -160,7 +160,8 @@ class _ContinuedRun(ScriptedSimulation):
             self.resume(node)
             if member.drift_ppm:  # correct the rate without a jump
                 self.set_clock(node, skew_ms=(member.clock_us(self.now_us) - self.now_us + 1) / 1000)
-            if node in self.system.node_ids and node not in down:
+            is_server = node in self.system.node_ids
+            if is_server and node not in down:
                 self.restart(node)
 
     def _usable_clients(self) -> list[NodeId]:

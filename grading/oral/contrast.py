@@ -46,10 +46,10 @@ class CallComparison:
         """
         submitted = _with_same_crash(submitted, changed)
         storage = storage_of(changed.event.node, earlier)
-        state_changes = state_differences(changed, submitted, self.wording, self.background)
+        differences = state_differences(changed, submitted, self.wording, self.background)
         new = self._effects(changed)
         old = self._effects(submitted)
-        if not state_changes:
+        if not differences:
             if new == old:
                 # The change may be in the student's snapshot(), which shows only in what the log saves.
                 new = self._effects(changed, log_saves=saved_differently(changed, submitted))
@@ -59,8 +59,8 @@ class CallComparison:
 
         contrast = EffectComparison(self.wording).contrast(new, old, storage)
         self._add_crashes(contrast, changed, submitted)
-        if state_changes:
-            self._add_final_states(contrast, state_changes)
+        if differences:
+            self._add_final_states(contrast, differences)
         return contrast
 
     def later_difference(self, changed: Sequence[HandlerCall], submitted: Sequence[HandlerCall]) -> str:
@@ -95,12 +95,12 @@ class CallComparison:
         contrast["submitted"] += contrast["after"] + old_crash
         contrast["after"] = []
 
-    def _add_final_states(self, contrast: Contrast, changes: Sequence[StateChange]) -> None:
-        """Add each version's state. The `changes` lead from the submitted state to the changed one."""
-        inverse = [change._replace(old=change.new, new=change.old) for change in changes]
-        contrast["changed"].append(describe_final_state(changes, self.wording))
+    def _add_final_states(self, contrast: Contrast, differences: Sequence[StateChange]) -> None:
+        """Add each version's state. The `differences` lead from the submitted state to the changed one."""
+        inverse = [change._replace(old=change.new, new=change.old) for change in differences]
+        contrast["changed"].append(describe_final_state(differences, self.wording))
         contrast["submitted"].append(describe_final_state(inverse, self.wording))
-        contrast["attributes"] = list(dict.fromkeys(str(change.path[0]) for change in changes))
+        contrast["attributes"] = list(dict.fromkeys(str(change.path[0]) for change in differences))
 
     def _describe_input(self, call: HandlerCall) -> str:
         return self.wording.input(self._foreground(call).input, self.background)

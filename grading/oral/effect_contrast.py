@@ -65,22 +65,22 @@ class EffectComparison:
         suffix_length = _common_prefix_length(new[prefix_length:][::-1], old[prefix_length:][::-1])
         before = new[:prefix_length]
         after = new[len(new) - suffix_length :]
-        new = new[prefix_length : len(new) - suffix_length]
-        old = old[prefix_length : len(old) - suffix_length]
+        new_middle = new[prefix_length : len(new) - suffix_length]
+        old_middle = old[prefix_length : len(old) - suffix_length]
 
-        only_new = _without(new, old)
-        only_old = _without(old, new)
-        stored = {**storage, **saved_fields(before)}
+        only_new = _without(new_middle, old_middle)
+        only_old = _without(old_middle, new_middle)
+        storage_after_prefix = {**storage, **saved_fields(before)}
         return Contrast(
-            before=self._describe_shared(before, storage, leads_to_difference=bool(new or old)),
-            submitted=self._describe(old, DIFFERING_MAX, only_old, stored),
+            before=self._describe_shared(before, storage, leads_to_difference=bool(new_middle or old_middle)),
+            submitted=self._describe(old_middle, DIFFERING_MAX, only_old, storage_after_prefix),
             changed=[
-                *self._describe(new, DIFFERING_MAX, only_new, stored),
+                *self._describe(new_middle, DIFFERING_MAX, only_new, storage_after_prefix),
                 *self._hidden_differences(only_new, only_old),
             ],
-            after=self._describe_shared(after, {}),
+            after=self._describe_shared(after, storage={}),
             attributes=[],
-            unsaved=updated_names(saved_fields(only_old), stored),
+            unsaved=updated_names(saved_fields(only_old), storage_after_prefix),
             new_messages=[type(effect.data).__name__ for effect in only_new if effect.kind == "send"],
             later="",
         )
