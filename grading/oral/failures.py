@@ -20,10 +20,10 @@ from grading.oral.runs import ScenarioResult
 class Weakness(IntEnum):
     """Why a failure is a poorer question. The sum is how many candidates are tried before it is used."""
 
-    ONLY_A_STALL = 20
+    ONLY_A_STALL = 20  # a client waits forever, but gets no wrong result
     SAME_TOPIC = 25
     NEEDS_NO_FAULT = 30
-    LONG_STORY = 40
+    LONG_STORY = 40  # the explanation needs many events, or cannot blame a single step
     SAME_FAILURE = 45
     NO_HARM = 100
 
@@ -69,10 +69,11 @@ class MutantFailure:
         similar = [other for other in chosen if self.resembles(other)]
         if not similar:
             return True
+        # A similar failure still counts if a client sees it, and its change is in another function.
         return self.harm is not None and not any(self._shares_function(other) for other in similar)
 
     def topic(self) -> str:
-        """Return the subject of a question that any program could get, or "" for other questions."""
+        """Return the generic topic (persistence, duplicates or no progress), or "" if none applies."""
         if self.candidate.mutant.kind in SAVES:
             return "persistence"
         if self.harm and self.harm.kind in (DUPLICATE, NO_PROGRESS):

@@ -17,6 +17,8 @@ from labkit.nodes.trace import Event
 FAULT_MAX = 150
 """The number of characters for one row's faults."""
 FAULT_KINDS = ("crash", "pause", "resume", "net", "note")
+"""Kinds of trace event. A "net" event has a NetworkChange as its data, and a "note" has a text."""
+REPAIR_ACTIONS = ("heal", "lift", "reliable")  # "lift" stops dropping or holding back selected messages
 DUPLICATION_ACTIONS = ("copy", "end copy")
 CLOCK_ACTIONS = ("clock", "normal clock")
 NODE_FAULTS = {"crash": "crash", "start": "restart", "pause": "pause", "resume": "resumption"}
@@ -62,7 +64,7 @@ def is_fault(event: Event) -> bool:
 def is_repair(event: Event) -> bool:
     """Whether an event only ends a fault of the network."""
     if event.kind == "net":
-        return event.data.action in ("heal", "lift", "reliable")
+        return event.data.action in REPAIR_ACTIONS
     return event.kind == "note" and event.data == REPAIRED
 
 
@@ -95,5 +97,5 @@ def _network_text(event: Event) -> str:
         return f"partition {change}"
     if change.action == "reliable":
         return "reliable delivery"
-    heals_all = change.action == "heal" and not (change.links or change.nodes)
+    heals_all = change.action == "heal" and not change.links and not change.nodes
     return "all links connected" if heals_all else str(change)

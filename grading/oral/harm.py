@@ -175,6 +175,7 @@ def _missing(read: _Access, writes: Sequence[_Access], reads: Sequence[_Access])
 
 
 def _kind_of_miss(write: _Access, later_reads: Sequence[_Access], writes: Sequence[_Access]) -> str:
+    """Tell a stale read from a lost write. Return MISSED_WRITE if no later read decides it."""
     if any(write.value in read.result_text for read in later_reads):
         return STALE_READ
     if any(_is_missed(write, read, writes) for read in later_reads):

@@ -27,7 +27,7 @@ from labkit.runs.scripted import ScriptedSimulation
 HARM_EVENTS = 15_000
 """No further continuation of a failure starts after this many events."""
 HARMLESS_MAX = 2
-"""Once a property's count in ``_harmless`` reaches this, only the first continuation is tried."""
+"""After this many harmless violations of a property, further ones get only the first continuation."""
 
 
 @dataclass
@@ -37,6 +37,7 @@ class HarmSearch:
     loader: Loader
     program: Bundle
     clients: Clients
+    """Says which of a run's clients can issue a continuation's operations."""
     rerun_events_max: int
     """The limit for repeating a failed run in order to record its faults and operations."""
     _harmless: Counter[str] = field(default_factory=Counter)
@@ -74,7 +75,8 @@ class HarmSearch:
                     original_passes = schedule.observe(original, continuation).passes
                 if original_passes:
                     yield harm, Sequel(schedule, continuation)
-            is_unpromising = not self.clients.roles or self._harmless[failure.property] >= HARMLESS_MAX
+            can_use_clients = bool(self.clients.roles)
+            is_unpromising = not can_use_clients or self._harmless[failure.property] >= HARMLESS_MAX
             if is_unpromising or self.loader.budget.spent - spent_before > HARM_EVENTS:
                 return
 
@@ -94,10 +96,10 @@ def _suspects(outcome: ScenarioResult) -> list[NodeId]:
         return []
     run = outcome.failed_run.run
     server_roles = dict(run.system.nodes)
-    main_role, _ = Counter(server_roles.values()).most_common(1)[0]
+    most_common_role, _ = Counter(server_roles.values()).most_common(1)[0]
 
     named = [subject for subject in outcome.violation.about if isinstance(subject, str)]
     latest_sends = reversed(run.trace.of_kind("send"))
     replied_to_clients = [send.node for send in latest_sends if send.peer not in server_roles]
     suspects = dict.fromkeys([*named, *replied_to_clients, *server_roles])
-    return [node for node in suspects if server_roles.get(node) == main_role]
+    return [node for node in suspects if server_roles.get(node) == most_common_role]

@@ -37,11 +37,12 @@ EARLIER_FAULTS_MAX = 3
 
 def earlier_arrivals(timeline: FailureTimeline, step: RunStep) -> list[RunStep]:
     """If a step's entry or message is a repetition, return the steps that had it first."""
-    if step.applied:
+    applies_entries = bool(step.applied)
+    if applies_entries:
         return [applied.earlier for applied in timeline.entries_of(step) if applied.earlier]
     if step.event.kind != "deliver":
         return []
-    if timeline.is_stalled and not step.is_duplicate:  # retries are normal in a stall
+    if timeline.is_stalled and not step.is_duplicate:  # a client that gets no reply keeps retrying
         return []
     for earlier in timeline.steps_before(step):
         if earlier.node == step.node and earlier.event.data == step.event.data:
@@ -81,6 +82,7 @@ def sending_steps(timeline: FailureTimeline) -> list[RunStep]:
 def _chain_of_senders(timeline: FailureTimeline, step: RunStep) -> Iterator[RunStep]:
     """Yield the server's step that sent a step's message or entry, then its sender, and so on."""
     entries = timeline.entries_of(step)
+    # For a log entry, continue from the step that submitted it. A step's ``cause`` sent its input.
     arrival = entries[-1].submitted if entries else step
     if arrival is None or arrival.cause is None:
         return
@@ -112,7 +114,8 @@ def _affected_deliveries(timeline: FailureTimeline) -> list[RunStep]:
     deliveries = timeline.decisive.deliveries
     new_classes = timeline.cause.contrast["new_messages"]
     affected = [step for step in deliveries if type(step.event.data).__name__ in new_classes]
-    if timeline.unsaved:
+    skips_save = bool(timeline.unsaved)
+    if skips_save:
         affected += deliveries[:1]
     for step in timeline.outline:
         if step.is_restart:
@@ -195,7 +198,8 @@ def _faults_before_failure(timeline: FailureTimeline) -> list[FaultGroup]:
     if timeline.simulation is None:
         return []
     trace = timeline.simulation.trace
-    end = len(trace) if timeline.last is timeline.steps[-1] else timeline.last.row
+    explains_whole_run = timeline.last is timeline.steps[-1]
+    end = len(trace) if explains_whole_run else timeline.last.row
     shown = {step.row for step in timeline.outline}
     events = {row: event for row, event in enumerate(trace) if row < end and row not in shown}
     return fault_groups(events, split_at=timeline.decisive.row)

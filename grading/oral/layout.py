@@ -93,7 +93,8 @@ class PrintedAnswer:
     def contrast(self) -> dict[str, str]:
         """The texts of the decisive step, by their labels."""
         contrast = self.change["contrast"]
-        absent = "(nothing here)" if contrast["before"] or contrast["after"] else "(no effects)"
+        has_shared_effects = bool(contrast["before"] or contrast["after"])
+        absent = "(nothing here)" if has_shared_effects else "(no effects)"
         texts = {
             "Values": joined(self.change["values"], VALUES_MAX),
             "First, in both": "; ".join(contrast["before"]),
@@ -108,7 +109,8 @@ class PrintedAnswer:
     def report(self) -> str:
         """The first line of the check's message, unless the harm says the same."""
         shows_wrong_result = self.change["harm"] not in ("", NO_PROGRESS)
-        if self.change["is_about_history"] and shows_wrong_result:
+        reports_client_results = self.change["is_about_history"]
+        if reports_client_results and shows_wrong_result:
             return ""
         first_line = self.change["report"].partition("\n")[0]
         return cut(first_line, REPORT_MAX)

@@ -3,7 +3,7 @@
 The search for oral questions counts *events* (handler calls) instead of seconds, so that its result does not
 depend on the machine's speed::
 
-    loader = Loader(judge, Budget(events=100_000))
+    loader = Loader(judge, EventBudget(events=100_000))
     with loader.loaded(bundle) as program:
         outcome = program.run(scenario, events_max=10_000)
 
@@ -47,7 +47,7 @@ class OutOfEvents(BaseException):
 
 
 class SearchTimeout(Exception):
-    """The programs have used up the CPU time that the course's settings allow for a submission."""
+    """The programs have used up the CPU or elapsed time that the settings allow for a submission."""
 
 
 class MeteredProgram:
@@ -66,7 +66,7 @@ class MeteredProgram:
         self._remote = remote
         self._budget = budget
         self.classes = remote.classes
-        self._spent_max = 0
+        self._spent_max = 0  # the value of ``budget.spent`` at which the current run must end
         self._probes = Counter[str]()
         self.states = states
         self.calls: list[HandlerCall] = []
@@ -74,11 +74,11 @@ class MeteredProgram:
 
     @contextmanager
     def metered(self, events_max: int) -> Iterator[None]:
-        """Allow a block to use `events_max` events, and end it silently at a limit. Raises OutOfTime."""
-        meter = self._remote.meter
-        if meter.is_exhausted:
+        """Allow a block to use `events_max` events, and end it silently at a limit. Raises SearchTimeout."""
+        time_meter = self._remote.meter
+        if time_meter.is_exhausted:
             raise SearchTimeout
-        meter.start_check()
+        time_meter.start_check()
         self._spent_max = self._budget.spent + events_max
         self._probes = Counter()
         self.calls = []
@@ -89,7 +89,7 @@ class MeteredProgram:
             self._remote.reset()
 
     def run(self, scenario: Scenario, events_max: int) -> ScenarioResult:
-        """Run a scenario up to its first failure. Raises OutOfTime."""
+        """Run a scenario up to its first failure. Raises SearchTimeout."""
         spent_before = self._budget.spent
         verdict = None
         trial = Trial(scenario.check, scenario.seed, replaying=scenario.as_replay(), explains=False)
@@ -165,14 +165,14 @@ class _MeteredHandle:
         return self._call(event, self._handle.start, storage, incarnation)
 
     def deliver(self, source: NodeId, message: Any, now_us: int | None) -> list[Effect]:
-        event = Event(now_us, "deliver", self._node_id, source, message)
+        event = Event(now_us, "deliver", self._node_id, peer=source, data=message)
         return self._call(event, self._handle.deliver, source, message)
 
     def fire(self, timer: Any, now_us: int | None) -> list[Effect]:
-        return self._call(Event(now_us, "timer", self._node_id, None, timer), self._handle.fire, timer)
+        return self._call(Event(now_us, "timer", self._node_id, data=timer), self._handle.fire, timer)
 
     def invoke(self, operation: Operation, now_us: int | None) -> list[Effect]:
-        event = Event(now_us, "invoke", self._node_id, None, (operation.f, operation.key, operation.value))
+        event = Event(now_us, "invoke", self._node_id, data=(operation.f, operation.key, operation.value))
         return self._call(event, self._handle.invoke, operation)
 
     def __getattr__(self, name: str) -> Any:
@@ -182,15 +182,16 @@ class _MeteredHandle:
         program = self._program
         program.charge(1)
         output = program.count_and_remove_probes(handler(*arguments, event.time_us))
-        if program.states is None:
+        is_recording = program.states is not None
+        if not is_recording:
             return output
 
-        reports = []
+        printed_lines = []
         effects: list[Effect] = []
         for effect in output:
             match effect:
                 case ("print", text):
-                    reports.append(text.strip())
+                    printed_lines.append(text.strip())
                 case _:
                     effects.append(effect)
 
@@ -201,7 +202,7 @@ class _MeteredHandle:
         else:
             self._state = Snapshot()
         program.calls.append(
-            HandlerCall(event, event.time_us, effects, reports, before, self._state, output=output)
+            HandlerCall(event, event.time_us, effects, printed_lines, before, self._state, output=output)
         )
         return effects
 

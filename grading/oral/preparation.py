@@ -37,6 +37,7 @@ from labkit.notebook.course.lab import CourseError
 from labkit.state.text import brief, cut
 
 PROBLEM_MAX = 200
+"""The most characters to quote from the message of a failed check."""
 
 
 class ChangeQuestion(TypedDict):
@@ -51,6 +52,7 @@ class ChangeQuestion(TypedDict):
     invariant: str
     """The violated invariant, or "" if only the failure message names the property."""
     milestone: str
+    """The stage of the project that `check` tests. A ``Check`` calls it its ``exercise``."""
     check: CheckResult
     """The check that the changed program fails."""
     harm: str
@@ -198,7 +200,7 @@ def run_search(search: MutantSearch, inputs: str) -> Prepared:
 
 
 def _sources(program: Bundle) -> list[tuple[str, str]]:
-    """Return the program's cells and files, without the lines that the kit adds to mark its classes."""
+    """Return the program's cells and files. Blank the lines that the kit adds, which use ``_labkit``."""
     sources = []
     for section in (*program.sections, *program.modules):
         lines = ("" if re.search(r"\b_labkit\b", line) else line for line in section.source.split("\n"))

@@ -54,8 +54,9 @@ class EventRanking:
         # 2. The best one or two of each list in turn, so that no single list fills the sheet.
         yield from senders[:1]
         yield from self.faults[1:2]
-        if not timeline.first_affected.is_first_boot:
-            yield timeline.first_affected
+        first_step_with_change = timeline.first_affected
+        if not first_step_with_change.is_first_boot:
+            yield first_step_with_change
         yield from self.losses_and_gains[:2]
         yield from self.faults[2:4]
         yield from turning_points[:2]
@@ -100,4 +101,4 @@ class EventRanking:
         background = self._timeline.background
         if background is None or not background.owns(step.input):
             return False
-        return not (step is self._timeline.decisive or step.effects or changed_attributes(step))
+        return step is not self._timeline.decisive and not step.effects and not changed_attributes(step)

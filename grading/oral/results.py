@@ -101,7 +101,10 @@ def _is_stored_string(change: StateChange, step: RunStep) -> bool:
 def _wanted_effects(
     effects: Sequence[Event], clients: Container[str], entries: Container[object], wording: SheetWording
 ) -> Iterator[Event]:
-    """Yield the replies to `clients` with the entries that cause them, and other relevant entries."""
+    """Yield the replies to `clients` and the "apply" effects of the log entries that matter.
+
+    An entry matters if it causes such a reply, is one of `entries`, or contains the written value.
+    """
     latest_application: list[Event] = []
     for effect in effects:
         if effect.kind == "apply":
@@ -125,11 +128,11 @@ def _ranked_changes(
     def affects_write(change: StateChange) -> bool:
         return wording.occurrences_gained(change) != 0
 
-    state = state_changes(step.state_before, step.state, is_hidden=affects_write)
-    unlisted = state.hidden - len(write_changes)  # those are described separately below
+    summary = state_changes(step.state_before, step.state, is_hidden=affects_write)
+    unlisted = summary.hidden - len(write_changes)  # those are described separately below
     preferred = []
     others = []
-    for change in state.listed:
+    for change in summary.listed:
         path, _, _ = change
         text = as_words(change)
         if len(text) > CHANGE_MAX and step.effects:
@@ -143,8 +146,8 @@ def _ranked_changes(
 
 
 def _describe_write_change(change: StateChange, wording: SheetWording) -> str:
-    has_both = wording.occurrences_in(change.old) and wording.occurrences_in(change.new)
-    copy = "a copy of " if has_both else ""
+    is_in_old_and_new = wording.occurrences_in(change.old) and wording.occurrences_in(change.new)
+    copy = "a copy of " if is_in_old_and_new else ""
     if wording.occurrences_gained(change) > 0:
         return f"{change.name} gains {copy}{wording.written!r}"
     now = f" and is now {wording.value(change.new, SHORT_MAX)}" if isinstance(change.new, str) else ""
@@ -152,7 +155,8 @@ def _describe_write_change(change: StateChange, wording: SheetWording) -> str:
 
 
 def _describe_faults(step: RunStep) -> Iterator[str]:
-    if step.cut is not None:
+    crashes_in_handler = step.cut is not None
+    if crashes_in_handler:
         yield "crashes"
     receivers_by_class: dict[str, list[str]] = {}
     for drop in step.lost:

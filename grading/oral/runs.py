@@ -1,5 +1,6 @@
 """The records with which the search for oral questions describes runs of a student's program.
 
+A *check* is one of a lab's tests, and a *scenario* is a simulated system with its workload and faults.
 A check usually runs many scenarios, each under several seeds. The search needs much less, so it runs one
 ``Scenario`` under one seed, and gets a ``ScenarioResult``. To explain a failure, it repeats that run and
 records an ``Observation``, with a ``HandlerCall`` for each handler call. ``metering`` does the running.
@@ -97,7 +98,7 @@ class ScenarioResult:
 
 @dataclass(slots=True)
 class HandlerCall:
-    """One recorded handler call. The node's state `before` and after it is empty unless it was requested."""
+    """One recorded handler call."""
 
     event: Event
     clock_us: int | None
@@ -107,6 +108,7 @@ class HandlerCall:
     """The lines that the handler printed. They are not among its `effects`."""
     before: Snapshot
     state: Snapshot
+    """The node's state after the call. Like the one `before`, it is empty unless it was requested."""
     cut: int | None = None
     """If the node crashed in this call, the number of effects that took place."""
     output: Sequence[Effect] = ()

@@ -105,8 +105,10 @@ class MutantSearch:
         self._harm_search = HarmSearch(self._loader, self.program, self.clients, RERUN_EVENTS_MAX)
 
     def run(self) -> None:
-        """Add up to WANTED findings to ``found``. Raises OutOfTime."""
-        candidates = [change for change in candidates_in(self.program) if not change.touches(self.avoided)]
+        """Add up to WANTED findings to ``found``. Raises SearchTimeout."""
+        candidates = [
+            candidate for candidate in candidates_in(self.program) if not candidate.touches(self.avoided)
+        ]
         with suppress(ProgramError, RecursionError):
             self._baseline = self._run_baseline(candidates)
         self._try_all(self._baseline.ranked(candidates, self.seed("order")))
@@ -123,7 +125,7 @@ class MutantSearch:
         """Run some of a check's scenarios on the original, and yield those that it passes."""
         seed = self.seed("run", check.name)
         # There is no scenario -1, so this only counts the scenarios.
-        count = program.run(Scenario(check, -1, seed), RUN_EVENTS_MAX).scenario_count
+        count = program.run(Scenario(check, number=-1, seed=seed), RUN_EVENTS_MAX).scenario_count
         numbers = list(range(1, count + 1)) if count else [WHOLE_CHECK]
         random.Random(seed).shuffle(numbers)
 
@@ -145,7 +147,7 @@ class MutantSearch:
                 if len(self.found) >= WANTED or self.is_out_of_budget:
                     return
                 runs = _runs_between(self._baseline.runs_for(candidate), low, high)
-                if not runs or position in failed or self._overlaps(candidate):
+                if not runs or position in failed or self._overlaps_chosen(candidate):
                     continue
                 self.tried.add(position)
                 has_failed = self._try_candidate(candidate, runs)
@@ -171,7 +173,7 @@ class MutantSearch:
             if best.weakness_beside(self._chosen) > weakness_max:
                 return
             self._reserve = [failure for failure in self._reserve if failure is not best]
-            self._add_finding(best)
+            self._explain_and_add(best)
 
     def _weakness_then_effort(self, failure: MutantFailure) -> tuple[int, float]:
         return failure.weakness_beside(self._chosen), effort(failure.outcome)
@@ -185,7 +187,8 @@ class MutantSearch:
             failure = MutantFailure(candidate, outcome, self._property_of(outcome))
             simpler = self._failure_without_fault(changed, failure) if failure.property else None
             if simpler:
-                # The student would name this simpler failure. If the program just stops, it is too obvious.
+                # The student would name this simpler failure. If the program just stops (OTHER_ASSERTION),
+                # it is too obvious: clear its property, so that it stays out of the reserve.
                 violated = self._property_of(simpler).replace(OTHER_ASSERTION, "")
                 failure = MutantFailure(candidate, simpler, violated, Weakness.NEEDS_NO_FAULT)
             if failure.property:
@@ -222,26 +225,31 @@ class MutantSearch:
             return check.title
         if violation is None or violation.rule in NOT_PROPERTIES:
             return ""
-        if violation.rule == check.title:
+        is_scenario_assertion = violation.rule == check.title
+        if is_scenario_assertion:
             return SAFETY_ASSERTION if violation.safety else OTHER_ASSERTION
         return self.synonyms.get(violation.rule, violation.rule)
 
-    def _overlaps(self, candidate: Candidate) -> bool:
+    def _overlaps_chosen(self, candidate: Candidate) -> bool:
         return any(candidate.overlaps(failure.candidate) for failure in self._chosen)
 
-    def _add_finding(self, failure: MutantFailure) -> None:
-        """Add a finding if the failure's cause can be shown. Put it back if its explanation is long."""
+    def _explain_and_add(self, failure: MutantFailure) -> None:
+        """Add a finding if the failure's cause can be shown.
+
+        If the explanation is long or cannot blame a single step, the failure returns to the reserve, once.
+        """
         if failure.candidate in self._explained:
             self.found.append(self._explained[failure.candidate])
             return
 
         def observe(program: Bundle, states: Container[int]) -> Observation:
+            """Repeat the failed run, and record the state after the calls with the indexes in `states`."""
             with suppress(ProgramError), self._loader.loaded(program, states) as running:
                 return self._observe(running, failure)
-            return Observation([])
+            return Observation(calls=[])
 
         # If there is a sequel (an extended run), the search for harm has already run the original on it.
-        original_passes = failure.sequel is not None or observe(self.program, ()).passes
+        original_passes = failure.sequel is not None or observe(self.program, states=()).passes
         if not original_passes:
             return
         cause = find_cause(self.program, failure.candidate, observe)

@@ -77,11 +77,14 @@ def write_sheets(
 
 
 def _numbered(source: str) -> list[CodeLine]:
-    return [CodeLine(" ", number, text) for number, text in enumerate(source.split("\n"), 1)]
+    return [
+        CodeLine(sign=" ", number=number, start=text) for number, text in enumerate(source.split("\n"), 1)
+    ]
 
 
 def _failure(check: CheckResult) -> Failure:
+    """Return a failed check with the HTML views of its counterexample, if it has one."""
     counterexample = counterexample_of(check)
     file = file_of(check)
-    views = failure_html(counterexample, None) if counterexample else ""
+    views = failure_html(counterexample, last=None) if counterexample else ""
     return Failure(check, file=file, views=views)

@@ -4,7 +4,7 @@ The texts are for the examiner's sheet of an oral check. If the change makes a c
 request, the sheet says "ends with total = 3" for one version and "ends with total = 6" for the other.
 
 A ``StateChange`` is one difference between two states: a path such as ``("log", 3)``, and an old and a new
-value.
+value. If it ``is_items``, these are only the items that a collection lost and gained.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ def state_differences(
     visible = []
     for change in differences(submitted.state, changed.state):
         is_in_log = background and background.owns_path(attributes, change.path)
-        if not (is_in_log or is_private(attributes, change.path)):
+        if not is_in_log and not is_private(attributes, change.path):
             visible.append(change)
     visible.sort(key=lambda change: not wording.occurrences_gained(change))
     return _alternating_attributes(visible)
@@ -60,7 +60,6 @@ def _describe_new_value(change: StateChange, wording: SheetWording) -> str:
         return f"no {change.name}"
     if not change.is_items:
         return f"{change.name} = {wording.value(change.new)}"
-    # A collection gained the items in `new`, and lost those in `old`.
     if change.new:
         return f"the extra {wording.value(list(change.new))} in {change.name}"
     return f"{counted(len(change.old), 'item')} fewer in {change.name}"
@@ -72,8 +71,9 @@ def lasting_differences(submitted: Snapshot, changed: Snapshot, final: Snapshot)
     texts = []
     additions_first = sorted(differences(submitted, changed), key=lambda change: change.old is not MISSING)
     for change in additions_first:
-        is_value = not (change.is_items or change.new is MISSING or is_private(final.attributes, change.path))
-        if is_value and is_same(at_end.get(change.name, MISSING), change.new):
+        sets_whole_value = not change.is_items and change.new is not MISSING
+        is_printable = sets_whole_value and not is_private(final.attributes, change.path)
+        if is_printable and is_same(at_end.get(change.name, MISSING), change.new):
             texts.append(f"{change.name} = {brief(change.new)}")
     return texts
 

@@ -9,6 +9,8 @@ Each row is a step (one handler call) or a group of faults::
 
 The *decisive* step is the one in which the change causes the failure. ``timeline`` locates such steps,
 ``relevance`` chooses the events, and this module puts them into words.
+
+In a project that builds on a replicated log, a step may apply log *entries* instead of handling a message.
 """
 
 from __future__ import annotations
@@ -33,7 +35,7 @@ ROWS_MAX = 25
 SERVERS_LISTED_MAX = 6
 """The largest number of servers that an answer lists."""
 FINAL_VALUES_MAX = 2
-"""The largest number of attributes that describe the end of a stall."""
+"""The largest number of attributes that describe the end of a run in which a client waits forever."""
 
 
 class TimelineRow(TypedDict):
@@ -140,7 +142,8 @@ class Story:
         entries = timeline.entries_of(step)
         if not entries:
             return wording.input(step.event)
-        if len(step.applied) == 1 and not step.is_restart:
+        applies_single_entry = len(step.applied) == 1
+        if applies_single_entry and not step.is_restart:
             return wording.input(step.input)
 
         names = ", then ".join(wording.message(applied.entry) for applied in entries)

@@ -133,9 +133,8 @@ def _announcing_always(old: ast.expr, new: ast.expr) -> ast.expr:
 def _announcing_disagreement(old: ast.expr, new: ast.expr) -> ast.expr:
     """Return an expression that has the value of `new`, and prints TAKES_EFFECT if just one form is true."""
     compare = f"lambda _, old, new: ((not new) == (not old) or print({TAKES_EFFECT!r}), new)[-1]"
-    header = parse_expression(
-        f"print({EVALUATES!r})"
-    )  # the first argument, so that it prints before the operands
+    # The header is the unused first argument, so that it prints before the operands.
+    header = parse_expression(f"print({EVALUATES!r})")
     return ast.Call(parse_expression(compare), args=[header, _printing_operands(old), new], keywords=[])
 
 

@@ -46,7 +46,7 @@ def replace_statements(tree: ast.Module, mutant: Mutant, combine: Callable[[Bloc
 def function_around(tree: ast.Module, span: SourceSpan) -> ast.FunctionDef | None:
     """Return the innermost function in which `span` starts."""
     functions = [node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)]
-    for function in reversed(functions):
+    for function in reversed(functions):  # ``ast.walk`` yields outer functions first
         extent = SourceSpan.of(function)
         if _start(extent) <= _start(span) <= _end(extent):
             return function

@@ -96,7 +96,7 @@ class FailureTimeline:
             restarts = [step for step in self.later_steps_of_node() if step.is_restart]
             outline += restarts[:1]
         outline += self.stalled_attempts()[:2]
-        if not (self.harm or self.violating):
+        if not self.harm and not self.violating:
             outline.append(self.last)
         return outline
 
@@ -133,15 +133,17 @@ class FailureTimeline:
         last_quarter = self.steps[len(self.steps) * 3 // 4 : -UNFINISHED_STEPS]
         latest_by_kind = {_kind_of_reaction(step): step for step in last_quarter if step.event.peer == client}
 
-        # Reactions that change state or lose a message come first.
-        reactions = sorted(
-            latest_by_kind.values(), key=lambda step: not (changed_attributes(step) or step.lost)
-        )
+        def is_uneventful(step: RunStep) -> bool:
+            """Whether a step changes no state and loses no message."""
+            return not changed_attributes(step) and not step.lost
+
+        reactions = sorted(latest_by_kind.values(), key=is_uneventful)
         attempts = [application_of(step) for step in reactions]
         following = [step for step in descendants(attempts[:1]) if step.node in self.servers]
         return attempts + following[:2]
 
     def _step_at(self, trace_row: int) -> RunStep:
+        """Return the step that contains the event at this index of the trace."""
         index = bisect_right(self.steps, trace_row, key=lambda step: step.row) - 1
         return self.steps[max(0, index)]
 
@@ -200,7 +202,14 @@ def _steps_without_trace(calls: Sequence[HandlerCall]) -> list[RunStep]:
     latest: dict[NodeId, RunStep] = {}
     for index, call in enumerate(calls):
         node = call.event.node
-        step = RunStep(index + 1, index, call.event, call.effects, call.state, previous=latest.get(node))
+        step = RunStep(
+            number=index + 1,
+            row=index,
+            event=call.event,
+            intended=call.effects,
+            state=call.state,
+            previous=latest.get(node),
+        )
         step.effects = events_of(call.effects, node)
         steps.append(step)
         latest[node] = step

@@ -263,8 +263,10 @@ def _draw_cuts(draw: Draw, run: Execution) -> tuple[Cut, dict[str, Cut]] | None:
 
     snapshot = draw.pick(snapshots)
     consistent.remove(snapshot)
-    count = 1 + draw.answer_selector % 3
-    picked = draw.shuffled(draw.sample(consistent, count) + draw.sample(barely_inconsistent, 4 - count))
+    consistent_count = 1 + draw.answer_selector % 3
+    picked = draw.shuffled(
+        draw.sample(consistent, consistent_count) + draw.sample(barely_inconsistent, 4 - consistent_count)
+    )
     names = draw.variant_order(["C1", "C2", "C3", "C4"])
     return snapshot, dict(sorted(zip(names, picked, strict=True)))
 
@@ -282,7 +284,8 @@ def consistent_cuts(draw: Draw) -> Draft | None:
     first, second = sorted(draw.sample(draw.variant_order(EVENTS), 2))
     # Read as a cut, a vector timestamp is the event's causal past. The maximum is the union of the two.
     smallest = tuple(map(max, run.vectors[first], run.vectors[second]))
-    if second not in _concurrent(run, first) or 0 in smallest:
+    omits_a_process = 0 in smallest
+    if second not in _concurrent(run, first) or omits_a_process:
         return None
 
     return Draft(
@@ -355,7 +358,7 @@ def _run_of(question: Question) -> Execution:
     return Execution(question.data["processes"], question.data["order"], question.data["messages"])
 
 
-def _direct_past(run: Execution, event: str) -> tuple[int, ...]:
+def _vector_without_transitivity(run: Execution, event: str) -> tuple[int, ...]:
     """Return the event's vector timestamp if a message carried only its sender's own entry."""
     local = run.local_past(event)
     sends = [send for send, receive in run.messages if receive in local]
@@ -365,9 +368,9 @@ def _direct_past(run: Execution, event: str) -> tuple[int, ...]:
 def _timestamps_without_transitivity(question: Question) -> dict[str, Any]:
     run = _run_of(question)
     asked = question.data["concurrent_with"]
-    past = {event: run.events_in(_direct_past(run, event)) for event in EVENTS}
+    past = {event: run.events_in(_vector_without_transitivity(run, event)) for event in EVENTS}
     concurrent = [event for event in EVENTS if event not in past[asked] and asked not in past[event]]
-    return {"b": _direct_past(run, question.data["vector_of"]), "c": concurrent}
+    return {"b": _vector_without_transitivity(run, question.data["vector_of"]), "c": concurrent}
 
 
 def _lamport_order_is_causal(question: Question) -> dict[str, Any]:
@@ -379,7 +382,8 @@ def _lamport_order_is_causal(question: Question) -> dict[str, Any]:
 def _no_message_may_cross(question: Question) -> dict[str, Any]:
     run = _run_of(question)
     cuts = question.data["cuts"]
-    consistent = question.parts[0].answer_text.split(", ")
+    consistent_cuts_part = question.parts[0]
+    consistent = consistent_cuts_part.answer_text.split(", ")
     return {"a": [name for name in consistent if not run.in_flight(cuts[name])]}
 
 
@@ -387,7 +391,8 @@ def _cut_without_senders(question: Question) -> dict[str, Any]:
     return {"c": list(_run_of(question).shortest_prefixes(question.data["including"]))}
 
 
-# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
+# The catalog's entries. A case's `losses` are the points that each misconception must cost, in order.
+# All versions of an exam use the same case, which keeps them equally hard.
 KINDS = (
     Kind(
         lab="02",

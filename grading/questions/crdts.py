@@ -86,12 +86,12 @@ def counter_merge(draw: Draw) -> Draft | None:
             f"Step {row}: {replica} has P = {tuple(state.increments)}, N = {tuple(state.decrements)}."
         )
 
-    asked, second, third = draw.shuffled(draw.variant_order(REPLICAS))
+    asked, final_receiver, final_sender = draw.shuffled(draw.variant_order(REPLICAS))
     asked_state = states[asked]
-    final_merge = states[second].merged(states[third])
+    final_merge = states[final_receiver].merged(states[final_sender])
     knows_too_little = asked_state.increments.count(0) > 1
     knows_everything = asked_state == asked_state.merged(final_merge)
-    merge_is_trivial = final_merge in (states[second], states[third])
+    merge_is_trivial = final_merge in (states[final_receiver], states[final_sender])
     if knows_too_little or knows_everything or merge_is_trivial:
         return None
 
@@ -112,12 +112,13 @@ def counter_merge(draw: Draw) -> Draft | None:
                 f"What is the counter's value at {asked} after step 9?", asked_state, f"{asked} ends with"
             ),
             _value_part(
-                f"After step 9, {second} merges the state of {third}. What is the value at {second} then?",
+                f"After step 9, {final_receiver} merges the state of {final_sender}. "
+                f"What is the value at {final_receiver} then?",
                 final_merge,
-                f"The entry-by-entry maximum of the final states of {second} and {third} is",
+                f"The entry-by-entry maximum of the final states of {final_receiver} and {final_sender} is",
             ),
         ],
-        data={"steps": steps, "asked": asked, "final_merge": [second, third]},
+        data={"steps": steps, "asked": asked, "final_merge": [final_receiver, final_sender]},
     )
 
 
@@ -265,8 +266,8 @@ def _answers_with_merge_rule(question: Question, merge: Callable[[int, int, bool
     `merge` gets the two values of an entry, and whether it is the other replica's own entry.
     """
     states = {replica: _CounterState() for replica in REPLICAS}
-    second, third = question.data["final_merge"]
-    for replica, action, argument in [*question.data["steps"], [second, "merge", third]]:
+    final_receiver, final_sender = question.data["final_merge"]
+    for replica, action, argument in [*question.data["steps"], [final_receiver, "merge", final_sender]]:
         if action == "merge":
             receiver = states[replica]
             sender = states[argument]
@@ -276,7 +277,7 @@ def _answers_with_merge_rule(question: Question, merge: Callable[[int, int, bool
         else:
             states[replica].update(replica, action, argument)
     asked_state = states[question.data["asked"]]
-    return {"a": asked_state.increments, "b": asked_state.value, "c": states[second].value}
+    return {"a": asked_state.increments, "b": asked_state.value, "c": states[final_receiver].value}
 
 
 def _merge_adds_entries(question: Question) -> dict[str, Any]:
@@ -301,7 +302,16 @@ def _answers_with_presence_rule(
     return {"b": present}
 
 
-# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
+def _last_update_wins(question: Question) -> dict[str, Any]:
+    return _answers_with_presence_rule(question, lambda actions: actions[-1] == "add")
+
+
+def _remove_is_final(question: Question) -> dict[str, Any]:
+    return _answers_with_presence_rule(question, lambda actions: "remove" not in actions)
+
+
+# The catalog's entries. A case's `losses` are the points that each misconception must cost, in order.
+# All versions of an exam use the same case, which keeps them equally hard.
 KINDS = (
     Kind(
         lab="06",
@@ -331,12 +341,8 @@ KINDS = (
         minutes=6,
         points=4,
         misconceptions={
-            "the last update wins": lambda q: _answers_with_presence_rule(
-                q, lambda actions: actions[-1] == "add"
-            ),
-            "a remove is final": lambda q: _answers_with_presence_rule(
-                q, lambda actions: "remove" not in actions
-            ),
+            "the last update wins": _last_update_wins,
+            "a remove is final": _remove_is_final,
         },
         cases=(
             QuestionCase("an add survives a later, concurrent remove", losses=(1, 2), hard=True),

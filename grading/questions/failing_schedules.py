@@ -28,13 +28,13 @@ JUSTIFICATION = (
 
 def failing_schedule(protocol: str, draw: Draw) -> Draft:
     """Generate a question on a protocol such as "exam/paxos", with random node ids and values."""
-    name = draw.case_name or draw.pick(bank.load(protocol).changes)
+    change_name = draw.case_name or draw.pick(bank.load(protocol).changes)
     renaming = _renaming(protocol, draw)
-    change = bank.load(protocol, renaming).changes[name]
+    change = bank.load(protocol, renaming).changes[change_name]
 
     # Replay the model checker's counterexamples with the new names.
     schedules = {}
-    for violated, moves in solutions(protocol, name).items():
+    for violated, moves in solutions(protocol, change_name).items():
         schedules[violated] = Schedule(change.model)
         for action, *arguments in moves:  # such as ("fire", node, event) or ("deliver", message number)
             schedules[violated].take(action, *(renaming.get(item, item) for item in arguments))
@@ -45,8 +45,8 @@ def failing_schedule(protocol: str, draw: Draw) -> Draft:
     else:
         answer = "unsafe"
         justification = _counterexample_part(change, schedules)
-    verdict = choice(VERDICT, ["safe", "unsafe"], answer, [change.idea])
-    data = {"change": name, "nodes": change.model.nodes, "code": change.model.code}
+    verdict = choice(VERDICT, ["safe", "unsafe"], answer, steps=[change.idea])
+    data = {"change": change_name, "nodes": change.model.nodes, "code": change.model.code}
     return Draft(change.model.statement(), [verdict, justification], data)
 
 
@@ -113,6 +113,7 @@ def _kind(name: str) -> Kind:
     """Return a protocol's entry for the question catalog. An exam picks one of its changes as the case."""
     protocol = bank.load(name)
     topic = name.removeprefix("exam/")
+    is_central_topic = topic in ("paxos", "raft")
     return Kind(
         lab=protocol.labs[0],
         sample=partial(failing_schedule, name),
@@ -124,7 +125,7 @@ def _kind(name: str) -> Kind:
             for title, change in protocol.changes.items()
         ),
         also_for=tuple(protocol.labs[1:]),
-        weight=3 if topic in ("paxos", "raft") else 2,
+        weight=3 if is_central_topic else 2,
         reasoning=True,
         label=f"{topic}_schedule",
     )

@@ -1,5 +1,7 @@
 """Questions for lab 07: the strongest consistency model that a history satisfies.
 
+A *history* lists the clients' reads and writes, with their start and end times.
+
 For exams and practice, ``catalog.py`` calls the generator `consistency_models`. It draws a random scenario,
 and returns a question with parts (a), (b), ... and their worked answers. A `RuleParagraph` is a paragraph
 that an exam may omit.
@@ -28,7 +30,7 @@ PAIRS = {
     "overlapping operations, and a violation of causality": ("linearizable", "none of these"),
 }
 """Each situation that an exam can ask for (`draw.case_name`), and the strongest models of its histories."""
-MISTAKEN = {
+MISCONCEPTIONS = {
     "operations take effect when they start": ("linearizable", "sequential"),
     "sequential consistency respects real time": ("sequential", "causal"),
     "causal consistency needs one order for all clients": ("causal", "none of these"),
@@ -91,6 +93,7 @@ def _draw_history(draw: Draw, model: str) -> tuple[list[Op], list[str]]:
             continue
         analysis = Analysis(ops)
         strongest, witness = analysis.classify()
+        # The explanation is empty if the history is too easy or has no short proof.
         if strongest == model and analysis.explain(model, witness):
             break
 
@@ -153,7 +156,7 @@ def _answers_with_wrong_model(right: str, wrong: str, question: Question) -> dic
 
 def _case(name: str, models: tuple[str, str]) -> QuestionCase:
     """A misconception loses the 2 points of the history whose model it fails to recognize."""
-    losses = tuple(2 if unrecognized in models else 0 for unrecognized, _ in MISTAKEN.values())
+    losses = tuple(2 if unrecognized in models else 0 for unrecognized, _ in MISCONCEPTIONS.values())
     return QuestionCase(name, losses=losses, hard=models != ("linearizable", "none of these"))
 
 
@@ -166,7 +169,7 @@ KINDS = (
         minutes=8,
         points=4,
         misconceptions={
-            name: partial(_answers_with_wrong_model, *models) for name, models in MISTAKEN.items()
+            name: partial(_answers_with_wrong_model, *models) for name, models in MISCONCEPTIONS.items()
         },
         cases=tuple(_case(name, models) for name, models in PAIRS.items()),
     ),

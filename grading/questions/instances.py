@@ -150,7 +150,8 @@ def _paxos_form(data: Data) -> object:
     promised = [state["promised"] for state in states]
     accepted = [state["ballot"] for state in states]
     rank = _ranks([0, *promised, *accepted])  # ballot 0 stands for none, and always gets rank 0
-    rows = [(rank[state["ballot"]], rank[state["promised"]], state["value"] or 0) for state in states]
+    no_value = 0
+    rows = [(rank[state["ballot"]], rank[state["promised"]], state["value"] or no_value) for state in states]
     return _anonymized(sorted(rows), name_columns=[2])
 
 
