@@ -1,8 +1,8 @@
 """Find the answers in a submitted notebook's cells, and repair common editing mistakes.
 
-An answer is recognised by a decorator such as ``@exercise("1.2")``, whichever cell it is in. If a student has
-turned that cell into Markdown by accident, `repaired` turns it back, and adds the *flag* "exercise 1.2 is in
-a Markdown cell; it was graded as code". A flag asks the instructor to review the grade.
+An *answer* is a function or class with a decorator such as ``@exercise("1.2")``, in any cell. If a student
+has turned that cell into Markdown by accident, `repaired` turns it back, and adds the *flag* "exercise 1.2 is
+in a Markdown cell; it was graded as code". A flag asks the instructor to review the grade.
 
 The id of a cell that was handed out, such as "ex-01-2", gives its kind (``kind_of``) and its exercise
 (``exercise_of``). Any other id has the kind ``OWN``, which means that the student added the cell.
@@ -73,8 +73,8 @@ class Repaired:
         written = {
             answer.key: ast.dump(answer.function) for answer in _answers(self.cells) if not answer.is_stub
         }
-        for milestone, source in self.program:
-            written[milestone, "program"] = source
+        for question, source in self.program:
+            written[question, "program"] = source
         return written
 
 
@@ -95,7 +95,8 @@ def repaired(lab: CourseLab, cells: Iterable[Cell]) -> Repaired:
         raise ValueError(f"it has {size:,} characters of code; the limit is {SOURCE_CHARS_MAX:,}")
 
     flags = _restore_cell_types(result)
-    if not lab.project:
+    has_separate_exercises = not lab.project  # in a project, the student writes one whole program
+    if has_separate_exercises:
         flags += _restore_decorators(lab, result)
     flags += syntax_errors(result)
     flags += _repeated_answers(result)
@@ -156,7 +157,10 @@ def _restore_decorators(lab: CourseLab, cells: list[Cell]) -> list[str]:
         functions = [use.statement for use in uses(cell.source) if isinstance(use.statement, Definition)]
         lines = parsed(cell.source).text.split("\n")
         for function in reversed(functions):  # bottom up, so that the other line numbers stay valid
-            exercise = "" if marked_exercise(function) else _exercise_answered_by(lab, function, cell)
+            is_decorated = bool(marked_exercise(function))
+            if is_decorated:
+                continue
+            exercise = _exercise_answered_by(lab, function, cell)
             if exercise and (exercise, function.name) not in written:
                 original = exercise_functions(lab.exercises[exercise])[function.name]
                 lines.insert(first_line(function) - 1, f"@{ast.unparse(original.decorator_list[0])}")
@@ -187,7 +191,7 @@ def _exercise_answered_by(lab: CourseLab, function: Definition, cell: Cell) -> s
 def syntax_errors(cells: Sequence[Cell]) -> Iterator[str]:
     """Yield a flag for each exercise's cell that is not valid Python."""
     for cell in cells:
-        exercises = list(answered_in(cell.source))
+        exercises = list(answered_in(cell.source))  # a text search, so it finds decorators in broken code
         if "ex-" in cell.id and (exercise := exercise_of(cell.id)):
             exercises.append(exercise)
         if cell.cell_type != "code" or not exercises:

@@ -70,8 +70,8 @@ def with_only_answers(section: Section, exercises: set[str], written: Collection
     """
     # Keep a cell that does not parse, so that its syntax error is reported. Drop the cell only if it
     # belongs entirely to other exercises.
-    statements = parsed(section.source).statements
-    if not statements:
+    is_empty_or_unparsable = not parsed(section.source).statements
+    if is_empty_or_unparsable:
         named = _mentioned_exercises(section)
         if named and named.isdisjoint(exercises):
             return Section(section.name, "")
@@ -87,7 +87,9 @@ def with_only_answers(section: Section, exercises: set[str], written: Collection
 
 def _mentioned_exercises(section: Section) -> set[str]:
     """Return the exercises that a section's text or name mentions. The section need not be valid Python."""
-    return {*answered_in(section.source), *re.findall(r"^exercise (\d+\.\d+)", section.name)}
+    in_decorators = answered_in(section.source)
+    in_name = re.findall(r"^exercise (\d+\.\d+)", section.name)  # as in "exercise 1.2"
+    return {*in_decorators, *in_name}
 
 
 def _names_used_by_graded_code(

@@ -66,13 +66,14 @@ class Outcome:
     unused_marks: list[str] = field(default_factory=list)
     """A message for each entry in the mark sheets that was left out."""
     waived_labs: set[str] = field(default_factory=set)
-    """The submitted labs that the settings leave no points."""
+    """The submitted labs that are worth no points under the instructor's settings."""
 
 
 class ClassRun:
     """One run of ``grade``.
 
     It grades the submissions at `locations`, and writes the results to ``worker.grading.out``.
+    A location's ``problem``, if any, says why it cannot be graded, for example because its folder is missing.
     """
 
     def __init__(self, worker: Worker, locations: Sequence[Location]) -> None:
@@ -86,7 +87,8 @@ class ClassRun:
         # The instructor's entries and the mark sheets name students, who may have submitted in any run.
         self.students = _all_students(self.store, locations)
         self.policy = Policy(settings, self.students)
-        self.sheets = Sheets.read(settings.marks_folder) if settings.all_items else Sheets()
+        has_marked_work = bool(settings.all_items)
+        self.sheets = Sheets.read(settings.marks_folder) if has_marked_work else Sheets()
         student_ids = (student for student, _ in (*self.store.history, *self._locations))
         self._marks = Marks(settings, self.sheets, student_ids, self.students)
         self._add_placeholders(locations)
@@ -107,20 +109,23 @@ class ClassRun:
     def grade(self, students: Collection[str], *, force: bool, jobs: int, ray: str | None) -> None:
         """Grade `students`, or all students if the collection is empty.
 
+        `force` also regrades unchanged submissions. `ray` is the address of a Ray cluster, "" to start Ray
+        here, or None to use `jobs` local processes instead.
+
         An interruption loses only the results of the submissions that are being graded.
         """
         selected = self._locations_of(students)
-        inputs = {}
+        input_digests = {}
         for key, location in selected.items():
             self._file_digests[key] = location.problem or fingerprints.of_files(location.folder)
-            inputs[key] = self._input_digest(location, self._file_digests[key])
+            input_digests[key] = self._input_digest(location, self._file_digests[key])
 
         pending = []
         for key, location in selected.items():
             if not location.problem:
                 label = f"{location.student}/{location.assignment}"
                 self._details.folders[label] = str(location.folder.resolve())
-            if self._needs_grading(key, inputs[key], force):
+            if self._needs_grading(key, input_digests[key], force=force):
                 pending.append(location)
         self.outcome.unchanged = len(selected) - len(pending)
         self.outcome.left = len(pending)
@@ -133,7 +138,7 @@ class ClassRun:
         try:
             with closing(records), progress_bar(len(pending)) as progress:
                 for record in records:
-                    self._store_new_record(record, inputs[record["student"], record["assignment"]])
+                    self._store_new_record(record, input_digests[record["student"], record["assignment"]])
                     progress.update()
         except (KeyboardInterrupt, WorkerLost) as error:
             done = self.outcome.graded
@@ -235,17 +240,17 @@ class ClassRun:
             parts.append(repr(weights.encoded()))
         return fingerprints.digest([*parts, settings.secret, repr(options)])
 
-    def _needs_grading(self, key: Key, inputs: str, force: bool) -> bool:
+    def _needs_grading(self, key: Key, input_digest: str, *, force: bool) -> bool:
         """Whether the submission needs to be graded in this run."""
         if self._locations[key].problem and key in self.store.history and self.store.read(key)["questions"]:
             return False  # keep the earlier grade if the submission is now missing or cannot be graded
-        return force or not self.store.is_current(key, inputs)
+        return force or not self.store.is_current(key, input_digest)
 
-    def _store_new_record(self, record: Record, inputs: str) -> None:
+    def _store_new_record(self, record: Record, input_digest: str) -> None:
         """Store and print a new record, with the digests that will show when it is out of date."""
         key = record["student"], record["assignment"]
         location = self._locations[key]
-        record["inputs"] = inputs
+        record["inputs"] = input_digest
         record["files_digest"] = "" if location.problem else self._file_digests[key]
         record["scale"] = self._settings.scale(location.lab)
         record["checks_digest"] = self._check_digests.get(location.lab, "")
@@ -309,7 +314,8 @@ class ClassRun:
 
         Scores are not compared if `old` is from an earlier release, which did not store the policy's effects.
         """
-        is_rescored = "policy_flags" in old and final_score(old) != final_score(new)
+        is_comparable = "policy_flags" in old
+        is_rescored = is_comparable and final_score(old) != final_score(new)
         if is_rescored and key not in self._regraded:
             self.outcome.rescored += 1
 
@@ -352,4 +358,5 @@ def progress_bar(total: int) -> tqdm:
     """Return a progress bar with the time remaining. It is shown only if stderr is a terminal."""
     # Disable tqdm's monitor thread, because forking a multithreaded process is unsafe.
     tqdm.monitor_interval = 0
-    return tqdm(total=total, bar_format=BAR, smoothing=0, leave=False, disable=None if total else True)
+    disable = None if total else True  # with None, tqdm tests for a terminal
+    return tqdm(total=total, bar_format=BAR, smoothing=0, leave=False, disable=disable)

@@ -67,16 +67,17 @@ def _grade(args: argparse.Namespace) -> int:
     settings = read_settings(args.root, args.seed_file, args.settings)
     lab_ids = [args.lab] if args.lab else all_labs(args.root)
     labs = [open_lab(lab_id, args.root) for lab_id in lab_ids]
-    file = args.settings or settings_file(args.root)
+    settings_path = args.settings or settings_file(args.root)
     if not settings.is_secret:
         print("These seeds are not secret. Run labkit-grader init to create a secret, or pass --seed-file.")
-    if not file.exists():
-        print(f"There is no {file}, so no due dates apply.")
+    if not settings_path.exists():
+        print(f"There is no {settings_path}, so no due dates apply.")
 
     locations = _locations(args, labs)
     # Validate the settings before the sandbox, so that invalid settings are reported even on a machine
     # that has no sandbox.
-    if not args.ray:
+    grades_on_this_machine = not args.ray  # also for --ray without an address
+    if grades_on_this_machine:
         _require_host(args.host)
 
     with exclusive_run(args.out):
@@ -86,11 +87,11 @@ def _grade(args: argparse.Namespace) -> int:
         for text in args.forget:
             run.forget(one_student(run.students, text))
 
-        note_run(args.out, file, args.submissions, is_complete=False)
+        note_run(args.out, settings_path, args.submissions, is_complete=False)
         run.grade(students, force=args.force, jobs=args.jobs, ray=args.ray)
         run.write_tables()
         marks = (settings.marks_folder, run.sheets) if settings.all_items else None
-        note_run(args.out, file, args.submissions, is_complete=not run.outcome.left, marks=marks)
+        note_run(args.out, settings_path, args.submissions, is_complete=not run.outcome.left, marks=marks)
 
     _print_notes(run)
     return _conclude(run.outcome, args)

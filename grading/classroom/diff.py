@@ -28,7 +28,8 @@ def differences(store: Store, lab: str = "") -> Iterator[str]:
     marks: list[str] = []
     for key in sorted(store.history):
         _, assignment = key
-        if lab and assignment[:2] != lab.zfill(2):
+        assignment_lab = assignment[:2]  # "09" for "09_raft"
+        if lab and assignment_lab != lab.zfill(2):
             continue
         marks += _changed_marks(store, key)
 
@@ -71,7 +72,7 @@ def _changed_points(old: Record, new: Record) -> list[str]:
 
     old_score = final_score(old) if has_policy else old["score"]
     new_score = final_score(new) if has_policy else new["score"]
-    cause = _cause(old, new, has_other_verdicts=bool(by_checks))
+    cause = _cause(old, new, check_points_changed=bool(by_checks))
     heading = printable(f"{label(new)}: {old_score:g} -> {new_score:g} ({cause})")
     return [heading, *by_checks, *by_policy]
 
@@ -135,9 +136,9 @@ def _checks(record: Record) -> dict[tuple[str, str], CheckResult]:
     return {(question, check["name"]): check for question, check in checks_of(record)}
 
 
-def _cause(old: Record, new: Record, has_other_verdicts: bool) -> str:
+def _cause(old: Record, new: Record, check_points_changed: bool) -> str:
     """Say which inputs differ. New code or checks are named only if some check's points have changed."""
-    causes = {"digest": "the submission", "checks_digest": "the checks"} if has_other_verdicts else {}
+    causes = {"digest": "the submission", "checks_digest": "the checks"} if check_points_changed else {}
     causes["timestamp"] = "the submission time"
     changed = [name for key, name in causes.items() if old.get(key) != new.get(key)]
     subject = " and ".join(changed) or "the settings"

@@ -76,7 +76,7 @@ class _LocalComparison:
 
     def version_suspects(self) -> list[Verdict]:
         """Return the failures that the grader's version of Python may have caused."""
-        has_other_python = self._student_minor not in (None, RUNNING)
+        has_other_python = self._student_minor is not None and self._student_minor != RUNNING
         may_have_passed = self._all_passed_locally or not self._local_statuses
         if self._unsupported_line or (has_other_python and may_have_passed):
             return self._version_errors
@@ -136,6 +136,8 @@ def _may_depend_on_version(verdict: Verdict) -> bool:
 def _unsupported_line(program: Bundle, student_minor: int | None) -> str:
     """Describe the first line that this Python cannot run, but that the student's Python may have run."""
     for obstacle in obstacles_in(program):
-        if RUNNING not in obstacle.versions and (student_minor is None or student_minor in obstacle.versions):
+        supported_minors = obstacle.versions
+        may_run_for_student = student_minor is None or student_minor in supported_minors
+        if RUNNING not in supported_minors and may_run_for_student:
             return str(obstacle)
     return ""

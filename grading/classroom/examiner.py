@@ -60,8 +60,8 @@ class Examiner:
         order = work.order(question)
         work.flags += [f"{question}: {message}" for message in order.replaced_helpers(question)]
         omissions = list(order.misplaced())
-        if work.code:
-            omissions += work.code.omissions
+        if project_code := work.code:  # only in a lab where the student writes one whole program
+            omissions += project_code.omissions
         if not omissions:
             return verdicts
         return [verdict if verdict.passed else _with_omission(verdict, omissions[0]) for verdict in verdicts]
@@ -116,9 +116,11 @@ class Examiner:
         a check needs a later exercise that the program lacks, the check is rerun with that exercise's
         reference solution.
         """
-        verdicts = judge.verdicts(program(()), {check.name for check in checks}, self.seed, self.budget)
+        without_solutions = program(())
+        verdicts = judge.verdicts(without_solutions, {check.name for check in checks}, self.seed, self.budget)
         for index, (check, verdict) in enumerate(zip(checks, verdicts, strict=True)):
-            if verdict.awaits and (needed := self._later_solutions(lab, check)):
+            missing_exercise = verdict.awaits
+            if missing_exercise and (needed := self._later_solutions(lab, check)):
                 (verdicts[index],) = judge.verdicts(program(needed), {check.name}, self.seed, self.budget)
         return verdicts
 
@@ -139,7 +141,8 @@ class Examiner:
         with judging(lab, self.host) as judge:
             for check in passed:
                 if check not in self._passes_when_empty:
-                    self._passes_when_empty[check] = self.verdicts(judge, do_nothing(lab), [check])[0].passed
+                    empty_answers = do_nothing(lab)
+                    self._passes_when_empty[check] = self.verdicts(judge, empty_answers, [check])[0].passed
                 if not self._passes_when_empty[check]:
                     return False
         return True
@@ -153,7 +156,7 @@ class Examiner:
         work = reference_work(lab)
         while True:  # each run reveals at most one missing exercise
             program = work.program(check.exercise, needed)
-            (verdict,) = LabJudge(lab, None).verdicts(program, {check.name}, self.seed, self.budget)
+            (verdict,) = LabJudge(lab, host=None).verdicts(program, {check.name}, self.seed, self.budget)
             missing_exercise = verdict.awaits
             if not missing_exercise or missing_exercise in needed:
                 break

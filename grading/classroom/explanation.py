@@ -49,7 +49,7 @@ def counterexample_of(check: CheckResult) -> Counterexample | None:
         return None
     shapes = _class_shapes(check["counterexample"]["steps"])
     try:
-        classes = read_classes(shapes, {})
+        classes = read_classes(shapes, known={})
         example = Counterexample.from_encoded(check["counterexample"], classes)
     except ValueError:
         return None
@@ -107,8 +107,9 @@ def _classes_in(value: Any) -> Iterator[tuple[str, str, list[Any]]]:
         elif "message" in value:
             name, *fields = value["message"]
             yield "message", name, [f"field{number}" for number in range(len(fields))]
-        value = list(value.values())
-    if isinstance(value, list):
+        for item in value.values():
+            yield from _classes_in(item)
+    elif isinstance(value, list):
         for item in value:
             yield from _classes_in(item)
 
@@ -136,6 +137,6 @@ def _local_folders() -> re.Pattern[str]:
 
     path_start = r"(?<![\w./])"
     folders = r"(?:[^\s/'\"]+/)*"
-    below_root = rf"(?:{any_root})(?:/{folders}|(?![\w-]))"
-    before_python_file = rf"/{folders}(?=[\w.-]+\.pyc?\b)"
+    below_root = rf"(?:{any_root})(?:/{folders}|(?![\w-]))"  # "/tmp/run/" in "/tmp/run/data.txt"
+    before_python_file = rf"/{folders}(?=[\w.-]+\.pyc?\b)"  # "/srv/lib/" in "/srv/lib/node.py"
     return re.compile(f"{path_start}(?:{below_root}|{before_python_file})")

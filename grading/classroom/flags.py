@@ -71,7 +71,10 @@ CAUSES: tuple[Cause | ErrorPattern, ...] = (
 A ``Cause`` is a key of ``Verdict.causes``, which maps the causes that the check detected to descriptions.
 """
 LOOPING_NODE = re.compile(r"(?<=^time limit: )\S+'s (?=\w+ does not return)")
-"""Matches the node's name, which would give one endless loop a flag for each node that runs it."""
+"""Matches "n1's " in "time limit: n1's on_start does not return".
+
+The node's name is removed, so that an endless loop gets a single flag, however many nodes run it.
+"""
 FLAG_CHARS_MAX = 400
 BREAKPOINT = "has a breakpoint, which was ignored and did not affect the points"
 

@@ -76,7 +76,7 @@ class Grading:
         """
         record = self._empty_record(submission)
 
-        # Skip a lab that the instructor's settings leave no points. The pytest plugin, which sets
+        # Skip a lab that is worth no points under the settings. The pytest plugin, which sets
         # `public_only`, reports each verdict even then.
         is_lab_waived = "weights" in record and not record["max_score"]
         if is_lab_waived and not self.public_only:
@@ -171,6 +171,7 @@ class Grading:
         if work.is_blank(question):
             return [Verdict(check, "unwritten", NOT_WRITTEN) for check in checks]
         if work.code and work.code.problem:
+            # The program cannot be loaded, so a check's hint at the likely bug (`look_at`) does not apply.
             return [Verdict(replace(check, look_at=""), "failed", work.code.problem) for check in checks]
 
         verdicts = self._examiner.verdicts(judge, work, checks)
@@ -222,13 +223,13 @@ def _with_fix_first_advice(
     if question in lab.exercises:
         return verdicts[question]
 
-    blame = ""
+    advice = ""
     for exercise in lab.part_of(question).exercises:
         if any(verdict.status == "failed" for verdict in verdicts.get(exercise, ())):
-            blame = fix_first(exercise)
+            advice = fix_first(exercise)
             break
     return [
-        replace(verdict, blame=blame) if verdict.status == "failed" else verdict
+        replace(verdict, blame=advice) if verdict.status == "failed" else verdict
         for verdict in verdicts[question]
     ]
 
@@ -245,8 +246,8 @@ def _failure_flags(
     disagreements = []
     unflagged: list[Verdict] = []
     for question, question_verdicts in verdicts.items():
-        notebook = lab.parts.index(lab.part_of(question))
-        results = local.get(notebook, LocalResults(python="", labkit="", results={}))
+        notebook_number = lab.parts.index(lab.part_of(question))
+        results = local.get(notebook_number, LocalResults(python="", labkit="", results={}))
         flag = disagreement(question_verdicts, results, partial(work.program, question, whole=True))
         if flag:
             disagreements.append((question, flag.text))

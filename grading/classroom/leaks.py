@@ -56,14 +56,13 @@ class LeakFilter:
 
     def _reason(self, verdict: Verdict, program: Bundle) -> str:
         """Return why a failure's details must be withheld, or "" if they may be shown."""
-        student_code = [
-            section for section in pruned(program).sections if not section.name.startswith(REFERENCE)
-        ]
+        reachable_code = pruned(program).sections
+        student_code = [section for section in reachable_code if not section.name.startswith(REFERENCE)]
         if used := sorted(set(_introspection([*student_code, *program.modules]))):
             return f"the submission inspects the running program ({', '.join(used)})"
 
         example = canonical(verdict.counterexample.encoded()) if verdict.counterexample else ""
-        text = _squeezed(verdict.what + example)
+        text = _without_formatting(verdict.what + example)
         if any(line in text for line in self._secret_lines):
             return "they contain a line of a reference solution"
         return ""
@@ -72,19 +71,19 @@ class LeakFilter:
     def _secret_lines(self) -> list[str]:
         """The reference solution lines that are absent from the handout, the checks and the submission."""
         solutions = [self._lab.solution(exercise) for exercise in self._lab.exercises]
-        for _, earlier_lab in self._lab.bases:
-            solutions += earlier_lab.sections
+        for _lab_id, earlier_program in self._lab.bases:
+            solutions += earlier_program.sections
 
-        lines = {_squeezed(line) for solution in solutions for line in solution.source.splitlines()}
-        quotable = _squeezed("\n".join(self._quotable_sources()))
+        lines = {_without_formatting(line) for solution in solutions for line in solution.source.splitlines()}
+        quotable = _without_formatting("\n".join(self._quotable_sources()))
         return [line for line in sorted(lines) if len(line) >= LINE_CHARS_MIN and line not in quotable]
 
     def _quotable_sources(self) -> Iterator[str]:
         lab = self._lab
         yield from lab.released.values()
         yield lab.lab.given_source
-        for _, earlier_lab in lab.bases:
-            yield earlier_lab.given
+        for _lab_id, earlier_program in lab.bases:
+            yield earlier_program.given
         for path in (*lab.lab.files("checks"), *lab.files("hidden")):
             yield path.read_text(encoding="utf-8")
         for section in self._student_code:
@@ -116,6 +115,6 @@ def _imported_modules(node: ast.AST) -> list[str]:
     return []
 
 
-def _squeezed(text: str) -> str:
+def _without_formatting(text: str) -> str:
     """Remove whitespace, quotes and escapes, which ``repr`` and JSON encoding may change."""
     return re.sub(r"""\\+n|[\s"'\\]""", "", text)

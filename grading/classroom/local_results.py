@@ -41,10 +41,10 @@ def save_manifest(manifests: Iterable[bytes], notebook: Path) -> None:
     """
     data = notebook.read_bytes()
     path = _manifest_path(notebook)
-    old = local_results(manifests_in(notebook.parent).get(path, b""), data)
+    old = local_results(manifests_in(notebook.parent).get(path, b""), notebook=data)
     for manifest in manifests:
-        if new := local_results(manifest, data):
-            if not old or new.results not in ({}, old.results):
+        if new := local_results(manifest, notebook=data):
+            if not old or (new.results and new.results != old.results):
                 path.unlink(missing_ok=True)  # never write through a symbolic link
                 path.write_bytes(manifest)
             return
@@ -54,8 +54,9 @@ def read_local_results(notebook: Path) -> LocalResults:
     """Return a notebook's local results. Without a manifest, at most its kernel's Python version is known."""
     data = notebook.read_bytes()
     manifests = manifests_in(notebook.parent)
-    for manifest in (manifests.get(_manifest_path(notebook), b""), *manifests.values()):
-        if results := local_results(manifest, data):
+    own_manifest = manifests.get(_manifest_path(notebook), b"")
+    for manifest in (own_manifest, *manifests.values()):
+        if results := local_results(manifest, notebook=data):
             return results
 
     try:

@@ -94,7 +94,7 @@ def marker_folder(lab: str, marker: str) -> str:
 
 def lab_of_folder(sheet: Path) -> str:
     """Return the lab of the marker's folder that holds `sheet`, or "" if it is in no such folder."""
-    match = re.match(r"lab(\d\d)-", sheet.parts[0])
+    match = re.match(r"lab(\d\d)-", sheet.parts[0])  # as in "lab24-Ann"
     return match[1] if match and len(sheet.parts) > 1 else ""
 
 
@@ -137,11 +137,11 @@ def _require_own_item(table: Table, sheet: Path) -> None:
 
     if column is None or len(sheet.parts) == 1:  # a sheet outside any folder is reported elsewhere
         return
-    others = {_item_id(cells[column]) for cells in table.rows} - {item, ""}
+    other_items = {_item_id(cells[column]) for cells in table.rows} - {item, ""}
     place = "is named after" if lab else "is in the folder of"
-    if others:
+    if other_items:
         raise MisplacedSheet(
-            f"{sheet.name} has rows for {', '.join(sorted(others))}, but {place} {item}. "
+            f"{sheet.name} has rows for {', '.join(sorted(other_items))}, but {place} {item}. "
             f"Move them to a sheet of their item, or correct the column {ITEM}. "
             "If this file has replaced another sheet, restore that one."
         )

@@ -208,7 +208,7 @@ def _why_unusable(item: Item, rows: Sequence[SheetRow]) -> str:
     """Return the reason why one student's rows give no usable mark, or ""."""
     marked = [row for row in rows if row.mark]
     for row in marked:
-        if problem := _invalid_mark(item, row):
+        if problem := _mark_problem(item, row):
             return f"the mark {row.mark!r} in {row.sheet.name} {problem}"
 
     if len({number(row.mark) for row in marked}) > 1:
@@ -217,7 +217,7 @@ def _why_unusable(item: Item, rows: Sequence[SheetRow]) -> str:
     return ""
 
 
-def _invalid_mark(item: Item, row: SheetRow) -> str:
+def _mark_problem(item: Item, row: SheetRow) -> str:
     """Return what is wrong with one row's mark, as the end of a sentence, or ""."""
     if _is_excused(row):
         return ""

@@ -47,7 +47,7 @@ def compare(one: Person, other: Person) -> Evidence:
         return _evidence_from_names(one, other)
 
     # They are different people. If they look alike, say why the row was rejected.
-    is_near_match = shared_kinds or name_strength(one, other)
+    is_near_match = bool(shared_kinds) or name_strength(one, other) != Strength.NONE
     if is_near_match:
         name = other.name or "a similar row"
         return Evidence(doubt=f"{name} {_difference(other, differing_kind)}")
@@ -81,7 +81,7 @@ def _evidence_from_names(person: Person, row: Person) -> Evidence:
 
     strength = name_strength(person, row)
     name = row.name
-    if not strength and person.values(*SERVICE_KINDS) & row.values("id"):
+    if strength == Strength.NONE and person.values(*SERVICE_KINDS) & row.values("id"):
         subject = name or "its row"
         return Evidence(Strength.GUESS, f"only the number in the ID column matches {subject}")
     if strength == Strength.GUESS:

@@ -116,7 +116,8 @@ def _decide(
     # If this is the only claimed row, no other student can show what the ID column holds. So a different
     # ID there may mean that the row belongs to somebody else with the same name.
     doubt = evidence[index].doubt
-    if is_weak and len(claims) == 1 and _has_lookalike_id(person, row):
+    is_only_claimed_row = len(claims) == 1
+    if is_weak and is_only_claimed_row and _has_lookalike_id(person, row):
         doubt = doubt or f"the row with this name has another ID ({row.texts('id')[0]})"
     return Match(rows=available, row=index, strength=strength, doubt=doubt)
 
@@ -163,7 +164,7 @@ def _id_column_holds(kind: str, pairs: Iterable[tuple[Person, Person]]) -> bool:
             continue
         if person.values(kind) & row.values("id") and not names_differ(person, row):
             confirmed.add(row)
-        elif name_strength(person, row):
+        elif name_strength(person, row) != Strength.NONE:
             matched_by_name.add(row)
     contradicted = matched_by_name - confirmed
     return bool(confirmed) and len(confirmed) >= len(contradicted)

@@ -72,7 +72,8 @@ def keys(texts: Iterable[str]) -> set[str]:
     lookup_keys = set()
     for text in texts:
         parts = words(text)
-        if "@" in text or not any(map(str.isalpha, text)):
+        is_email_or_number = "@" in text or not any(map(str.isalpha, text))
+        if is_email_or_number:
             lookup_keys.add(folded(text))
         else:
             for start in range(len(parts)):
@@ -98,7 +99,8 @@ def compare_names(one: str, other: str) -> Strength:
         # A comma shows that the family name comes first there too, so the order must be the same.
         if "," in one + other:
             return Strength.SPELLING if is_same_order else Strength.GUESS
-        return Strength.SPELLING if len(words(one)) == len(words(other)) else Strength.UNORDERED
+        are_both_single_words = len(words(one)) == len(words(other))
+        return Strength.SPELLING if are_both_single_words else Strength.UNORDERED
     if _given_name_first(one) == _given_name_first(other):
         return Strength.SPELLING
     return Strength.UNORDERED if is_same_order else Strength.GUESS

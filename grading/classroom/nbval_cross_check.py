@@ -1,7 +1,7 @@
 """``grade --nbval``: also run the submission in a real Jupyter kernel, without a sandbox.
 
 The kernel's results never affect the score. A submission is flagged for review if the kernel and the grader
-disagree about a public check.
+disagree about a public check, one that students can run themselves. nbval is a pytest plugin for notebooks.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def run_nbval(
     table = out / "nbval" / f"{submission.student}-{submission.assignment}.csv"
     table.parent.mkdir(parents=True, exist_ok=True)
     table.unlink(missing_ok=True)
-    reports = table.with_suffix(".xml")
+    junit_file = table.with_suffix(".xml")
     settings = table.with_suffix(".toml")
     settings.write_text(_settings_text(weights or Weights()), encoding="utf-8")
 
@@ -46,7 +46,7 @@ def run_nbval(
         *(sys.executable, "-m", "pytest", "-q", "-p", "grading.nbval_plugin", "--nbval-lax"),
         *("--noconftest", "-p", "no:cacheprovider", "--rootdir", str(out), "-c", "/dev/null"),
         *("--nbval-cell-timeout", str(CELL_TIMEOUT_S), "--points-csv", str(table)),
-        *("--junitxml", str(reports), f"--lab-settings={settings}"),
+        *("--junitxml", str(junit_file), f"--lab-settings={settings}"),
         *("--course", str(lab.lab.root.resolve()), *map(str, notebooks)),
     ]
     try:
@@ -67,7 +67,7 @@ def run_nbval(
         return [f"nbval did not run: {output[-OUTPUT_CHARS_SHOWN:]}"]
     with table.open(encoding="utf-8", newline="") as file:
         passed = {row["question"]: row["outcome"] == "passed" for row in csv.DictReader(file)}
-    return list(_differences(passed, questions, _failing_prerequisites(reports)))
+    return list(_differences(passed, questions, _failing_prerequisites(junit_file)))
 
 
 def _settings_text(weights: Weights) -> str:
@@ -76,10 +76,10 @@ def _settings_text(weights: Weights) -> str:
     return "\n".join(["[course]", f"optional = {list(weights.optional)}", "[points]", *points])
 
 
-def _failing_prerequisites(reports: Path) -> dict[str, str]:
+def _failing_prerequisites(junit_file: Path) -> dict[str, str]:
     """Read from a JUnit file which failing exercises each question uses."""
     prerequisites = {}
-    for case in ElementTree.parse(reports).iter("testcase"):
+    for case in ElementTree.parse(junit_file).iter("testcase"):
         for element in case.findall("properties/property[@name='uses_failing']"):
             question = case.attrib["name"].removeprefix("check ")
             prerequisites[question] = element.attrib["value"]

@@ -178,6 +178,7 @@ def _is_edited(lab: CourseLab, cell: Cell) -> bool:
 
 
 def _answered_exercises(lab: CourseLab, notebooks: Iterable[Notebook]) -> set[str]:
+    """Return the exercises that an edited cell answers with more than the handout's stub."""
     answered: set[str] = set()
     for notebook in notebooks:
         for cell in notebook.content.cells:
@@ -196,8 +197,10 @@ def _unanswered_flags(lab: CourseLab, chosen: Sequence[Notebook]) -> Iterator[st
     for number, name in enumerate(lab.cells_by_notebook):
         exercises = lab.parts[number].exercises
         is_answered = not answered.isdisjoint(exercises)  # perhaps in another notebook
-        has_points = any(map(lab.points.get, lab.parts[number].of_kind("check")))
-        if is_answered or not (exercises and has_points):
+        checked_questions = lab.parts[number].of_kind("check")
+        has_points = any(lab.points.get(question) for question in checked_questions)
+        needs_answers = bool(exercises) and has_points
+        if is_answered or not needs_answers:
             continue
         if number not in submitted:
             missing.append(name)

@@ -1,4 +1,8 @@
-"""Decide which of a student's optional notebooks have no bearing on the grade."""
+"""Decide which of a student's optional notebooks have no bearing on the grade.
+
+The instructor can make a notebook *optional*, so that its exercises earn no points. It still matters if it
+contains the answer to a graded exercise, or if a graded notebook loads one of its answers.
+"""
 
 from __future__ import annotations
 
@@ -16,25 +20,30 @@ def is_ungraded(lab: CourseLab, number: int, cells: Sequence[Cell]) -> bool:
     answered: set[str] = set()
     for cell in cells:
         if cell.cell_type == "code":
-            answered.update(written_in(cell), answered_in(cell.source))
-    return answered.isdisjoint(lab.points)
+            found_by_parsing = written_in(cell)
+            found_by_text_search = answered_in(cell.source)  # works despite a syntax error
+            answered.update(found_by_parsing, found_by_text_search)
+    graded_questions = lab.points.keys()
+    return answered.isdisjoint(graded_questions)
 
 
 def ignored_notebooks(lab: CourseLab, notebooks: Mapping[int, Sequence[Cell]]) -> set[int]:
     """Return the indices of the ungraded notebooks that no graded one builds on.
 
-    ``use_answers`` loads an answer together with its helpers, which a graded answer may then call.
+    A notebook builds on an earlier one by calling ``use_answers``. That loads an answer together with its
+    helpers, which a graded answer may then call.
     """
     ignored: set[int] = set()
     if not lab.optional:
         return ignored
 
-    used: set[str] = set()
+    # Go backwards, because whether a notebook is needed depends on the notebooks after it.
+    loaded_exercises: set[str] = set()
     for number in sorted(notebooks, reverse=True):
         cells = notebooks[number]
-        if is_ungraded(lab, number, cells) and used.isdisjoint(lab.parts[number].exercises):
+        if is_ungraded(lab, number, cells) and loaded_exercises.isdisjoint(lab.parts[number].exercises):
             ignored.add(number)
             continue
         for cell in filter(is_in_program, cells):
-            used.update(used_answers(cell.source))
+            loaded_exercises.update(used_answers(cell.source))
     return ignored

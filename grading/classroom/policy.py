@@ -89,7 +89,8 @@ class Policy:
         if due:
             result["due"] = due.isoformat()
             result["has_extension"] = due != self._settings.due(lab)
-        if record["questions"] or lateness.days:
+        checks_were_run = bool(record["questions"])
+        if checks_were_run or lateness.days:
             result["penalty"] = lateness.penalty
         if lateness.days:
             result["days_late"] = lateness.days
@@ -155,7 +156,7 @@ class Policy:
     def _labs_before(self, lab: str) -> list[str]:
         """Return the labs that allow slip days and are due before `lab`, ordered by due date."""
         dated = []
-        for other, _ in self._settings.labs:
+        for other, _lab_settings in self._settings.labs:
             if due := self._settings.due(other):
                 dated.append((due, other))
 
@@ -199,8 +200,8 @@ class Policy:
             yield "Warning: [late] has no slip_days, so max_slip_days has no effect."
 
         for lab, submissions in sorted(self._submissions.items()):
-            could_lose = any(time and score for time, score in submissions.values())
-            if late.percent_per_day and could_lose and not self._settings.due(lab):
+            could_lose_points = any(time and score for time, score in submissions.values())
+            if late.percent_per_day and could_lose_points and not self._settings.due(lab):
                 yield f"Warning: [labs.{lab}] has no due date, so late submissions lose nothing."
             yield from self._entries.unused(lab, submissions)
 
@@ -210,12 +211,16 @@ def _adjustment_basis(adjustment: Adjustment, record: Record, previous: Record |
 
     If a regrade changes that state, the manual points may no longer be meant, so the record is flagged.
     """
-    entry = digest([json.dumps(adjustment, sort_keys=True)])
+    entry_digest = digest([json.dumps(adjustment, sort_keys=True)])
     earlier = previous.get("adjustment_basis") if previous else None
-    if earlier and earlier["entry"] == entry:
+    if earlier and earlier["entry"] == entry_digest:
         return earlier
 
-    basis: AdjustmentBasis = {"entry": entry, "score": record["score"], "max_score": record["max_score"]}
+    basis: AdjustmentBasis = {
+        "entry": entry_digest,
+        "score": record["score"],
+        "max_score": record["max_score"],
+    }
     if "weights" in record:
         basis["weights"] = record["weights"]
     return basis

@@ -154,4 +154,6 @@ def _resembles(text: str, names: list[str]) -> bool:
     """Return True if `text` closely resembles one of the names. Email domains are ignored."""
     known = sorted(keys(name.partition("@")[0] for name in names))
     spellings = sorted(keys([text.partition("@")[0]]))
-    return any(difflib.get_close_matches(spelling, known, 1, SIMILARITY_MIN) for spelling in spellings)
+    return any(
+        difflib.get_close_matches(spelling, known, n=1, cutoff=SIMILARITY_MIN) for spelling in spellings
+    )

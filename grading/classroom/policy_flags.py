@@ -77,7 +77,7 @@ def time_flags(
         return
 
     class_due = settings.due(lab_of(record))
-    if extension and late.days(extension, submitted):
+    if extension and late.days(extension, submitted) > 0:
         yield from _ignored_extension(extension, due, class_due)
     if due is None or class_due is None:
         if _canvas_says_late(record):
@@ -123,11 +123,11 @@ def _wrong_year_or_zone(late: LatePolicy, due: datetime, submitted: datetime) ->
 
 
 def _uncertain_dates(
-    record: Record, settings: Settings, due: datetime, configured: datetime
+    record: Record, settings: Settings, due: datetime, configured_due: datetime
 ) -> Iterator[str]:
     """Flag a penalty that depends on a time of day that is unknown, or on a date that only the LMS gives.
 
-    `configured` is the student's deadline according to ``course.toml``.
+    `configured_due` is the student's deadline according to ``course.toml``.
     """
     late = settings.late_policy
     latest = _latest_possible_time(record)
@@ -137,10 +137,10 @@ def _uncertain_dates(
 
     if days_late != late.days(due, earliest):
         yield "only the day of the submission is known, and the penalty depends on the time; 00:00 was used"
-    if days_late != late.days(configured, latest):
+    if days_late != late.days(configured_due, latest):
         yield (
             f"this student's due date in the LMS, {due:%Y-%m-%d %H:%M}, was used instead of "
-            f"{configured:%Y-%m-%d %H:%M}; to confirm it, add an extension to course.toml"
+            f"{configured_due:%Y-%m-%d %H:%M}; to confirm it, add an extension to course.toml"
         )
     if days_late and lms_due_text and not due_in_lms(record, settings.timezone):
         yield f"this student's due date in the LMS, {lms_due_text!r}, is not a time and was ignored"
@@ -161,7 +161,8 @@ def adjustment_flags(record: Record) -> Iterator[str]:
     unclamped_score = earned_score(record) - record.get("penalty", 0) + record.get("adjustment", 0)
     if round(unclamped_score, 6) < 0:
         yield "the adjustment is larger than the score, which was set to 0"
-    if not record["questions"] and record.get("adjustment") and record.get("days_late"):
+    checks_were_run = bool(record["questions"])
+    if not checks_were_run and record.get("adjustment") and record.get("days_late"):
         yield "it is late, but no penalty is taken from an adjustment"
     if basis := record.get("adjustment_basis"):
         yield from _changed_since_adjustment(record, basis)

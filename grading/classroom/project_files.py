@@ -58,10 +58,11 @@ def with_project_file(
 
     # A module may define a required class. It must not be taken for a competing program.
     main_source = embedded or _named_program(project, folder)
-    modules = {module.name for module in project.code(content.cells, main_source, files.read).modules}
-    candidates = (file for file in _program_files(project, folder, flags) if file.name not in modules)
+    module_names = {module.name for module in project.code(content.cells, main_source, files.read).modules}
+    candidates = (file for file in _program_files(project, folder, flags) if file.name not in module_names)
     file_source = _choose_file(project, embedded, candidates, flags)
-    if project.is_in_both(content.cells, file_source):
+    cells_compete_with_file = project.is_in_both(content.cells, file_source)
+    if cells_compete_with_file:
         flags.append(
             f"the notebook's cells and {project.file} have different programs; the cells were graded"
         )
@@ -157,6 +158,7 @@ def copy_python_files(folder: Path, target: Path) -> None:
             # Substitute a folder for the unusable file, so that grading reports "not a regular file".
             (target / path.name).mkdir()
         else:
+            # The extra byte keeps an oversized file over the limit.
             with path.open("rb") as file:
                 (target / path.name).write_bytes(file.read(FILE_BYTES_MAX + 1))
 

@@ -49,7 +49,7 @@ def on_ray(
 ) -> Generator[Record, None, None]:
     """Grade submissions on Ray, and yield the records in completion order.
 
-    Ray retries the tasks of a failed machine.
+    `address` names a running cluster, or is "" to start Ray here. Ray retries the tasks of a failed machine.
 
     `checks` maps each lab to a digest of its checks. A machine whose installation has a different digest
     refuses to grade.
@@ -70,7 +70,7 @@ def on_ray(
     job = Job(root, worker.grading, tuple(path.resolve() for path in worker.private), dict(checks))
     pending = iter(locations)
     running: list[Any] = []
-    hosts: Counter[str] = Counter()
+    graded_by_host: Counter[str] = Counter()
     try:
         while True:
             cpus = max(1, int(ray.cluster_resources().get("CPU", 0)))
@@ -83,7 +83,7 @@ def on_ray(
 
             (done,), running = ray.wait(running)
             host, record = _result(done)
-            hosts[host] += 1
+            graded_by_host[host] += 1
             save_counterexamples(record, worker.grading.out)
             yield record
     finally:
@@ -91,7 +91,7 @@ def on_ray(
             for reference in running:
                 ray.cancel(reference, force=True)
 
-    counts = ", ".join(f"{count} on {host}" for host, count in sorted(hosts.items()))
+    counts = ", ".join(f"{count} on {host}" for host, count in sorted(graded_by_host.items()))
     say(f"Graded on Ray: {counts}.")
 
 

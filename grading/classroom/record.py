@@ -230,7 +230,7 @@ def has_grade(record: Record) -> bool:
 
 
 def is_waived(record: Record) -> bool:
-    """Return True if a readable submission was not graded, because the settings left its lab no points."""
+    """Return True if a readable submission was not graded, because the settings make its lab worth 0."""
     return "weights" in record and not record["max_score"] and bool(record.get("digest"))
 
 

@@ -1,6 +1,7 @@
 """Write the grading output: an append-only log of records, and the CSV and JSON files derived from it.
 
-A record is one student's result for one lab. Its flags ask the instructor to review it.
+A record is one student's result for one lab. Its flags ask the instructor to review it. An item is work that
+is marked by hand, such as an oral check.
 
 ``grades.jsonl`` is the log. ``summary.csv`` has one column per question, and ``checks.csv`` has one row per
 check. ``grades.csv`` has nbgrader's columns followed by one column per check. Its headings never change.
@@ -95,9 +96,9 @@ def write_views(records: Iterable[Record], out: Path, settings: Settings) -> Non
     _write_csv(out / "grades.csv", [*columns, *LAST_COLUMNS], rows)
 
     questions = sorted(set(_columns_of(summaries)) - set(SUMMARY), key=question_order)
-    marks = sorted(_columns_of(items))
+    mark_columns = sorted(_columns_of(items))
     summaries = [row | item_cells for row, item_cells in zip(summaries, items, strict=True)]
-    _write_csv(out / "summary.csv", [*SUMMARY, *marks, *questions], summaries)
+    _write_csv(out / "summary.csv", [*SUMMARY, *mark_columns, *questions], summaries)
 
 
 def _columns_of(rows: Iterable[dict[str, Any]]) -> list[str]:
@@ -173,7 +174,8 @@ def policy_notes(record: Record) -> Iterator[str]:
         penalty = f": -{record['penalty']:g}" if record["penalty"] else ""
         yield lateness_text(record) + penalty
     adjustment = record.get("adjustment")
-    if adjustment and "item" not in record:
+    is_exported_mark = "item" in record  # ``item_record`` stores the mark as an adjustment
+    if adjustment and not is_exported_mark:
         yield f"adjustment: {adjustment:+g}"
 
 
@@ -197,6 +199,7 @@ def nbgrader_row(record: Record, due: str) -> dict[str, Any]:
     origin = record.get("origin", {})
     first_name, last_name = _split_name(origin.get("name", ""))
     penalty = record.get("penalty", 0.0)
+    # The final score is never negative, so the raw score must cover the penalty.
     raw_score = max(earned_score(record) + record.get("adjustment", 0), penalty)
     return {
         "assignment": record["assignment"],
