@@ -40,8 +40,9 @@ class RepeatabilityCheck:
         Return a violation if the second result differs.
         """
         trigger = type(step.data) if step.kind == "deliver" else step.data
-        crashes = step.cut is not None
-        kind = actor.handle.role, step.kind, trigger, crashes
+        crashes_in_handler = step.cut is not None
+        node_class = actor.handle.role
+        kind = node_class, step.kind, trigger, crashes_in_handler
         count = self._counts.get(kind, 0) + 1
         self._counts[kind] = count
 

@@ -46,9 +46,11 @@ def final_comparison(
     """
     title = "Replicas at the end of the run"
     before: dict[NodeId, Snapshot] = {}
+    last_node = ""
     if last:
         step, state_before = last
-        before[step.node] = state_before
+        last_node = step.node
+        before[last_node] = state_before
         step_text = step.text(is_timed=run.now_us is not None)
         title = f"Replicas after the last step: {step_text}"
 
@@ -59,7 +61,6 @@ def final_comparison(
 
     description = violation.what if violation else ""
     marks = violation.marks if violation else ()
-    last_node = next(iter(before), "")
     return comparison(
         title,
         replicas,

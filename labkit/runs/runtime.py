@@ -207,6 +207,7 @@ class Runtime:
             self._note_leader(member, max(0, len(self._rows) - 1), self._leading)
 
     def _note_leader(self, member: Member, row: int, leading: dict[NodeId, bool]) -> None:
+        """Record at trace index `row` that a member began or ceased to lead, and update `leading`."""
         leads = member.up and display_of(getattr(member.handle, "node", None)).leads
         if leads != leading.get(member.id, False):
             leading[member.id] = leads
@@ -247,7 +248,8 @@ class Runtime:
         self._log("start", member_id, id=member.incarnation)
         effects = member.handle.start(dict(member.disk.fields), member.incarnation, self._clock_us(member))
         self._apply(member, effects)
-        if member.incarnation == 1 and member.calls:
+        is_first_boot = member.incarnation == 1
+        if is_first_boot and member.calls:
             self._schedule_invocation(member, first=True)
 
     def _invoke(self, member: Member) -> None:
@@ -285,7 +287,7 @@ class Runtime:
                 self._apply_effect(member, effect)
 
         if crash_after is not None:
-            self._crash(member, count_effects(effects))
+            self._crash(member, within=count_effects(effects))
         if self._leading is not None:
             self._note_leader(member, first_row, self._leading)
         if self._derive and self.violation is None:

@@ -193,7 +193,8 @@ def stuck(
         # claims (*facts*), against which invariants are checked.
         facts_only = emitted & space.bits.facts
         onward = _search_from(space, (local_states, facts_only), bounds)
-        if not onward.run(bounds.states_max, goal, only):
+        reaches_goal = onward.run(bounds.states_max, goal, only)
+        if not reaches_goal:
             _require_complete(onward, bounds)
             return reachable.schedule_to(index)
     return None

@@ -135,7 +135,14 @@ class Simulation(Interception):
         if time_us < self.now_us:
             raise ValueError(f"at({time_ms} ms) is in the past: it is now {self.now_ms} ms. Use a later one.")
         self._scheduled_calls += 1
-        self._push(time_us, CONTROL, "at", "", self._scheduled_calls, (action, *given))
+        self._push(
+            time_us,
+            CONTROL,
+            source="at",
+            destination="",
+            sequence=self._scheduled_calls,
+            payload=(action, *given),
+        )
         return self
 
     @property
@@ -299,7 +306,7 @@ class Simulation(Interception):
             self._apply(member, member.handle.deliver(source, message, clock_us))
         elif kind == TIMER:
             self._fire(member, payload)
-        elif member.up:
+        elif member.up:  # the kind is INVOKE
             self._invoke(member)
 
     def _drop_undeliverable(self, recipient: Member, send_row: Row) -> None:
@@ -308,7 +315,7 @@ class Simulation(Interception):
         fault = "cut" if recipient.up else "sent to a crashed node"
         self.faults[fault] += 1
         self._rows.append((self.now_us, "drop", destination, source, message, message_id))
-        if self._released:
+        if self._released:  # the messages that interception rules held or copied, and then released
             reason = "the link is cut" if recipient.up else f"{destination} is down"
             self._note_loss(send_row, reason)
 
@@ -406,7 +413,14 @@ class Simulation(Interception):
 
     def _schedule_invocation(self, member: Member, first: bool) -> None:
         wait_us = 0 if first else round(self.system.gap_ms * 1000)
-        self._push(self.now_us + wait_us, INVOKE, "", member.id, member.waiting, None)
+        self._push(
+            self.now_us + wait_us,
+            INVOKE,
+            source="",
+            destination=member.id,
+            sequence=member.waiting,
+            payload=None,
+        )
 
     def _record_fault(self, kind: str, change: NetworkChange) -> None:
         self.faults[kind] += 1

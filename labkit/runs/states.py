@@ -126,7 +126,7 @@ class Space:
     def start(self) -> tuple[Global, Violation | None]:
         """Boot all members. Return the initial global state, and any violation in it."""
         boots = [
-            self._compute_edge(member_index, None, ScheduleStep("start", member.id))
+            self._compute_edge(member_index, before=None, step=ScheduleStep("start", member.id))
             for member_index, member in enumerate(self.members)
         ]
         state = self._state_after(boots)

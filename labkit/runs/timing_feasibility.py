@@ -86,7 +86,8 @@ def _link_ranges(
     """Widen each link's configured range of delays to cover the observed ones, for ``Pace.links``."""
     ranges = dict(observed)
     for ends, channel in channels.items():
-        most_us = channel.tail_us if channel.tail else channel.most_us
+        has_tail_latency = bool(channel.tail)
+        most_us = channel.tail_us if has_tail_latency else channel.most_us
         limits = (channel.least_us, most_us, *observed.get(ends, ()))
         ranges[ends] = (min(limits), max(limits))
     return tuple((*ends, *ranges[ends]) for ends in sorted(ranges))
@@ -109,6 +110,7 @@ def _timer_errors(trace: Trace) -> tuple[int, int]:
 
 
 def _shortest_gap_us(trace: Trace) -> int:
+    """Measure ``Pace.gap_us``. ENDS holds the kinds of row that end a client's operation."""
     ended_us: dict[str, int] = {}
     gaps: list[int] = []
     for now_us, kind, client, _, _, _ in trace.rows:

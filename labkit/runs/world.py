@@ -134,7 +134,7 @@ class World(Runtime):
     def options(self, *, timers: bool = True) -> list[Option]:
         """Return the enabled events in a deterministic order. Include timers only if `timers` is true."""
         deliveries = _oldest(self._deliveries) if self.system.fifo else self._deliveries
-        if not (timers or self._idle_clients):
+        if not timers and not self._idle_clients:
             return deliveries.copy()
 
         if self._stale:
@@ -289,7 +289,7 @@ class World(Runtime):
             member.waiting += remaining.index(step.data)
         call = member.calls[member.waiting]
         self._invoke(member)
-        return step if call == step.data else ScheduleStep(step.kind, member.id, None, call, step.cut)
+        return step if call == step.data else ScheduleStep(step.kind, member.id, data=call, cut=step.cut)
 
     # -- called by ``Runtime`` ------------------------------------------------------------------
 

@@ -121,7 +121,8 @@ def _cell(text: str, value: Any, old: Any, is_conflict: bool) -> Cell:
 
 
 def _value_cell(row: ReplicaRow) -> Cell:
-    return _cell(brief(row.value, VALUE_WIDTH), row.value, row.old_value, row.is_conflict(None, row.value))
+    text = brief(row.value, VALUE_WIDTH)
+    return _cell(text, row.value, row.old_value, row.is_conflict(key=None, value=row.value))
 
 
 def _differ(values: Iterable[Any]) -> bool:
@@ -188,7 +189,7 @@ def _sorted_keys(keys: Iterable[Any]) -> list[Any]:
     """Remove duplicates, and sort in natural order, which puts "k2" before "k10"."""
 
     def natural(key: Any) -> list[str]:
-        parts = re.split(r"(\d+)", brief(key))
+        parts = re.split(r"(\d+)", brief(key))  # "k10" becomes ["k", "10", ""]
         return [part.zfill(DIGITS_MAX) if part.isdecimal() else part for part in parts]
 
     unique = list(dict.fromkeys(keys))
@@ -266,7 +267,7 @@ def _keys_that_fit(keys: Sequence[Any], columns: Mapping[Any, Sequence[Cell]]) -
 
 
 def _with_neighbours(keys: Sequence[Any], important: Sequence[Any], limit: int) -> list[Any]:
-    """Choose up to `limit` keys: the `important` ones, and then those beside them."""
+    """Choose up to `limit` keys: the `important` ones, (or else the first), and then those beside them."""
     index_of = {key: index for index, key in enumerate(keys)}
     centres = [index_of[key] for key in important if key in index_of] or [0]
 

@@ -67,7 +67,7 @@ class ConflictEvidence(NamedTuple):
 
 
 class _OriginMoment(NamedTuple):
-    """The moment that an ``ValueOrigin`` refers to, and its sentence."""
+    """The moment that a ``ValueOrigin`` refers to, and its sentence."""
 
     moment: Moment
     text: str
@@ -131,5 +131,6 @@ def _origin(moments: Sequence[Moment], field: Field, key: Any, value: Any) -> _O
 
 
 def _are_equal_entries(conflicts: Sequence[Conflict]) -> bool:
+    """Whether exactly two entries of logs or tables are marked, and they do not actually differ."""
     values = [conflict.value for conflict in conflicts if conflict.key is not None]
     return len(values) == 2 and is_same(*values)

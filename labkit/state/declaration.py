@@ -122,7 +122,8 @@ class Show:
             raise ValueError(f"a name or label must be a printable string of at most {NAME_MAX} characters")
         if not all(index is None or _is_index(index) for index in (field.first_index, field.commit_index)):
             raise ValueError(f"the first_index and commit_index of {field.name!r} must be integers")
-        if not (_is_name(field.term) or _is_index(field.term)) or field.kind not in (VALUE, TABLE, LOG):
+        has_valid_term = _is_name(field.term) or _is_index(field.term)
+        if not has_valid_term or field.kind not in (VALUE, TABLE, LOG):
             raise ValueError(f"the term of {field.name!r} must be a field name or a position")
         if max(len(self._fields), len(field.facts)) >= FIELDS_MAX:
             raise ValueError(f"declare at most {FIELDS_MAX} fields")

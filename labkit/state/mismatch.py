@@ -280,12 +280,12 @@ def _texts(pair: _Pair) -> tuple[str, str]:
 def _text(value: Any) -> str:
     if value is MISSING:
         return ABSENT
-    is_member = isinstance(value, Enum)
-    text = f"{type(value).__name__}.{value.name}" if is_member else readable(value, is_exact=True)
+    is_enum = isinstance(value, Enum)
+    text = f"{type(value).__name__}.{value.name}" if is_enum else readable(value, is_exact=True)
     return text if text.isascii() else "".join(map(_in_single_columns, text))
 
 
 def _in_single_columns(character: str) -> str:
     """Escape a character that is not one column wide, because it would shift the carets."""
-    is_wide = unicodedata.east_asian_width(character) in ("W", "F")
+    is_wide = unicodedata.east_asian_width(character) in ("W", "F")  # wide or fullwidth
     return ascii(character)[1:-1] if is_wide or unicodedata.combining(character) else character

@@ -45,7 +45,7 @@ FIELDS_MAX = 80
 SAVED = "saved "
 """The prefix of a saved value's name, where it is shown apart from the attribute of the same name."""
 _WORD = re.compile(r"[\w./-]*\w")
-"""Matches a word that may be a node's id, a key or an index."""
+"""Matches a word that may be a node's id, a key or an index, such as "n1", "users/ana" or "12"."""
 
 ProtocolView = Callable[[Any, Sequence[tuple[Any, ...]], str], Sequence[Table]]
 """A lab's own tables, computed from a run's ``System``, the rows of its trace so far, and its failure."""

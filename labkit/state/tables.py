@@ -124,7 +124,8 @@ class Table(NamedTuple):
     def summary(self) -> list[str]:
         """Return one line for each column that differs, or nothing if that would not replace the table."""
         has_marks = any(cell.is_committed or cell.is_conflict for cell in self.cells)
-        if len(self.differing) > SUMMARY_LINES or has_marks or not self.title:
+        is_scalar_table = not self.title
+        if len(self.differing) > SUMMARY_LINES or has_marks or is_scalar_table:
             return []
 
         name = _join_present(", ", self.title, self.columns[0])
@@ -268,8 +269,9 @@ class Comparison(NamedTuple):
 
 def _compares_nothing(table: Table) -> bool:
     """Whether a table without conflicts has one row, or only single values that have no difference."""
-    is_plain = len(table.rows) < 2 or not (table.title or table.differing)
-    return is_plain and not any(cell.is_conflict for cell in table.cells)
+    is_scalar_table = not table.title
+    is_uninformative = len(table.rows) < 2 or (is_scalar_table and not table.differing)
+    return is_uninformative and not any(cell.is_conflict for cell in table.cells)
 
 
 def _decode_origin(step: Any, node: Any, text: Any) -> ValueOrigin:

@@ -46,8 +46,9 @@ UNNAMED = "__unnamed_fields__"
 """Marks a placeholder message class, whose field names are made up. Its ``short_form`` is always used."""
 
 _BARE = re.compile(r"[\w.:#-]+( [\w.:#-]+)*|\w+: \w+\(.*\)")
-"""Matches strings that need no quotes: a name, a few words, or an already formatted operation."""
+"""Matches strings that need no quotes: "n1", "not found", or a formatted operation such as "c1: get(x)"."""
 _DIGEST = re.compile("[0-9a-f]{64,}")
+"""Matches a hash or a signature in hexadecimal, at least as long as a SHA-256 digest."""
 
 
 def cut(text: str, limit: int) -> str:

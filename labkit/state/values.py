@@ -39,6 +39,7 @@ _CONTAINERS = frozenset({dict, list, tuple, set})
 _LIBRARIES = frozenset({"builtins", "fractions", "decimal", "datetime", "pathlib", "uuid", "numpy"})
 """The packages whose objects are shown by their ``repr``, rather than by their fields."""
 _ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
+"""Matches the memory address in a ``repr`` such as "<Lock object at 0x7f3a>"."""
 
 
 class Text(str):
