@@ -31,19 +31,19 @@ class Provenance:
     used_kinds: list[str] = field(default_factory=list)
     """The kinds that this exam avoided where possible, because other exams had used them."""
     is_shuffled: bool = True
-    """Whether the order of the questions differs between versions."""
+    """Whether the order of the questions differs between versions. Early releases did not shuffle them."""
 
     @classmethod
     def from_record(cls, record: dict[str, Any]) -> Provenance:
         """Parse an exam's JSON record. Raise TypeError, KeyError or ValueError if it is damaged."""
         stored = record.get("provenance", {"generator": 1, "release": FIRST_RELEASE})
-        if stored["generator"] != GENERATOR:
+        if stored["generator"] != GENERATOR:  # keep only enough to refuse the reprint
             return cls(generator=stored["generator"], release=stored["release"])
         slots = [Slot(str(kind), str(case)) for kind, case in stored["slots"]]
         return cls(
-            stored["request"],
-            slots,
-            dict(stored["digests"]),
+            request=stored["request"],
+            slots=slots,
+            digests=dict(stored["digests"]),
             release=stored["release"],
             used_kinds=list(map(str, stored.get("used_kinds", ()))),
             is_shuffled=bool(stored.get("is_shuffled", False)),

@@ -1,4 +1,4 @@
-"""Create the students' system accounts, and test which files those accounts can access."""
+"""Create the students' system accounts for the JupyterHub, and test which files they can access."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def _create_account(name: str, password: str) -> None:
     private_home = ["--key", "HOME_MODE=0700", "--key", "UMASK=077"]
     _run("useradd", "--create-home", *private_home, "--shell", "/bin/bash", "--groups", GROUP, name)
     try:
-        _run("chpasswd", text=f"{name}:{password}\n")
+        _run("chpasswd", stdin=f"{name}:{password}\n")
     except CourseError as error:
         raise CourseError(f"{error}\n{name} has no password yet. Set one with: passwd {name}") from error
 
@@ -93,10 +93,10 @@ def _uid(name: str) -> int | None:
         return None
 
 
-def _run(*command: str, text: str = "") -> None:
+def _run(*command: str, stdin: str = "") -> None:
     environment = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
     try:
-        process = subprocess.run(command, input=text, env=environment, capture_output=True, text=True)
+        process = subprocess.run(command, input=stdin, env=environment, capture_output=True, text=True)
     except FileNotFoundError as error:
         raise CourseError(f"{command[0]} is missing. On Debian and Ubuntu: apt install passwd") from error
     if process.returncode:

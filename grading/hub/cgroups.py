@@ -25,6 +25,7 @@ UNIFIED = ""
 CPU_PERIOD_US = 100_000
 CPU_QUOTA_MIN_US = 1000
 DELEGATION_MARKS = ("trusted.delegate", "user.delegate")
+"""The extended attributes with which systemd marks a cgroup that a service may manage itself."""
 
 Cgroups = Mapping[str, Path]
 """Maps each controller to a cgroup's folder. With cgroup v2, all controllers share one folder."""
@@ -110,7 +111,7 @@ def create_student(parent: Cgroups, name: str, *, memory: int, cores: float, tas
 
 def join(group: Cgroups) -> None:
     """Move this process into the cgroup. Child processes started afterwards inherit the cgroup."""
-    for folder in dict.fromkeys(group.values()):
+    for folder in _distinct_folders(group):
         (folder / "cgroup.procs").write_text("0")  # 0 denotes the writing process, in any PID namespace
 
 
@@ -121,16 +122,21 @@ def oom_counter(folder: Path) -> Path:
 
 def remove(group: Cgroups) -> None:
     """Remove the cgroup and its descendants. Any cgroup that still contains a process is left in place."""
-    for top in dict.fromkeys(group.values()):
+    for top in _distinct_folders(group):
         for folder, _, _ in os.walk(top, topdown=False):
             with suppress(OSError):
                 os.rmdir(folder)
+
+
+def _distinct_folders(group: Cgroups) -> Iterable[Path]:
+    return dict.fromkeys(group.values())
 
 
 def _paths_in_hierarchies(root: Path) -> dict[str, Path]:
     """Return the path of this process's cgroup within each hierarchy."""
     paths: dict[str, Path] = {}
     for line in (root / "proc/self/cgroup").read_text().splitlines():
+        # A line looks like "4:cpu,cpuacct:/user.slice" with v1, and "0::/user.slice" with v2.
         _, controllers, path = line.split(":", 2)
         paths |= dict.fromkeys(controllers.split(","), Path(path))
     return paths
@@ -159,7 +165,7 @@ def _v2_controllers(group: Cgroups) -> list[str]:
 
 def _create(group: Cgroups) -> None:
     remove(group)  # a cgroup left over from a killed hub would still have its old limits
-    for folder in dict.fromkeys(group.values()):
+    for folder in _distinct_folders(group):
         folder.mkdir(exist_ok=True)
         folder.chmod(0o755)  # override the umask: the student's server must read the OOM counter
 

@@ -101,7 +101,7 @@ def listening_options(given: argparse.Namespace) -> dict[str, str]:
             "ssl_key": str(given.ssl_key.absolute()),
         }
 
-    if not (address.is_loopback or given.allow_http):
+    if not address.is_loopback and not given.allow_http:
         raise CourseError(
             f"On {address}, passwords would cross the network unencrypted. Add --ssl-cert and --ssl-key, "
             "or --allow-http if a proxy in front of the hub provides TLS."
@@ -174,7 +174,8 @@ def release_labs(
 ) -> None:
     """Copy `labs` to the hub's `course` folder, with the instructor's hint policy and adaptation.
 
-    A conflict with that folder's contents is only a warning, so that the hub still starts after a reboot.
+    The policy says which hints to withhold. The adaptation sets the title, optional notebooks and points.
+    A conflict with the folder's contents is only a warning, so that the hub still starts after a reboot.
     """
     try:
         for line in hand_out(

@@ -1,4 +1,4 @@
-"""Install the hub under one folder, the prefix. Every step is safe to repeat after an interruption.
+"""Install JupyterHub under one folder, the prefix. Every step is safe to repeat after an interruption.
 
 ROOT is the course's folder. It equals PACKED, the copy of the labs inside labkit, if the grader was installed
 as a package. Otherwise it is a Git clone.
@@ -63,8 +63,8 @@ class Layout:
 
 def require_private_grader() -> None:
     """Raise CourseError if students could read the solutions in the grader or in a clone's .git folder."""
-    folder = GRADING if ROOT == PACKED else ROOT
-    if students_can("-x", folder):
+    folder = GRADING if _is_packaged_grader() else ROOT
+    if _students_can_enter(folder):
         raise CourseError(f"Students could read the solutions in {folder}. Run: chmod 700 {folder}")
 
 
@@ -74,9 +74,9 @@ def check_private_course(hints: HintPolicy) -> None:
     If that copy is readable but no hints are withheld, only print a warning. The instructor may still
     withhold hints later, by running ``handout`` while the hub is up.
     """
-    if students_can("-x", ROOT):
+    if _students_can_enter(ROOT):
         problem = f"Students could read every lab and hint in {ROOT}. Run: chmod 700 {ROOT}"
-        withholds_hints = any(policy not in (None, "none") for policy in (hints.course, *hints.labs.values()))
+        withholds_hints = any(level not in (None, "none") for level in (hints.course, *hints.labs.values()))
         if withholds_hints:
             raise CourseError(problem)
         print(f"Warning: {problem}", file=sys.stderr, flush=True)
@@ -95,7 +95,7 @@ def create_folders(layout: Layout) -> None:
             raise CourseError(
                 f"The hub runs as root, but other users can change {folder}. Use another --prefix."
             )
-        if not students_can("-x", folder):
+        if not _students_can_enter(folder):
             raise CourseError(f"Students cannot enter {folder}. Use another --prefix.")
     if prefix.exists() and not layout.state.is_dir() and any(prefix.iterdir()):
         raise CourseError(f"{prefix} already contains other files. Use a new or empty folder as --prefix.")
@@ -106,7 +106,7 @@ def create_folders(layout: Layout) -> None:
 def install_packages(layout: Layout, python: str | None) -> None:
     """Set up the shared packages. If they are up to date, neither pip nor the network is used."""
     copy_configuration(layout.state)
-    constraints = (HERE if ROOT == PACKED else ROOT) / "constraints.txt"
+    constraints = (HERE if _is_packaged_grader() else ROOT) / "constraints.txt"
     stamp = layout.environment / "labkit-installed"  # the digest of the last complete installation
     with tempfile.TemporaryDirectory() as folder:
         wheel = write_wheel(Path(folder))
@@ -161,6 +161,14 @@ def install_proxy(layout: Layout) -> str:
         _run(["npm", "install", *options, "--prefix", partial, f"{PROXY}@{PROXY_VERSION}"], advice)
         partial.rename(folder)
     return str(folder / "node_modules" / ".bin" / PROXY)
+
+
+def _is_packaged_grader() -> bool:
+    return ROOT == PACKED
+
+
+def _students_can_enter(folder: Path) -> bool:
+    return students_can("-x", folder)
 
 
 def _shared_python(named: str | None) -> str:

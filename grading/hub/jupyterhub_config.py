@@ -34,14 +34,14 @@ class NamespaceSpawner(LocalProcessSpawner):  # type: ignore[misc]  # JupyterHub
         await self.require_access()
         # Make the labs readable by students, in case the instructor released them under a strict umask.
         subprocess.run(["chmod", "-R", "a+rX,go-w", *HERE.parent.glob("course/[!.]*")], check=False)
-        server = self.cmd
+        server_command = self.cmd
         self.cmd: list[str] = [
             sys.executable,
             "-I",
             "-S",
             str(HERE / "grading" / "hub" / "namespaces.py"),
             self.user.name,
-            *server,
+            *server_command,
         ]
         try:
             # A student must not inherit the hub's standard streams, which may be root's terminal.
@@ -49,17 +49,17 @@ class NamespaceSpawner(LocalProcessSpawner):  # type: ignore[misc]  # JupyterHub
                 self.popen_kwargs = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, "cwd": "/"}
                 return await super().start()
         finally:
-            self.cmd = server
+            self.cmd = server_command
 
     async def require_access(self) -> None:
         """Raise HTTP 403 if the user is no longer allowed to use the hub.
 
         JupyterHub checks group membership only at login, and a token stays valid after the user is removed.
         """
-        accounts = self.authenticator
-        if isinstance(accounts, LocalAuthenticator) and not await maybe_future(
-            accounts.check_allowed(self.user.name)
-        ):
+        authenticator = self.authenticator
+        if not isinstance(authenticator, LocalAuthenticator):
+            return
+        if not await maybe_future(authenticator.check_allowed(self.user.name)):
             raise HTTPError(403, "Your account no longer has access to this hub. Ask your instructor.")
 
     def get_env(self) -> dict[str, str]:

@@ -34,7 +34,9 @@ OOM_COUNTER = Path("/dev/shm/labkit-oom-kills")
 class Limits:
     """The limits of one student's server.
 
-    The limits come from environment variables. JupyterHub sets MEM_LIMIT and CPU_LIMIT from the spawner's
+    `name` is the student's user name, and `tasks` is the maximum number of processes and threads.
+
+    The other limits come from the environment. JupyterHub sets MEM_LIMIT and CPU_LIMIT from the spawner's
     ``mem_limit`` and ``cpu_limit``. LABKIT_CGROUPS contains the result of ``cgroups.create_parent`` as JSON.
     """
 
@@ -51,7 +53,7 @@ class Limits:
             _log(f"Warning: this server has no cgroup ({error}). Its memory is limited by polling.")
         self._polls_memory = bool(self.memory) and "memory" not in self.group
         self._children: set[int] = set()
-        self._victim = 0  # the PID of the process that was killed last
+        self._last_killed_pid: int | None = None
         self._kills = 0
 
     def prepare(self) -> None:
@@ -107,10 +109,10 @@ class Limits:
         # Give the server the advantage that its lower OOM score would give it.
         sizes[server] -= self.memory * (CHILD_OOM_SCORE - SERVER_OOM_SCORE) // 1000
         victim = max(sizes, key=sizes.__getitem__)
-        if total <= self.memory or victim == self._victim:  # the last victim may still be exiting
+        if total <= self.memory or victim == self._last_killed_pid:  # the last victim may still be exiting
             return
 
-        self._victim = victim
+        self._last_killed_pid = victim
         self._kills += 1
         # Update the counter before the kill, so that the server can tell the student why their kernel died.
         with suppress(OSError):
@@ -128,16 +130,16 @@ class Limits:
 
 
 def _resident_size(pid: int) -> int:
-    return _size(pid, "status", b"RssAnon", b"RssShmem", b"VmSwap")
+    return _sum_proc_fields(pid, "status", b"RssAnon", b"RssShmem", b"VmSwap")
 
 
 def _proportional_size(pid: int, resident: int) -> int:
     """Return a process's PSS, or its `resident` size if that is smaller or the PSS cannot be read."""
-    proportional = _size(pid, "smaps_rollup", b"Pss", b"SwapPss")
+    proportional = _sum_proc_fields(pid, "smaps_rollup", b"Pss", b"SwapPss")
     return min(resident, proportional) if proportional else resident
 
 
-def _size(pid: int, file: str, *fields: bytes) -> int:
+def _sum_proc_fields(pid: int, file: str, *fields: bytes) -> int:
     """Return the sum of `fields` in /proc/PID/FILE, in bytes, or 0 if the process has exited."""
     try:
         lines = Path(f"/proc/{pid}/{file}").read_bytes().split(b"\n")

@@ -65,13 +65,14 @@ def _init(user: pwd.struct_passwd, command: Sequence[str], limits: Limits) -> in
     _die_with_parent()
     # Later mounts on the host, such as automounted home directories, still propagate into this namespace.
     # Mounts made in this namespace do not propagate to the host.
+    # The arguments of mount(2) are: source, target, file system type, flags and options.
     _libc("mount", None, b"/", None, ctypes.c_ulong(MS_REC | MS_SLAVE), None)
     _libc("mount", b"proc", b"/proc", b"proc", ctypes.c_ulong(MS_NOSUID | MS_NODEV | MS_NOEXEC), None)
     for folder in filter(os.path.isdir, PRIVATE_FOLDERS):
         flags = ctypes.c_ulong(MS_NOSUID | MS_NODEV)
         _libc("mount", b"tmpfs", folder.encode(), b"tmpfs", flags, TMPFS_OPTIONS)
     limits.prepare()
-    return _supervise(lambda: _exec_as_user(user, command, limits), limits.poll)
+    return _supervise(lambda: _exec_as_user(user, command, limits), poll=limits.poll)
 
 
 def _exec_as_user(user: pwd.struct_passwd, command: Sequence[str], limits: Limits) -> NoReturn:
@@ -116,7 +117,8 @@ def _supervise(run: Callable[[], int], poll: Callable[[int], None] | None = None
         if pid == child:
             code = os.waitstatus_to_exitcode(status)
             return code if code >= 0 else 128 - code  # as in a shell, signal N gives 128 + N
-        if poll and pid == 0:
+        nothing_exited = pid == 0
+        if poll and nothing_exited:
             poll(child)
             time.sleep(POLL_S)
 

@@ -71,9 +71,10 @@ class Connection(ZMQChannelsWebsocketConnection):
             self._running[header["msg_id"]] = header
 
     def handle_outgoing_message(self, stream: Any, outgoing_msg: list[Any]) -> None:
+        # A request's reply arrives on the shell channel. `stream` is a channel's stream or only its name.
         if self._running and getattr(stream, "channel", stream) == "shell":
-            _, (_signature, _header, parent, *_) = self.session.feed_identities(outgoing_msg)
-            request_id = json.loads(cast(bytes, parent)).get("msg_id")
+            _, (_signature, _header, parent_header, *_) = self.session.feed_identities(outgoing_msg)
+            request_id = json.loads(cast(bytes, parent_header)).get("msg_id")
             if request := self._running.pop(request_id, None):
                 self._report(request)
         super().handle_outgoing_message(stream, outgoing_msg)

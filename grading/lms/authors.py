@@ -5,6 +5,9 @@
 3. ``assign_folders`` sets each author's folder. Without a roster, this is the only step.
 
 The last two steps update the authors in place. A *download* is the archive or folder of submissions.
+
+An *identifier* is a (kind, text) pair, such as ("email", "ada@example.edu"). A ``Person`` holds someone's
+identifiers. Two people *conflict* if both have identifiers of some kind, but share none of that kind.
 """
 
 from __future__ import annotations
@@ -81,7 +84,10 @@ class ClassList:
         rows = self._rows_by_group.get(_group_key(author.origin.name or author.student), [])
         # Drop the group's identifiers. ``identify`` fills in each member's own from their row.
         origin = replace(author.origin, id="", email="", return_as="", known_as=())
-        members = [Author("", origin, author.assignment, group=author, row=row) for row in rows]
+        members = [
+            Author(student="", origin=origin, assignment=author.assignment, group=author, row=row)
+            for row in rows
+        ]
         return members or [author]
 
     def identify(self, authors: Sequence[Author], folders: StudentFolders) -> None:
@@ -225,11 +231,11 @@ def _reliable_row(match: Match) -> int | None:
 
 def _are_different_people(first: Person, second: Person, roster_entry: Person) -> bool:
     """Return True if two submitters' identifiers conflict, and the roster entry does not list both."""
-    kind = conflict(first, second)
-    if not kind:
+    conflicting_kind = conflict(first, second)  # such as "email"
+    if not conflicting_kind:
         return False
-    values = first.values(kind) | second.values(kind)
-    return not values.issubset(roster_entry.values(kind))
+    values = first.values(conflicting_kind) | second.values(conflicting_kind)
+    return not values.issubset(roster_entry.values(conflicting_kind))
 
 
 def _similar_folders(
@@ -250,4 +256,5 @@ def _group_key(name: str) -> str:
     Canvas and GitHub change the spaces in group names, and a roster may give only the group's number.
     """
     key = "".join(words(name))
-    return f"group{key}" if key.isdecimal() or len(key) == 1 else key
+    is_number_or_letter = key.isdecimal() or len(key) == 1
+    return f"group{key}" if is_number_or_letter else key

@@ -136,9 +136,9 @@ def run(id: str, budget: str, base: Path, timeout: float = TIMEOUT) -> int:
             Upload(replace(file, changed=None), STUDENT, time=submission["created_at"]) for file in files
         ]
         collection.add(uploads)
-        worker = Worker(ROOT, Grading(settings, Path(temporary, "out"), host, budget), (base,))
+        worker = Worker(ROOT, Grading(settings, Path(temporary, "out"), host, budget), private=(base,))
         record = worker.grade(Location(STUDENT, lab.name, id, collection.target / STUDENT / lab.name))
-    if record.get("failed"):
+    if record.get("failed"):  # the grader failed, not the student's code
         return 1
 
     # Apply the late policy and the instructor's adjustments, which need the student's real identifiers.
@@ -184,18 +184,19 @@ def _assignment_due_date(submission: dict[str, Any]) -> str:
 
 def _extended_due_date(submission: dict[str, Any]) -> str:
     """Return the latest due date that Gradescope gives a submitter instead of the assignment's, or ""."""
-    usual = moment(_assignment_due_date(submission), None)
+    assignment_due = moment(_assignment_due_date(submission), zone=None)
     dates = []
     for user in submission.get("users", ()):
         assignment = user.get("assignment") or {}
         dates.append(assignment.get("due_date") or "")
-    latest = max(dates, key=lambda date: moment(date, None), default="")
-    return latest if moment(latest, None) > usual else ""
+    latest = max(dates, key=lambda date: moment(date, zone=None), default="")
+    return latest if moment(latest, zone=None) > assignment_due else ""
 
 
 def _names_to_skip(folder: str, names: list[str]) -> set[str]:
     """Select the entries of a package's folder that are not copied with it, such as the packed course."""
-    ignored = shutil.ignore_patterns("__pycache__", "course.toml", "[0-9][0-9]_*", ".*")(folder, names)
+    lab_folders = "[0-9][0-9]_*"  # such as 09_raft; ``_copy_course`` copies these separately
+    ignored = shutil.ignore_patterns("__pycache__", "course.toml", lab_folders, ".*")(folder, names)
     if Path(folder).resolve() == PACKED.parent:
         ignored.add(PACKED.name)
     return ignored

@@ -40,6 +40,7 @@ class CanvasGradebook:
 
         columns = _identity_columns(roster.table)
         self.header = list(columns)
+        # The row below the header, with each assignment's maximum points.
         self.maxima = ["    Points Possible"] + [""] * (len(columns) - 1)
         self.student_rows: list[list[str]] = []
         for row in roster.rows:
@@ -84,7 +85,7 @@ class CanvasGradebook:
 
     def _points_possible(self, column: int) -> str:
         for row in self._table.rows:
-            if "pointspossible" in map(heading_key, row):
+            if heading_key("Points Possible") in map(heading_key, row):
                 return row[column]
         return ""
 
@@ -172,10 +173,10 @@ def _columns_of_lab(table: Table, record: Record) -> list[int]:
     for column, title in _assignment_titles(table).items():
         if not lab_mention.search(title) or heading_key(title) in item_titles:
             continue
-        for name in items:
-            if heading_key(name) in heading_key(title):
+        for item_name in items:
+            if heading_key(item_name) in heading_key(title):
                 raise CourseError(
-                    f"The column {title!r} could be for lab {lab} or for its item {name}. Make it the "
+                    f"The column {title!r} could be for lab {lab} or for its item {item_name}. Make it the "
                     f"item's title in course.toml, or name the lab's column with --lab {lab} --column NAME."
                 )
         columns.append(column)

@@ -24,6 +24,8 @@ CANVAS = re.compile(
 )
 """Matches a Canvas file name: student name, optional LATE, user id, file id and uploaded name.
 
+A text or link submission has no file id, as in ``lovelaceada_48215_text.html``.
+
 Source: ``get_filename`` in Canvas's lib/content_zipper.rb.
 """
 AMBIGUOUS_CANVAS = r"_\d\d?_(LATE_)?\d+_\d{3,}_"
@@ -36,9 +38,10 @@ def is_canvas_download(folder: Parts, names: Sequence[re.Match[str]]) -> bool:
 
     A name that a student chose, such as ``lab_1_20270201_a.ipynb``, can match the same pattern by accident.
     """
-    if not folder or is_class_folder(ARCHIVE_SUFFIX.sub("", folder[-1])):
+    is_top_level = not folder
+    if is_top_level or is_class_folder(ARCHIVE_SUFFIX.sub("", folder[-1])):
         return True
-    user_ids = {name["id"] or name["anonymous"] for name in names if _is_plausible_canvas_name(name)}
+    user_ids = {match["id"] or match["anonymous"] for match in names if _is_plausible_canvas_name(match)}
     if len(user_ids) > 1:
         return True
     # A single ID counts only if it cannot be a lab's number or a date.
@@ -53,7 +56,8 @@ def _is_plausible_canvas_name(match: re.Match[str]) -> bool:
 def canvas_upload(file: File, match: re.Match[str]) -> Upload:
     """Attribute a file by its match of ``CANVAS``. If the name is ambiguous, the upload has no student."""
     name = match["name"] or ""
-    if re.match(AMBIGUOUS_CANVAS, match.string[len(name) :]):
+    after_name = match.string[len(name) :]
+    if re.match(AMBIGUOUS_CANVAS, after_name):
         return Upload(file, layout="Canvas")
 
     if match["id"]:

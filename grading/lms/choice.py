@@ -25,6 +25,9 @@ from grading.lms.upload_details import (
 from grading.lms.uploads import Upload
 from labkit.notebook.course.cells import Cell
 
+_NOTEBOOK_EXTENSIONS = re.compile(r"(?i)\.ipynb(?:\.\w+)*$")  # such as ".ipynb" or ".ipynb.json"
+_PROGRAM_EXTENSIONS = re.compile(r"(?i)\.py(?:\.txt)?$")  # ".py" or ".py.txt"
+
 
 @dataclass
 class Choice:
@@ -59,9 +62,11 @@ class Choice:
                 number_by_path[notebook.path] = notebook.number
                 cells_by_number.setdefault(notebook.number, []).extend(notebook.content.cells)
 
-        ignored = ignored_notebooks(self.lab, cells_by_number)
+        ignored_numbers = ignored_notebooks(self.lab, cells_by_number)
         graded = [
-            upload for upload in self.used if number_by_path.get(content(upload).notebook) not in ignored
+            upload
+            for upload in self.used
+            if number_by_path.get(content(upload).notebook) not in ignored_numbers
         ]
         return [*graded, *self.programs]
 
@@ -69,13 +74,13 @@ class Choice:
         """Copy the notebooks and programs to a new folder."""
         folder.mkdir()
         for upload in self.used:
-            stem = re.sub(r"(?i)\.ipynb(?:\.\w+)*$", "", upload.name or upload.file.parts[-1])
+            stem = _NOTEBOOK_EXTENSIONS.sub("", upload.name or upload.file.parts[-1])
             copy = _unused_path(folder, safe_name(stem), ".ipynb")
             shutil.copyfile(notebook_path(upload), copy)
             save_manifest(self.manifests, copy)
 
         for upload in self.programs:
-            stem = re.sub(r"(?i)\.py(?:\.txt)?$", "", original_name(upload))
+            stem = _PROGRAM_EXTENSIONS.sub("", original_name(upload))
             copy = _unused_path(folder, safe_name(stem), ".py")
             shutil.copyfile(str(content(upload).program), copy)
 

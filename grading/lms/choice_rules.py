@@ -45,7 +45,7 @@ def choose_submission(
     _reject_excess_notebooks(choice, ledger)
     _warn_of_namesakes(choice)
     _drop_stray_copies(choice)
-    if lab.project:
+    if lab.project:  # a project may be submitted as Python files beside the notebook
         # ``path_rank`` ranks a file by its path, so this puts drafts and backups last.
         uploads = sorted(uploads, key=lambda upload: path_rank(lab, upload), reverse=True)
         add_python_files(choice, lab.project, uploads, order)

@@ -8,8 +8,9 @@ system, LMS) as a list of ``Upload``s, one for each file. For example, Canvas's
 
 1. Identify the notebooks by their content.
 2. Decide which student's folder each file belongs in.
-3. Look up the submission times.
-4. Choose the files to grade: one ``Choice`` for each student and lab in a download.
+3. Look up each student's *listing* (``Listed``): their entry in the table of submission times.
+4. Choose the files to grade: one ``Choice`` for each student and lab in a download. Its `used` lists the
+   notebooks, and its `latest` is the upload that gives the submission its student and time.
 5. Deliver each choice, which moves its files into the student's folder.
 """
 
@@ -84,8 +85,8 @@ class Collection:
             self.target.mkdir(parents=True, exist_ok=True)
 
             choices = []
-            for download, lab in zip(downloads, lab_ids, strict=True):
-                chooser = Chooser(self.labs, lab, self.ledger, self.zone)
+            for download, lab_id in zip(downloads, lab_ids, strict=True):
+                chooser = Chooser(self.labs, lab_id, self.ledger, self.zone)
                 for student_uploads in _by_student(download).values():
                     choices += chooser.choices(student_uploads)
             _warn_if_ambiguous(choices, listings)
@@ -115,7 +116,7 @@ class Collection:
         if not self.times:
             return {}
 
-        assignment = next((self.labs[lab].name for lab in lab_ids if lab), "")
+        assignment = next((self.labs[lab_id].name for lab_id in lab_ids if lab_id), "")
         uploads = [upload for download in downloads for upload in download]
         listings, unused = look_up_listings(self.times, uploads, folders, assignment)
 
@@ -183,12 +184,12 @@ def _warn_if_ambiguous(choices: Sequence[Choice], listings: Mapping[str, Listed]
     The times file has only one time per student, so that time is ambiguous if the student submitted several
     labs.
     """
-    copies = Counter((choice.latest.student, choice.lab.id) for choice in choices if choice.used)
-    lab_counts = Counter(student for student, _ in copies)
+    download_counts = Counter((choice.latest.student, choice.lab.id) for choice in choices if choice.used)
+    lab_counts = Counter(student for student, _ in download_counts)
     for choice in choices:
         student = choice.latest.student
         has_known_order = choice.latest.origin.upload_number or choice.latest.time
-        if copies[student, choice.lab.id] > 1 and not has_known_order:
+        if download_counts[student, choice.lab.id] > 1 and not has_known_order:
             choice.notes.append(
                 "several downloads have a submission under this name, and the last one counts"
             )

@@ -95,7 +95,8 @@ def _collect(args: argparse.Namespace) -> int:
 
     for line in _report(collection, args):
         print(printable(line))
-    return 0 if collection.notebooks else 1
+    found_notebooks = collection.notebooks > 0
+    return 0 if found_notebooks else 1
 
 
 def _new_collection(args: argparse.Namespace) -> Collection:
@@ -159,7 +160,8 @@ def _as_download(paths: Sequence[Path]) -> Download:
 def _settings(root: Path) -> Settings:
     """Read course.toml. If it is invalid, use the defaults, and leave it to ``grade`` to report that.
 
-    The error is raised here if the file may name optional notebooks, because those affect submission times.
+    ``read_adaptation`` still raises the error if the file may name optional notebooks, because those affect
+    submission times.
     """
     try:
         return read_settings(root)

@@ -26,6 +26,9 @@ from grading.lms.similarity import write_code
 from labkit.judging.verdict import BUDGETS
 from labkit.notebook.course.lab import CourseError
 
+_UNKNOWN_ITEM = ""
+"""The item id of marks that could not be attributed to an item."""
+
 
 def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
     """Add ``collect`` and ``export`` to a parser's subcommands."""
@@ -162,7 +165,7 @@ def _start_export(args: argparse.Namespace) -> tuple[list[Record], Export]:
 
     items = _records_by_item(records, only=args.item)
     if items:
-        export.problems += _unused_marks(details, item_id="")
+        export.problems += _unused_marks(details, item_id=_UNKNOWN_ITEM)
 
     has_one_column = args.format == "moodle" or getattr(args, "column", "")
     selected = [] if args.item else records
@@ -184,7 +187,7 @@ def _records_by_item(records: list[Record], only: str) -> dict[tuple[str, str], 
     items: dict[tuple[str, str], list[Record]] = {}
     for record in records:
         for name in record.get("items", ()):
-            if only in ("", name):
+            if not only or name == only:
                 items.setdefault((lab_of(record), name), []).append(item_record(record, name))
     if only and not items:
         raise CourseError(f"These grades have no item {only!r}. Declare it in course.toml, and run grade.")
@@ -196,7 +199,7 @@ def _has_marks(item_records: list[Record]) -> bool:
 
 
 def _unused_marks(details: RunDetails, item_id: str) -> list[str]:
-    """Return the messages about an item's marks that were left out. The id "" is for an unknown item."""
+    """Return the messages about an item's marks that were left out."""
     return [message for marked_item, message in details.unused_marks if marked_item == item_id]
 
 
@@ -215,7 +218,8 @@ def _export_autograder(args: argparse.Namespace) -> int:
     lab = open_lab(args.lab, args.root)
     settings = read_settings(args.root, file=args.settings)
     points = settings.maximum(lab)
-    if settings.weights(lab.id) and not points:
+    is_reweighted = bool(settings.weights(lab.id))
+    if is_reweighted and not points:
         raise CourseError(NO_POINTS.format(lab.id))
 
     settings_path = args.settings or settings_file(args.root)

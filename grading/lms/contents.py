@@ -95,7 +95,7 @@ class Examiner:
     def _examine_file(self, file: File, depth: int) -> list[File]:
         """Return the file with its content, or else its members if it is an archive of notebooks."""
         try:
-            start = file.read(START_BYTES, True)  # True truncates a longer file
+            start = _read_at_most(file, START_BYTES)
             if _is_archive(start):
                 return self._examine_archive(file, depth) or [replace(file, content=Content())]
             content = self._identify(file, start, depth)
@@ -125,7 +125,7 @@ class Examiner:
         An oversized file is truncated to one byte over the limit, so that grading still reports it as too
         large.
         """
-        data = file.read(FILE_BYTES_MAX + 1, True)
+        data = _read_at_most(file, FILE_BYTES_MAX + 1)
         if _is_json(data):  # a notebook that was saved under the wrong name
             return self._copy_if_notebook(file, depth, has_notebook_name=False)
         if depth > 0:
@@ -162,6 +162,7 @@ class Examiner:
         self._count_towards_download_limit(len(data))
         copy = self._save_copy(data)
         cells = read_notebook(copy)
+        # A cell names an exercise in its id, or in an ``@exercise`` decorator.
         exercises: set[str | None] = set()
         for cell in cells:
             exercises.add(exercise_of(cell.id))
@@ -201,7 +202,7 @@ class Examiner:
         if _is_tar(data):
             yield from _tar_entries(data)
         else:  # a single compressed file, which has no name of its own
-            yield File((), partial(_read_bytes, memoryview(data)))
+            yield File(parts=(), read=partial(_read_bytes, memoryview(data)))
 
     def _decompress(self, data: bytes) -> bytes:
         for magic, opener in DECOMPRESSORS.items():
@@ -255,6 +256,11 @@ def _detached(file: File) -> File:
         return replace(file, read=partial(_read_bytes, data))
     except ValueError as error:
         return replace(file, read=partial(refuse, f"{error} inside another archive"))
+
+
+def _read_at_most(file: File, limit: int) -> bytes:
+    truncate = True  # passed by position, because `read` may be ``refuse``, which takes no such keyword
+    return file.read(limit, truncate)
 
 
 def _read_bytes(data: memoryview, limit: int = NOTEBOOK_BYTES_MAX, truncate: bool = False) -> bytes:

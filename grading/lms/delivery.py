@@ -8,6 +8,7 @@ The new submission is *staged*: it has been assembled in a temporary folder. If 
   first inherits the notebooks and identifiers that it lacks.
 
 Each submission has a timestamp file, and an ``Origin`` with identifiers and warnings for the instructor.
+Its `time_notes` warn about the time, `history_notes` about resubmissions, and `notes` about anything else.
 Answers are compared by a digest of the student's code, because merely running a notebook changes its file.
 """
 
@@ -130,7 +131,8 @@ class Delivery:
         return any(not notebook_files(backup) for backup in self._backups())
 
     def _read(self, folder: Path) -> Submission:
-        return read_submission(Location("", self.lab.name, self.lab.id, folder), self.lab)
+        location = Location(student="", assignment=self.lab.name, lab=self.lab.id, folder=folder)
+        return read_submission(location, self.lab)
 
     def _graded_digest(self, submission: Submission) -> str:
         """Return a digest of the answers that can affect the grade."""
@@ -154,18 +156,18 @@ class Delivery:
             note = "the latest submission lacks some notebooks, so these were taken from the one before"
             write_origin(self.staged, replace(origin, notes="; ".join(filter(None, [origin.notes, note]))))
 
-    def _inherit_metadata(self, old: Submission, has_same_answers: bool) -> None:
+    def _inherit_metadata(self, old: Submission, has_same_graded_answers: bool) -> None:
         """Copy the student's identifiers from the `old` submission to the staged one.
 
-        A staged submission without a reliable time also inherits the old time in two cases: the answers are
-        unchanged (`has_same_answers`), or the submission is an instructor's correction.
+        A staged submission without a reliable time also inherits the old time in two cases: the graded
+        answers are unchanged, or the submission is an instructor's correction.
         """
         new = self._read(self.staged)
         origin = _merged_origin(old.origin, new.origin)
-        origin = replace(origin, history_notes=self._history_notes(old, new, has_same_answers))
+        origin = replace(origin, history_notes=self._history_notes(old, new, has_same_graded_answers))
 
         has_reliable_time = (self.staged / TIME).exists() and not self.is_home
-        if not has_reliable_time and (has_same_answers or self.is_correction):
+        if not has_reliable_time and (has_same_graded_answers or self.is_correction):
             origin = self._inherit_time(old.origin, origin)
         write_origin(self.staged, origin)
 
@@ -180,11 +182,11 @@ class Delivery:
             return new
         return replace(new, time_notes=old.time_notes)
 
-    def _history_notes(self, old: Submission, new: Submission, has_same_answers: bool) -> str:
+    def _history_notes(self, old: Submission, new: Submission, has_same_graded_answers: bool) -> str:
         """Return the warnings about replacing `old` with `new`."""
         if self.is_correction:
             return ""
-        if has_same_answers:
+        if has_same_graded_answers:
             return old.origin.history_notes
 
         notes = []
@@ -201,7 +203,7 @@ class Delivery:
         if new.origin.upload_number and new.origin.upload_number != old.origin.upload_number:
             return new.origin.upload_number < old.origin.upload_number
 
-        is_same_work = has_same_answers and self._documents(old) == self._documents(new)
+        is_same_work = has_same_answers and self._student_prose(old) == self._student_prose(new)
         if is_same_work or not old.notebooks:
             return False
         if new.handed_in and old.handed_in and new.handed_in != old.handed_in:
@@ -211,10 +213,10 @@ class Delivery:
     def _matches_a_backup(self, submission: Submission) -> bool:
         """Return True if the same work was collected before, and has been replaced since."""
         backups = map(self._read, self._backups())
-        replaced_work = [(answers_digest(backup), self._documents(backup)) for backup in backups]
-        return (answers_digest(submission), self._documents(submission)) in replaced_work
+        replaced_work = [(answers_digest(backup), self._student_prose(backup)) for backup in backups]
+        return (answers_digest(submission), self._student_prose(submission)) in replaced_work
 
-    def _documents(self, submission: Submission) -> set[str]:
+    def _student_prose(self, submission: Submission) -> set[str]:
         """Return the prose that the student wrote, such as a project's design document."""
         return {text for notebook in submission.notebooks for text in own_documents(self.lab, notebook)}
 

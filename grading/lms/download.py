@@ -63,6 +63,8 @@ TOTAL_BYTES_MAX = 2_000_000_000
 """The limit on a download's notebooks and programs. ``contents.Examiner`` enforces it as it reads them."""
 DEPTH_MAX = 12
 """The number of folder levels that are listed."""
+_ANY_OWNER = None
+"""In place of a user ID, this lets a file be read regardless of who owns it."""
 
 
 @contextmanager
@@ -99,7 +101,7 @@ def files_in(source: Path, *, without: Path | None = None) -> Iterator[list[File
 
 def notebook_file(path: Path) -> File:
     """Return a `File` for a path that was passed directly on the command line."""
-    return File((normal(path.name),), partial(read_regular_file, path.resolve(), None))
+    return File((normal(path.name),), partial(read_regular_file, path.resolve(), _ANY_OWNER))
 
 
 def in_archive(archive: zipfile.ZipFile, download: Download) -> Iterator[File]:
@@ -161,7 +163,7 @@ class _FolderLister:
             if path in courses and is_home(path, courses[path]):
                 yield from self._list_home(path, courses[path])
             else:
-                yield from self._list_entry(path, may_be_copied_homes and path in courses)
+                yield from self._list_entry(path, may_be_copied_home=may_be_copied_homes and path in courses)
 
     def _list_home(self, home: Path, courses: list[Path]) -> list[File]:
         files = list(_lab_files_in_home(home, courses))
@@ -198,7 +200,9 @@ class _FolderLister:
         """Yield the files at or below `path`. A folder that cannot be listed gives an unreadable "*"."""
         if not is_folder(path):
             yield File(
-                parts, partial(read_regular_file, path, None), stream=partial(open_regular_file, path, None)
+                parts,
+                partial(read_regular_file, path, _ANY_OWNER),
+                stream=partial(open_regular_file, path, _ANY_OWNER),
             )
         elif len(parts) >= DEPTH_MAX:
             yield File((*parts, "*"), partial(refuse, f"it is more than {DEPTH_MAX} levels deep"))
@@ -219,8 +223,9 @@ def _lab_files_in_home(home: Path, courses: Iterable[Path]) -> Iterator[File]:
             programs = python_files(lab) if os.path.lexists(lab / PROJECT_FILE) else []
             notebooks = sorted(lab.glob("[!.]*.ipynb"))
             for path in [*notebooks, *programs]:
-                read = partial(read_regular_file, path, home.lstat().st_uid)
-                yield File(path.relative_to(home.parent).parts, read, _changed(path))
+                required_owner = home.lstat().st_uid
+                read = partial(read_regular_file, path, required_owner)
+                yield File(path.relative_to(home.parent).parts, read, changed=_changed(path))
 
 
 def _as_if_in_home(file: File, source: Path) -> File:

@@ -5,6 +5,10 @@ find each record's row, and ``Export.new_grade`` for the number to write there. 
 become 75 in an assignment that is out of 100, and the instructor gets a note that the lab was scaled.
 
 An *item* is a part of a lab that is marked by hand. It has its own records, which have the key "item".
+An *adjustment* is points that the instructor awards manually for a lab, even without a submission.
+
+The *roster* is the downloaded gradebook. A ``Match`` has the `rows` that may be a student's, the `row` if it
+is unambiguous, and a `doubt`: the reason why the match is uncertain, if it is.
 """
 
 from __future__ import annotations
@@ -86,11 +90,12 @@ class Export:
         return [record for record in self.usable(records) if "item" not in record or has_grade(record)]
 
     def match(self, records: Sequence[Record], roster: Roster) -> dict[int, Record]:
-        """Map roster row indexes to one lab's records. Only records with a grade or comment are included."""
+        """Map roster row indexes to one lab's records. Each has a grade, a comment or an excuse."""
         candidates: dict[int, list[Record]] = {}
         matches = match_class(records, roster)
         for record in self.usable(records):
-            if not has_grade(record) and not any(comments(record)) and "excused" not in record:
+            has_result = has_grade(record) or any(comments(record)) or "excused" in record
+            if not has_result:
                 # No notebook was graded. Leave the row unchanged, so that the instructor decides on a grade.
                 continue
             match = matches[label(record)]
@@ -118,7 +123,8 @@ class Export:
     def replaces(self, record: Record, name: str, existing: str, new: str) -> bool:
         """Return True if the `new` grade is to be written. Note if it differs from the `existing` one."""
         old = number(existing)
-        if existing in ("", "-") or (old is not None and points_text(old) == new):
+        is_blank = existing in ("", "-")
+        if is_blank or (old is not None and points_text(old) == new):
             return True
 
         student_and_subject = f"{name}, {subject_of(record)}"

@@ -1,4 +1,7 @@
-"""A common model for downloaded submission files, whether they are in a folder or in an archive."""
+"""A common model for downloaded submission files, whether they are in a folder or in an archive.
+
+The ``collect`` command lists a ``Download`` as ``File``s, then examines each file to set its ``Content``.
+"""
 
 from __future__ import annotations
 

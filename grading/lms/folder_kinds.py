@@ -103,7 +103,8 @@ class FolderClassifier:
         [subfolder] = subfolders.values()
         students = self.possible_students(subfolder)
         has_student_folders = any(map(subfolder.any_in_subfolder, students.values()))
-        return has_student_folders and (subfolder.name == "submitted" or has_copies(students.values()))
+        is_nbgrader_layout = subfolder.name == "submitted"
+        return has_student_folders and (is_nbgrader_layout or has_copies(students.values()))
 
 
 def _has_one_named_subfolder(folder: SubmittedFolder, notebooks_per_student: Iterable[list[File]]) -> bool:

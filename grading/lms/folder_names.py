@@ -35,6 +35,8 @@ GENERIC_NAME = re.compile(r"(?i)lab\d\d-hand-in(?:-\d+)?|^(?:lab[ _-]?\d?\d?[a-g
 """Matches names that identify nobody, such as "lab04-hand-in", "Lab 4a" and "Untitled1"."""
 LAB_ENDING = re.compile(r"(?i)[ _-]+(?:lab[ _-]?\d\d?[a-g]?|\d\d[a-g])$")
 """Matches endings such as "_lab4" and "-04a"."""
+_LAB_OR_NOTEBOOK_NUMBER = re.compile(r"\d\d?[a-g]?")
+"""Matches words such as "4" and "04a"."""
 
 
 def is_class_folder(name: str) -> bool:
@@ -48,7 +50,10 @@ def may_identify(word: str) -> bool:
     >>> [word for word in ("ada", "101", "v2", "04a", "2027", "20270201") if may_identify(word)]
     ['ada', '101']
     """
-    return not (VERSION_WORD.fullmatch(word) or DATE.fullmatch(word) or re.fullmatch(r"\d\d?[a-g]?", word))
+    is_generic = (
+        VERSION_WORD.fullmatch(word) or DATE.fullmatch(word) or _LAB_OR_NOTEBOOK_NUMBER.fullmatch(word)
+    )
+    return not is_generic
 
 
 def without_versions(name: str) -> str:
@@ -68,6 +73,7 @@ def student_name_in(name: str, course_names: Collection[str]) -> str:
     """
     stem = ARCHIVE_SUFFIX.sub("", name)
     stem = NOTEBOOK_ENDING.sub("", stem)
+    # Remove the longest names first, in case one name contains another.
     for course_name in sorted(course_names, key=len, reverse=True):
         if stem == course_name:
             return ""

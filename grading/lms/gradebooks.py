@@ -63,7 +63,7 @@ def nbgrader(records: Sequence[Record], export: Export | None = None) -> Export:
     export = export or Export()
     rows = [list(NBGRADER)]
     for record in export.without_roster(records):
-        rows.append([str(value) for value in nbgrader_row(record, "").values()])
+        rows.append([str(value) for value in nbgrader_row(record, due="").values()])
     export.rows = rows
     return export
 

@@ -1,5 +1,7 @@
 """Write grades in Gradescope's ``results.json`` format.
 
+A *record* holds one student's results for one lab. Each of its checks becomes a Gradescope test.
+
 Source: "Autograder Specifications" at gradescope-autograders.readthedocs.io.
 """
 
@@ -17,7 +19,7 @@ from grading.classroom.report import comments, policy_notes, replacing
 
 def results(record: Record) -> dict[str, Any]:
     """Convert a grade record to Gradescope's format. Hidden checks become visible after the due date."""
-    record = for_student(record)
+    record = for_student(record)  # removes the details that only the instructor may see
     tests = [
         {
             "name": f"{question} {check['title']}",

@@ -66,7 +66,8 @@ class GradescopeExports:
         try:
             self._metadata[folder] = read_metadata(metadata)
         except CourseError as error:
-            if all(parts[: len(folder)] == folder for parts in self._by_path):
+            is_whole_download = all(parts[: len(folder)] == folder for parts in self._by_path)
+            if is_whole_download:
                 raise
             self._errors[folder] = str(error)
 
@@ -80,7 +81,8 @@ def _uploads_from_entry(file: File, entry: Any) -> list[Upload]:
         student_id = str(submitter.get(":sid") or "")
         time = str(entry.get(":created_at") or "")
         origin = Origin(name, email, id=student_id, service="gradescope")
-        uploads.append(Upload(file, email.lower() or student_id or name, origin, time, layout="Gradescope"))
+        student = email.lower() or student_id or name
+        uploads.append(Upload(file, student, origin, time, layout="Gradescope"))
     return uploads or [Upload(file, layout="Gradescope")]
 
 

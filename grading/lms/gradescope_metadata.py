@@ -1,4 +1,13 @@
-"""Read ``submission_metadata.yml``, which names the authors and times of a Gradescope export."""
+"""Read ``submission_metadata.yml``, which names the authors and times of a Gradescope export.
+
+The file has an entry for each submission's folder. The bulky results are dropped before the YAML is parsed:
+
+    submission_1234567:
+      :submitters:
+      - :name: Ada Lovelace
+      :results:
+        score: 17.5
+"""
 
 from __future__ import annotations
 
@@ -32,7 +41,8 @@ def read_metadata(file: File) -> dict[str, Any]:
         except yaml.composer.ComposerError:  # an alias refers to a part that was dropped
             entries = _load(file.read())
     except (ValueError, yaml.YAMLError, RecursionError) as error:
-        advice = ADVICE if file.stream else ADVICE_IF_NESTED
+        is_in_nested_archive = file.stream is None
+        advice = ADVICE_IF_NESTED if is_in_nested_archive else ADVICE
         reason = " ".join(str(error).split())
         raise CourseError(f"{file.path} cannot be read: {reason}. {advice}") from None
     if not isinstance(entries, dict):

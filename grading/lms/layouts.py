@@ -51,14 +51,15 @@ def attribute(
     in_homes = [file for file in files if file.changed]
     outside_homes = [file for file in files if not file.changed]
 
-    uploads = [Upload(file, file.parts[0], layout="home directories") for file in in_homes]
+    uploads = [Upload(file, student=file.parts[0], layout="home directories") for file in in_homes]
     uploads += _attribute_by_name(outside_homes, services, course_names, is_on_roster)
     return _layout_names(uploads), _with_distinct_names(_without_shared_ids(uploads))
 
 
 def _without_guessed_time(file: File, services: Services) -> File:
     """Undo the guess that a file is in a copied home directory, if a service generated its path."""
-    if not file.doubt:  # this warning is set only when that guess was made
+    is_time_guessed = bool(file.doubt)
+    if not is_time_guessed:
         return file
     _, service_uploads = services.read(file)
     return replace(file, changed=None, doubt="") if service_uploads else file
@@ -75,12 +76,12 @@ def _attribute_by_name(
     unattributed = []
     layouts_by_folder: dict[Parts, set[str]] = {}  # the folders around a service's submissions
     for file in files:
-        depth, service_uploads = services.read(file)
+        generated_name_index, service_uploads = services.read(file)
         if not service_uploads:
             unattributed.append(file)
             continue
         uploads += service_uploads
-        for length in range(depth + 1):
+        for length in range(generated_name_index + 1):
             layouts_by_folder.setdefault(file.parts[:length], set()).add(service_uploads[0].layout)
 
     for upload in NamedFolders(course_names, layouts_by_folder, is_on_roster).uploads(unattributed):
@@ -144,5 +145,6 @@ def _namesake_suffix(upload: Upload) -> str:
     origin = upload.origin
     if origin.service == "moodle":
         return origin.id
+    # `known_as` holds identifiers such as "name:Ada Lovelace" and "login:ada".
     has_id = origin.email or any(not text.startswith("name:") for text in origin.known_as)
     return "" if has_id else origin.section

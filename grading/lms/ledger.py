@@ -1,4 +1,7 @@
-"""Track the outcome of every file in a download, so that none is dropped silently."""
+"""Track the outcome of every file that ``collect`` reads, so that none is dropped silently.
+
+An ``Upload`` is one downloaded file, together with the student who submitted it.
+"""
 
 from __future__ import annotations
 

@@ -27,7 +27,7 @@ from labkit.notebook.course.lab import CourseError
 MOODLE_COMMENT = re.compile(r"feedback|comment|kommentar|comentari", re.IGNORECASE)
 """Matches the heading of the feedback column in several languages."""
 FORMULA_START = re.compile(r'(?<![^;\t\r\n])[ "]*[=+@-][ "=+@-]*')
-"""Matches the start of a formula, wherever a spreadsheet could begin a new cell."""
+"""Matches the start of a formula, wherever a spreadsheet could begin a new cell: the "=" in "late;=A1"."""
 
 
 class MoodleWorksheet:
@@ -135,10 +135,11 @@ def _find_grade_column(table: Table) -> int:
     """
     if (column := table.column("Grade")) is not None:
         return column
-    for candidate in reversed(range(2, len(table.header))):
-        values = {row[candidate] for row in table.rows}
+    first_possible = 2  # the identifier and the grade come before the maximum
+    for maximum_column in reversed(range(first_possible, len(table.header))):
+        values = {row[maximum_column] for row in table.rows}
         if len(values) == 1 and number(values.pop()):
-            return candidate - 1
+            return maximum_column - 1
     raise CourseError(f"{table.name} has no column 'Grade'. Name the column with --column.")
 
 
