@@ -104,18 +104,18 @@ def read_results(out: Path, lab: str = "", students: Sequence[str] = ()) -> list
     Raises CourseError if there are no such records, or if any record is out of date. If `students` are named
     as on the command line, only their records have to be up to date.
     """
-    submissions = _require_current(out)
+    submissions_folder = _require_current(out)
     all_records = _read_grades(out, lab)
     records = _of_lab(all_records, lab)
     chosen = {one_student(students_of(records), text) for text in students}
 
     chosen_records = [record for record in records if not chosen or record["student"] in chosen]
     problems = list(_outdated_messages(chosen_records))
-    if submissions:
+    if submissions_folder:
         # Slip days (penalty-free late days) make a late penalty depend on the submissions for other labs.
         uses_slip_days = any(record.get("days_late") and "slip_days" in record for record in records)
         relevant = all_records if uses_slip_days else records
-        problems += _ungraded_messages(submissions, RunDetails.read(out), relevant, chosen)
+        problems += _ungraded_messages(submissions_folder, RunDetails.read(out), relevant, chosen)
     if problems:
         raise CourseError(_stale_message(problems))
     return records
@@ -137,6 +137,7 @@ def _read_grades(out: Path, required_lab: str) -> list[Record]:
 
 
 def _of_lab(records: Sequence[Record], lab: str) -> list[Record]:
+    """Return the records of one lab, such as "9" or "09", or all records if `lab` is empty."""
     return [record for record in records if not lab or lab_of(record) == lab.zfill(2)]
 
 
@@ -151,7 +152,10 @@ def _stale_message(problems: Sequence[str]) -> str:
 
 
 def _is_worth_points(record: Record) -> bool:
-    """Whether the record has a maximum score, or may get one when it is graded with the current settings."""
+    """Whether the record has a maximum score, or may get one when it is graded with the current settings.
+
+    A *waived* submission was not graded, because the settings at that time left its lab no points.
+    """
     return bool(record["max_score"]) or (is_waived(record) and "outdated" in record)
 
 
@@ -237,6 +241,7 @@ def _require_current(out: Path) -> Path | None:
             f"The sheets in {marks} have changed since these grades were computed. "
             "Run grade again; it does not regrade unchanged submissions."
         )
+    # In nbgrader's layout, the students' folders are one level down.
     return submissions / "submitted" if (submissions / "submitted").is_dir() else submissions
 
 

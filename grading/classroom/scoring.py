@@ -45,7 +45,8 @@ class Scorer:
 
     def total(self, lab: CourseLab, points: Sequence[float]) -> float:
         """Add up points. If the instructor reweighted the lab, round off the fractions' float error."""
-        return round(sum(points), DIGITS) if self.settings.weights(lab.id) else sum(points)
+        is_reweighted = bool(self.settings.weights(lab.id))
+        return round(sum(points), DIGITS) if is_reweighted else sum(points)
 
     def _earns_points(
         self, lab: CourseLab, question: str, verdicts: list[Verdict], credited: set[str]
@@ -55,7 +56,8 @@ class Scorer:
         A partly correct answer earns nothing if an empty answer would pass the same checks. A part earns
         points only if one of its exercises is in `credited`, the set of questions that have earned points.
         """
-        if question not in lab.exercises and credited.isdisjoint(lab.exercises_of(question)):
+        is_part = question not in lab.exercises
+        if is_part and credited.isdisjoint(lab.exercises_of(question)):
             return False
         return not self.examiner.is_no_better_than_nothing(lab, verdicts)
 
@@ -94,7 +96,8 @@ class Scorer:
 
         if verdict.status == "failed":
             result["rank"] = rank
-            if not isinstance(verdict, WithheldVerdict):
+            may_reveal_solution = isinstance(verdict, WithheldVerdict)
+            if not may_reveal_solution:
                 _add_explanation(result, verdict)
         if verdict.counterexample is not None:
             file = f"{verdict.counterexample.name}.json"
@@ -108,9 +111,9 @@ class Scorer:
 def _add_explanation(result: CheckResult, verdict: Verdict) -> None:
     """Add a failure's explanation and advice to `result`. ``CheckResult`` describes the keys."""
     result["source"] = reference(verdict)
-    if problem(verdict):
-        result["problem"] = problem(verdict)
+    if why_not_judged := problem(verdict):
+        result["problem"] = why_not_judged
     elif verdict.check.title != result["title"]:
         result["rule"] = verdict.check.title
-    if look_at(verdict):
-        result["look_at"] = look_at(verdict)
+    if advice := look_at(verdict):
+        result["look_at"] = advice

@@ -66,9 +66,12 @@ LATE = ("none", "zero")
 """The values of ``late`` in ``[grading]``: late work loses nothing, or gets zero points."""
 TOML_ADVICE = "Each [table] and each key may appear only once, and strings need quotes."
 ABOUT_HINTS = re.compile(rb"(?i)hint|handout|with+[eo]ld")
-"""Matches a line that appears to configure hints, even in a file that is not valid TOML."""
+"""Matches a line that appears to configure hints, even if it is misspelled, as in ``withold = all``."""
 ABOUT_ADAPTATION = re.compile(rb"""(?i)^\W*(cours|title|option|point|\d+\.\w+["']?\s*=(?!\s*{))""")
-"""Matches a line that appears to set the title, the optional notebooks or a question's points."""
+"""Matches a line that appears to set the title, the optional notebooks or a question's points.
+
+It matches ``[course]`` and ``"9.1" = 5``, but not one student's override, ``"9.1" = { points = 1 }``.
+"""
 ASSUMED_UTC = timezone(timedelta(0), "UTC")
 """The default time zone of due dates. Compare with ``is`` to distinguish it from a configured UTC."""
 
@@ -98,6 +101,7 @@ class Settings:
     marks_folder: Path = field(default=Path(MARKS), compare=False)
     roster: Path | None = field(default=None, compare=False)
     adaptation: Adaptation = field(default_factory=Adaptation, hash=False)
+    """The instructor's title, optional notebooks and points."""
 
     def __post_init__(self) -> None:
         if self.late == "zero":
@@ -161,8 +165,8 @@ def read_settings(root: Path, seed_file: Path | None = None, file: Path | None =
         require_table("the file", raw, ("grading", "late", "limits", "handout", "labs", "course", "points"))
 
         grading = require_table("[grading]", raw.get("grading", {}), ("secret", "late", "timezone", "roster"))
-        secret = parse_file_name(grading, "secret")
-        roster = parse_file_name(grading, "roster")
+        secret_name = parse_file_name(grading, "secret")
+        roster_name = parse_file_name(grading, "roster")
         late = grading.get("late", "none")
         if late not in LATE:
             raise ValueError(f'late is {late!r}; use "none", "zero", or a [late] table with percent_per_day')
@@ -174,7 +178,7 @@ def read_settings(root: Path, seed_file: Path | None = None, file: Path | None =
         limits = parse_limits(raw.get("limits", {}))
         hints = parse_hints(raw.get("handout", {}), labs)
 
-    configured_secret = _resolve_path(root, path, secret)
+    configured_secret = _resolve_path(root, path, secret_name)
     secret_file = seed_file
     if not secret_file and configured_secret.is_file():
         secret_file = configured_secret
@@ -188,7 +192,7 @@ def read_settings(root: Path, seed_file: Path | None = None, file: Path | None =
         timezone=zone,
         hints=hints,
         marks_folder=_resolve_path(root, path, MARKS),
-        roster=_resolve_path(root, path, roster) if roster else None,
+        roster=_resolve_path(root, path, roster_name) if roster_name else None,
         adaptation=adaptation,
     )
 
@@ -220,7 +224,8 @@ def configured_roster(root: Path, file: Path | None = None) -> Path | None:
     path = file or settings_file(root)
     # Drop zero bytes, so that the search also works on a file saved as UTF-16.
     content = path.read_bytes().replace(b"\0", b"") if path.is_file() else b""
-    if not re.search(rb"(?mi)^[^#\n]*roster", content):
+    roster_outside_comment = re.search(rb"(?mi)^[^#\n]*roster", content)
+    if not roster_outside_comment:
         return None
     roster = _read_without_secret(root, file).roster
     if roster and not roster.is_file():
@@ -247,7 +252,7 @@ def read_hint_policy(root: Path, file: Path | None = None) -> HintPolicy:
 def read_adaptation(root: Path, file: Path | None = None) -> Adaptation | None:
     """Read the title, optional notebooks and points, for a command that needs no other settings.
 
-    Return None if there is no usable file, or only the clone's default file, without these settings.
+    Return None if there is no usable file, or if it is a checkout's default file and sets none of them.
     Raises CourseError if an invalid file appears to have them.
     """
     path = file or settings_file(root)

@@ -30,7 +30,7 @@ from grading.classroom.adaptation import Adaptation, parse_adaptation
 from grading.classroom.hint_policy import SETTING, HintPolicy
 from grading.classroom.lateness import LatePolicy
 from grading.classroom.names import words
-from grading.classroom.weights import Weights
+from grading.classroom.weights import DIGITS, Weights
 from grading.content.course import open_lab
 from grading.untrusted.limits import Limits
 
@@ -63,7 +63,7 @@ def require_table(name: str, table: Any, keys: Collection[str] | None = None) ->
         raise ValueError(f"{name} must be a table, but it is {table!r}")
     for key in table:
         if keys and key not in keys:
-            similar = difflib.get_close_matches(key.lower(), keys, 1)
+            similar = difflib.get_close_matches(key.lower(), keys, n=1)
             advice = f"did you mean {similar[0]!r}?" if similar else f"its keys are {', '.join(keys)}"
             advice = MISPLACED_KEY_ADVICE.get(key, advice)
             raise ValueError(f"{name} has the unknown key {key!r}; {advice}")
@@ -93,7 +93,7 @@ def parse_limits(table: Any) -> Limits:
     """Parse ``[limits]``, the time limits for submitted code."""
     values = require_table("[limits]", table, ("check_s", "submission_s"))
     for key, value in values.items():
-        if not _require_number(f"{key} in [limits]", value):
+        if _require_number(f"{key} in [limits]", value) == 0:
             raise ValueError(f"{key} in [limits] is 0; it must be a positive number of seconds")
     return Limits(**values)
 
@@ -119,7 +119,7 @@ def parse_timezone(name: Any) -> tzinfo | None:
 
 
 def parse_hints(table: Any, labs: dict[str, dict[str, Any]]) -> HintPolicy:
-    """Parse ``[handout]``, and combine it with each lab's own setting for hints."""
+    """Parse ``[handout]``, and combine it with each lab's own ``withhold_hints`` (the key `SETTING`)."""
     handout = require_table("[handout]", table, (SETTING,))
     levels = {lab_id: lab_table[SETTING] for lab_id, lab_table in labs.items() if SETTING in lab_table}
     return HintPolicy(handout.get(SETTING), levels)
@@ -164,7 +164,7 @@ def _parse_items(lab: str, table: Any) -> list[Item]:
         if not re.fullmatch(r"[a-z][a-z0-9_]*", name):
             raise ValueError(f"{where} must be named with lowercase letters, digits and underscores")
         title = require_table(where, entry, ("max", "title")).get("title", f"Lab {lab} {name}")
-        if not _require_number(f"max of {where}", entry.get("max", 0)):
+        if _require_number(f"max of {where}", entry.get("max", 0)) == 0:
             raise ValueError(f"{where} needs a maximum above 0, as in {name} = {{ max = 20 }}")
         if not isinstance(title, str) or not words(title):
             raise ValueError(f"{where} has the title {title!r}; it must be a name in quotes")
@@ -216,11 +216,12 @@ def parse_course_and_points(root: Path, raw: dict[str, Any], labs: dict[str, dic
 
     for lab_id, lab_table in labs.items():
         weights = adaptation.weights(lab_id)
-        manual = [key for key in ("items", "adjustments") if lab_table.get(key)]
-        if weights and manual and not weights.maximum(open_lab(lab_id, root)):
+        manual_tables = [key for key in ("items", "adjustments") if lab_table.get(key)]
+        if weights and manual_tables and weights.maximum(open_lab(lab_id, root)) == 0:
             raise ValueError(
-                f"lab {lab_id} has no points left, so it gets no grades, and [labs.{lab_id}.{manual[0]}] "
-                "would be ignored; remove that table, or keep the points of one question"
+                f"lab {lab_id} has no points left, so it gets no grades, and "
+                f"[labs.{lab_id}.{manual_tables[0]}] would be ignored; "
+                "remove that table, or keep the points of one question"
             )
         _validate_overrides(root, lab_id, lab_table, weights)
     return adaptation
@@ -235,14 +236,15 @@ def _validate_overrides(root: Path, lab: str, lab_table: dict[str, Any], weights
 
     original = open_lab(lab, root)
     points = weights.question_points(original)
+    optional_questions = original.points.keys() - points.keys()
     for student, overrides in entries.items():
         for question, override in overrides.items():
             where = f"question {question} of {student!r} in [labs.{lab}.adjustments]"
-            if question in original.points.keys() - points.keys():
+            if question in optional_questions:
                 raise ValueError(f"{where} is in an optional notebook, which is not graded; remove the entry")
             if question not in points:
                 raise ValueError(f"{where} does not exist; the lab has {', '.join(points)}")
-            maximum = round(points[question] * lab_table.get("scale", 1), 6)
+            maximum = round(points[question] * lab_table.get("scale", 1), DIGITS)
             if not 0 <= override.get("points", 0) <= maximum:
                 raise ValueError(
                     f"{where} has points = {override['points']}; it must be from 0 to {maximum:g}"

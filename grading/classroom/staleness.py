@@ -4,6 +4,7 @@ A record is one student's result for one lab. If the instructor doubles a lab's 
 ``ClassRun`` uses `Staleness.mark` to set "outdated" in the other graded records, which blocks their export.
 
 A lab's *weights* are its optional notebooks and the questions whose points the instructor has changed.
+A submission is *waived*, and not graded, if the weights leave its lab no points.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ CAUSES = {
     SETTINGS: "another secret, time zone or limits",
     CHECKS: "another version of the checks, of the grader or of Python",
 }
+"""For each cause of staleness, the end of the sentence "It was graded with ..."."""
 
 
 def settings_digest(settings: Settings) -> str:
@@ -50,11 +52,13 @@ class Staleness:
     def rescaled(self, record: Record) -> Record:
         """Update the maximum score of a record that has no graded questions. This needs no regrade."""
         lab = lab_of(record)
-        if record["questions"] or is_waived(record) or not self._point_causes(record):
+        if record["questions"] or is_waived(record) or not self._causes_of_other_points(record):
             return record
         maximum = self._maximum(lab)
         weights = self.settings.weights(lab)
-        if maximum is None or not (maximum or weights):
+        if maximum is None:  # the course has no such lab
+            return record
+        if maximum == 0 and not weights:
             return record
 
         result = record | {"max_score": maximum, "scale": self.settings.scale(lab)}
@@ -69,7 +73,7 @@ class Staleness:
         `previous` is the record's last stored version. `is_present` says whether this run found the
         submission.
         """
-        causes = self._point_causes(record)
+        causes = self._causes_of_other_points(record)
         has_other_points = bool(causes)
         if self._has_other_settings(record):
             causes.append(SETTINGS)
@@ -96,14 +100,14 @@ class Staleness:
             return CHECKS in previous.get("outdated", ())
         return bool(record["questions"]) and record.get("checks_digest", current) != current
 
-    def _point_causes(self, record: Record) -> list[str]:
+    def _causes_of_other_points(self, record: Record) -> list[str]:
         """Return a list of at most one cause for which the lab's points differ from the record's."""
         if self._has_other_weights(record):
             return [WEIGHTS]
         return [SCALE] if self._has_other_scale(record) else []
 
     def _has_other_weights(self, record: Record) -> bool:
-        if not (record["max_score"] or "weights" in record):
+        if not record["max_score"] and "weights" not in record:
             return False
         weights = self.settings.weights(lab_of(record))
         return record.get("weights") != (weights.encoded() if weights else None)
@@ -116,7 +120,8 @@ class Staleness:
             return record["scale"] != self.settings.scale(lab)
         if "inputs" not in record:  # written by an early release, whose labs may have had different points
             return False
-        return self._maximum(lab) not in (None, record["max_score"])
+        maximum = self._maximum(lab)
+        return maximum is not None and maximum != record["max_score"]
 
     def _maximum(self, lab: str) -> float | None:
         """Return a lab's current maximum score, or None if the course has no such lab."""

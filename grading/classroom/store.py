@@ -1,4 +1,9 @@
-"""The grade store: ``grades.jsonl``, an append-only log. A submission's last record holds its grade."""
+"""The grade store: ``grades.jsonl``, an append-only log. A submission's last record holds its grade.
+
+A *record* is one student's result for one lab. Its *input digest* covers the submitted files, the checks and
+the settings, so the ``grade`` command can skip a submission whose digest has not changed. `exclusive_run`
+keeps two runs from writing to the same store.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +36,9 @@ class Entry:
 
     offset: int
     inputs: str
+    """Empty if the submission must be graded again in any case."""
     identifiers: list[str]
+    """The names by which the student can be looked up. Empty if the record has no maximum score."""
 
 
 class Store:
@@ -103,7 +110,8 @@ def exclusive_run(out: Path) -> Iterator[None]:
 
         lock.seek(0)
         previous_scratch = lock.read()
-        if previous_scratch.startswith(SCRATCH_PREFIX) and os.sep not in previous_scratch:
+        is_scratch_name = previous_scratch.startswith(SCRATCH_PREFIX) and os.sep not in previous_scratch
+        if is_scratch_name:
             _remove_if_abandoned(Path(tempfile.gettempdir(), previous_scratch))
 
         with _scratch_folder() as scratch:

@@ -76,17 +76,27 @@ def _of_student(student: Path, labs: dict[str, CourseLab], only: str) -> Iterato
     """Yield the submissions in one student's folder. `labs` is keyed by the name of a lab's folder."""
     if student.is_symlink() or not student.is_dir():
         problem = "is not a folder: submissions are submitted/<student>/<lab>/<notebook>.ipynb"
-        yield Location(student.name, "", "", student, f"{student.name} {problem}")
+        yield Location(
+            student.name, assignment="", lab="", folder=student, problem=f"{student.name} {problem}"
+        )
         return
     try:
         names = sorted(path.name for path in student.iterdir() if not path.name.startswith("."))
     except OSError as error:
-        yield Location(student.name, "", "", student, f"it cannot be read: {error.strerror}")
+        yield Location(
+            student.name,
+            assignment="",
+            lab="",
+            folder=student,
+            problem=f"it cannot be read: {error.strerror}",
+        )
         return
 
     for name, folder in sorted(_assignment_folders(student, names, labs, only).items()):
         if name not in labs:
-            yield Location(student.name, name, "", folder, f"no lab of this course is called {name}")
+            yield Location(
+                student.name, name, lab="", folder=folder, problem=f"no lab of this course is called {name}"
+            )
         elif folder.is_symlink() or not folder.is_dir():
             yield missing_submission(student, name, labs[name].id)
         else:
@@ -136,15 +146,19 @@ def read_submission(location: Location, lab: CourseLab | None, zone: tzinfo | No
 
     origin = read_origin(folder)
     handed_in, time_warning = submission_time(folder, zone)
-    doubt = "; ".join(filter(None, [*origin.doubts, time_warning, unread_flag(folder)]))
-    submission = Submission(student, name, lab, folder, handed_in=handed_in, doubt=doubt, origin=origin)
+    folder_warnings = "; ".join(filter(None, [*origin.doubts, time_warning, unread_flag(folder)]))
+    submission = Submission(
+        student, name, lab, folder, handed_in=handed_in, doubt=folder_warnings, origin=origin
+    )
     try:
-        notebooks, flags = choose(lab, folder, origin.uncollected)
+        notebooks, notebook_warnings = choose(lab, folder, origin.uncollected)
     except (ValueError, OSError) as error:
         return replace(submission, problem=str(error))
 
     if folder.name != name:
-        flags.insert(0, f"the folder {folder.name} has notebooks of {name}, and was graded as that lab")
+        notebook_warnings.insert(
+            0, f"the folder {folder.name} has notebooks of {name}, and was graded as that lab"
+        )
     cells = tuple(cell for notebook in notebooks for cell in notebook.content.cells)
-    doubts = "; ".join(filter(None, [doubt, *flags]))
-    return replace(submission, cells=cells, doubt=doubts, notebooks=tuple(notebooks))
+    all_warnings = "; ".join(filter(None, [folder_warnings, *notebook_warnings]))
+    return replace(submission, cells=cells, doubt=all_warnings, notebooks=tuple(notebooks))

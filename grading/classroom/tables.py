@@ -52,7 +52,11 @@ class Verbatim(str):
 
 
 def heading_key(heading: str) -> str:
-    """Normalize a heading by case-folding it and removing spaces and punctuation."""
+    """Normalize a heading by case-folding it and removing spaces and punctuation.
+
+    >>> heading_key("E-mail Address"), heading_key("user_id")
+    ('emailaddress', 'userid')
+    """
     text = folded(heading)
     return re.sub(rf"[^{word_characters(text)}]|[_{JOINERS}]", "", text)
 
@@ -81,7 +85,7 @@ def _best_reading(path: Path, is_header: Callable[[Sequence[str]], bool]) -> lis
     """Return the rows from the header on, split at the separator that gives the most plausible header."""
     text = _text_of(path)
     separators = SEPARATORS
-    if declaration := re.match(r'"?sep=(.)"?[,;]*\r?\n', text):  # Excel's way to name the separator
+    if declaration := re.match(r'"?sep=(.)"?[,;]*\r?\n', text):  # Excel's first line, such as "sep=;"
         separators = declaration[1]
         text = text[declaration.end() :]
 

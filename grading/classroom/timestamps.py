@@ -78,11 +78,11 @@ def parse_time(text: str, zone: tzinfo | None = None) -> tuple[datetime | None, 
     nbgrader writes "%Y-%m-%d %H:%M:%S.%f %Z" in a configurable time zone (nbgrader/exchange/abc/exchange.py),
     so the last word may be UTC, CEST or America/New_York.
     """
-    moment, zone_name = _split_zone_name(text)
-    when = written_time(moment)
+    time_text, zone_name = _split_zone_name(text)
+    when = written_time(time_text)
     if when is None or when.year not in PLAUSIBLE_YEARS:
         warning = f"timestamp.txt says {text!r}, which is not a time, {NO_PENALTY}"
-        if "/" in moment:
+        if "/" in time_text:
             warning += "; write it as 2027-02-01 23:59"
         return None, warning
 
@@ -95,10 +95,10 @@ def parse_time(text: str, zone: tzinfo | None = None) -> tuple[datetime | None, 
 
 def _split_zone_name(text: str) -> tuple[str, str]:
     """Split `text` into the time and the name of its zone, which is "" if there is none."""
-    moment, _, last_word = text.rpartition(" ")
+    time_text, _, last_word = text.rpartition(" ")
     if written_time(text) or not last_word[:1].isalpha():
         return text, ""
-    return moment, last_word
+    return time_text, last_word
 
 
 def _choose_zone(name: str, default: tzinfo | None) -> tuple[tzinfo, str]:
@@ -146,7 +146,10 @@ def _simplified(text: str) -> str:
 
 
 def _time_of_day(hour: str | None, minute: str | None, half: str | None) -> time | None:
-    """Return the time, or None if it is invalid. `half` is "a" or "p". No hour means the end of the day."""
+    """Return the time, or None if it is invalid. No hour means the end of the day.
+
+    `half` is "a" for a.m., "p" for p.m., or None for a 24-hour clock.
+    """
     if not hour:
         return time.max
     clock = f"{hour}:{minute}" if minute else hour

@@ -59,7 +59,7 @@ class Weights:
 
     def maximum(self, lab: CourseLab, scale: float = 1, *, public_only: bool = False) -> float:
         """Return the lab's maximum score."""
-        if self:
+        if self.optional or self.points:
             return round(sum(self.question_points(lab, scale, public_only=public_only).values(), 0.0), DIGITS)
         points = lab.public_points if public_only else lab.points
         return round(sum(points.values()) * scale, DIGITS)
@@ -95,10 +95,11 @@ def questions_in(lab: CourseLab, notebook: str) -> list[str]:
 
 def _shares(checks: Sequence[Check], total: float) -> Iterator[tuple[str, float]]:
     """Divide `total` in proportion to the checks' points. Rounding the running sum keeps the total exact."""
-    original = sum(check.points for check in checks)
-    running = assigned = 0.0
+    original_total = sum(check.points for check in checks)
+    original_so_far = 0.0
+    assigned_before = 0.0
     for check in checks:
-        running += check.points
-        reached = round(total * (running / original), DIGITS)
-        yield check.name, round(reached - assigned, DIGITS)
-        assigned = reached
+        original_so_far += check.points
+        assigned_after = round(total * (original_so_far / original_total), DIGITS)
+        yield check.name, round(assigned_after - assigned_before, DIGITS)
+        assigned_before = assigned_after

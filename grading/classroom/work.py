@@ -8,7 +8,8 @@ is the name and source of one cell:
 2. The student's helper code and their answer to 1.2, without their other answers.
 3. The reference solution of 1.1, so that a mistake in 1.1 costs points only once.
 
-A *project* is a lab in which the student writes one whole program. It gets no reference solutions.
+A *project* is a lab in which the student writes one whole program. It has only one notebook, with the index
+0, and gets no reference solutions.
 """
 
 from __future__ import annotations
@@ -81,7 +82,7 @@ class Work:
     def is_blank(self, question: str) -> bool:
         """Return True if the student attempted none of the exercises that `question` grades."""
         if self.code:
-            return bool(self.code.unwritten)
+            return bool(self.code.unwritten)  # set if the project still has only its starter code
         return not attempted_exercises(self.sections) & self.lab.exercises_of(question)
 
     def order(self, question: str) -> RunOrder:
@@ -149,8 +150,8 @@ class Work:
         graded = self.lab.exercises_of(question)
         number = self._notebook_of(question)
         sections = self._visible_sections(notebooks, number, graded)
-        unsolved = self.lab.parts[number].of_kind("exercise").keys() - set(solved)
-        needed = graded | called_exercises(sections, graded, among=unsolved)
+        without_solution = self.lab.parts[number].of_kind("exercise").keys() - set(solved)
+        needed = graded | called_exercises(sections, graded, among=without_solution)
         return [with_only_answers(section, needed, self._written_answers) for section in sections]
 
     def _checks_with_later_changes(self, question: str) -> list[_CheckCell]:
@@ -220,7 +221,7 @@ def _idle_answer(cell: SourceCell) -> str:
     """Return an exercise cell's imports, and its functions or classes with bodies that do nothing."""
     definitions = list(exercise_functions(cell).values())
     for definition in definitions:
-        definition.body = ast.parse(IDLE_NODE).body if cell.is_class else [ast.Return(None)]
+        definition.body = ast.parse(IDLE_NODE).body if cell.is_class else [ast.Return(value=None)]
     imports = [use.statement for use in uses(cell.released) if isinstance(use.statement, IMPORTS)]
     return "\n".join(map(ast.unparse, [*imports, *definitions]))
 

@@ -72,7 +72,9 @@ def map_in_processes(
     unrelated_children = set(multiprocessing.active_children())
     pending = iter(tasks)
     context = multiprocessing.get_context("spawn")
-    setup = function, tempfile.gettempdir(), context.Value("i", 0), jobs
+    scratch = tempfile.gettempdir()
+    started_count = context.Value("i", 0)  # an integer in shared memory
+    setup = function, scratch, started_count, jobs
     with ProcessPoolExecutor(jobs, context, initializer=_start, initargs=setup) as pool:
         running: set[Future[Result]] = set()
         try:
@@ -93,7 +95,7 @@ def map_in_processes(
 
 
 def _submit(pool: ProcessPoolExecutor, tasks: Iterable[Any]) -> set[Future[Any]]:
-    with starting_workers():
+    with starting_workers():  # postpones Ctrl-C, because submitting may start a process
         return {pool.submit(_call, task) for task in tasks}
 
 
@@ -106,7 +108,7 @@ def _start(function: Callable[[Any], Any], scratch: str, started: Synchronized[i
     global _function
     _function = function
     tempfile.tempdir = scratch
-    ignore_in_worker()
+    ignore_in_worker()  # leaves Ctrl-C to the parent
     threading.Thread(target=_exit_with_parent, daemon=True).start()
     with started.get_lock():
         use_share_of_cores(started.value, jobs)

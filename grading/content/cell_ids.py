@@ -100,7 +100,7 @@ def _all_cells(notebooks: Notebooks) -> list[SourceCell]:
 
 
 def _authored_cells(cells: Sequence[SourceCell]) -> list[SourceCell]:
-    return [cell for cell in cells if not (cell.is_outcome or cell.is_navigation)]
+    return [cell for cell in cells if not cell.is_outcome and not cell.is_navigation]
 
 
 def _is_derived(cell_id: str) -> bool:
@@ -148,7 +148,7 @@ def _assign_unchanged(cells: Sequence[SourceCell], history: CellHistory, ids: Id
         for old_id, digests in history.digests.items()
     ]
     new_keys = [ids.get(cell) or (_id_prefix(cell), cell_digest(cell.released)) for cell in cells]
-    diff = SequenceMatcher(None, old_keys, new_keys, autojunk=False)
+    diff = SequenceMatcher(a=old_keys, b=new_keys, autojunk=False)
 
     old_ids = list(history.digests)
     taken = set(ids.values())
@@ -202,7 +202,7 @@ def _ranked_matches(cells: Sequence[SourceCell], previous: Sequence[Cell]) -> li
     for cell in cells:
         for old in previous:
             if kind_of(old.id) == _id_prefix(cell):
-                diff = SequenceMatcher(None, old.source.split(), cell.released.split(), autojunk=False)
+                diff = SequenceMatcher(a=old.source.split(), b=cell.released.split(), autojunk=False)
                 candidates.append(_CandidateMatch(diff.ratio(), cell, old.id))
     return sorted(candidates, key=lambda candidate: -candidate.similarity)
 
@@ -226,7 +226,7 @@ def _assign_rewritten(cells: Sequence[SourceCell], previous: Sequence[Cell], ids
 def _gaps(cells: Sequence[tuple[str, str]], matched_ids: Container[str]) -> dict[_CellGap, list[int]]:
     """Return the indexes of the unmatched cells, grouped by the preceding matched cell and by kind.
 
-    `cells` contains (id, kind) pairs.
+    `cells` contains (id, kind) pairs. The id is "" for a cell that has none yet.
     """
     gaps: dict[_CellGap, list[int]] = {}
     id_above = ""

@@ -207,7 +207,7 @@ class CourseLab:
     @cached_property
     def given(self) -> types.ModuleType | None:
         """The *given code*, loaded as a module: the classes and helpers that the lab provides to students."""
-        return Bundle(self.lab.given_source, (), self.bases).load().given
+        return Bundle(self.lab.given_source, sections=(), bases=self.bases).load().given
 
     def program(self, own: Iterable[Section], exercises: Iterable[str]) -> Bundle:
         """Combine a student's answers to `exercises` with the reference solutions of all other exercises.
@@ -253,7 +253,11 @@ class CourseLab:
     def bases(self) -> tuple[tuple[str, Bundle], ...]:
         """(lab number, reference program) for each earlier lab that the given code builds on."""
         earlier = (open_lab(lab_id, self.lab.root) for lab_id in earlier_labs(self.lab.given_source))
-        return tuple((lab.id, lab.program(lab.submitted(), exercises=[])) for lab in earlier)
+        return tuple((lab.id, lab._reference_program()) for lab in earlier)
+
+    def _reference_program(self) -> Bundle:
+        setup_sections = self.submitted(cells=())
+        return self.program(setup_sections, exercises=[])
 
     def release_answers(self, course: Path, *, before: str = "") -> Path:
         """Write the reference solutions to the lab's ``answers.json`` in `course`. Later notebooks read it.

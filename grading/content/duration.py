@@ -16,6 +16,7 @@ PLACEHOLDER = "{estimate}"
 WORDS_PER_MINUTE = 100
 MINUTES_PER_CELL = 1
 MINUTES_PER_STATEMENT = {"guided": 2, "open design": 3, "project": 5}
+"""The rate by what the student writes: single functions, a whole node class, or a whole program."""
 
 
 def with_estimate(part: Part) -> Part:
@@ -32,6 +33,7 @@ def minutes(part: Part) -> float:
     texts = (cell.released for cell in part.cells if cell.kind in ("markdown", "exercise"))
     words = sum(len(re.findall(r"\w\S*", text)) for text in texts)
     provided_cells = [cell for cell in part.cells if cell.is_code and cell.kind not in ("exercise", "hints")]
+    # The build splits an outcome cell from the cell above it, so the two count as one.
     cells_to_run = sum(not cell.is_outcome for cell in provided_cells)
     writing_minutes = sum(_minutes_to_write(cell) for cell in part.cells if cell.kind == "exercise")
     return words / WORDS_PER_MINUTE + cells_to_run * MINUTES_PER_CELL + writing_minutes

@@ -29,6 +29,7 @@ EXERCISE_ID = re.compile(r"\d{1,2}\.\d{1,2}")
 PART_ID = re.compile(r"\d{1,2}\.[A-Z]\w*")
 """The id of a check that tests a notebook's exercises together, such as 9.E."""
 ON_START_STUB = re.compile(r"def on_start.*?NotImplementedError\(.Exercise (?P<milestone>[\d.]+):", re.DOTALL)
+"""Matches an ``on_start`` method that raises ``NotImplementedError("Exercise 25.1: ...")``."""
 LINES_MAX = 25
 """The maximum length of a code cell, without docstrings. A cell gets this much for each solution block."""
 CODE_CELLS_IN_A_ROW = 3
@@ -135,7 +136,8 @@ def _lint_project(cell: SourceCell, milestones: list[str]) -> Iterator[str]:
         yield "a project needs a node class in its starter code, and a check cell for each milestone"
         return
 
-    if answered_in(cell.text) or any(map(is_mark, cell.text.splitlines())):
+    has_exercise_decorator = bool(answered_in(cell.text))
+    if has_exercise_decorator or any(map(is_mark, cell.text.splitlines())):
         yield "the starter code is handed out as it is; remove @exercise and solution markers"
     for node_class in classes:
         if not _is_starter_class(node_class, milestones):
@@ -231,7 +233,8 @@ def _lint_claim(claim: Claim) -> Iterator[str]:
     """Lint a *claim*: a cell with the author's assertions about the output of the code cell above it."""
     if claim.about is None:
         yield "a claim has no code cell above it; move it below the cell whose output it tests"
-    if answered_in(claim.cell.text):
+    has_exercise_decorator = bool(answered_in(claim.cell.text))
+    if has_exercise_decorator:
         yield "a claim contains @exercise; solutions belong in exercise cells"
     try:
         compile(claim.cell.text, claim.cell.file, "exec", dont_inherit=True)
@@ -257,6 +260,7 @@ def _lint_exercise(cell: SourceCell) -> Iterator[str]:
         yield f"exercise {cell.name} is not plain Python ({error.msg}); avoid magics and top-level await"
         return
 
+    # The solution of a whole class may have helpers beside it, which students do not get.
     statements = stub.body if cell.is_class else solution.body
     yield from _lint_definitions(cell, statements, solution_blocks)
 
@@ -308,6 +312,7 @@ def _declares_exercise(cell: SourceCell, exercises: dict[str, SourceCell]) -> bo
 
 
 def _has_title(cell: SourceCell) -> bool:
+    """Whether the cell has a top-level heading. Markdown is written as comments, hence ``# # Title``."""
     return cell.kind == "markdown" and any(line.startswith("# # ") for line in cell.text.split("\n"))
 
 

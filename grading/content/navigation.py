@@ -16,13 +16,16 @@ from labkit.command.update.notes import lab_of_notes, linked_notes
 from labkit.notebook.course.links import MAP_LINK, SEPARATOR
 
 TITLE = re.compile(r"^# (?:Lab \w+: )?(.+)", re.MULTILINE)
+"""Captures "CAP and PACELC" in the heading "# Lab 07: CAP and PACELC"."""
 BRACKETS = str.maketrans("[]", "()")
+"""Replaces square brackets, which delimit the text of a Markdown link."""
 
 
 def with_links(folder: str, parts: Sequence[Part]) -> Iterator[Part]:
     """Yield each notebook of the lab in `folder`, with links below its title cell and at its end."""
     names = [notebook_name(folder, part, number) for number, part in enumerate(parts)]
-    notes = list(_notes(folder[:2], parts))
+    lab_id = folder[:2]
+    notes = list(_notes(lab_id, parts))
     for number, part in enumerate(parts):
         links = [MAP_LINK, *notes]
         if number > 0:

@@ -18,6 +18,7 @@ from labkit.command.update.cells import checksum
 __all__ = ["KINDS", "METADATA", "TAGGED", "cell_ids", "checksum", "notebook_name", "notebook_text"]
 
 TAGGED = ("setup", "predict", "exercise", "check", "cluster")
+"""The kinds of cell that get their kind as a Jupyter tag."""
 METADATA = {
     "kernelspec": {"display_name": "Python 3", "language": "python", "name": "python3"},
     "language_info": {"name": "python"},
@@ -58,7 +59,8 @@ def _cell(cell: SourceCell, cell_id: str, points: Mapping[str, float], solved: b
     metadata: dict[str, Any] = {"deletable": False, "nbgrader": nbgrader}
     if nbgrader["locked"]:
         metadata["editable"] = False
-    if cell.caption:
+    is_collapsed = bool(cell.caption)
+    if is_collapsed:
         metadata["jupyter"] = {"source_hidden": True}
     if cell.kind in TAGGED:
         metadata["tags"] = [cell.kind]
@@ -82,7 +84,7 @@ def _nbgrader_metadata(cell: SourceCell, cell_id: str, points: Mapping[str, floa
         "grade_id": cell_id,
         "grade": is_check,
         "solution": is_answer,
-        "locked": not (is_answer or cell.editable),
+        "locked": not is_answer and not cell.editable,
         "task": False,
     }
     if is_check:

@@ -2,6 +2,7 @@
 
 The search begins at each check's function, and follows the constants and globals that its code refers to.
 For example, if a check calls a helper that mentions ``Server`` or the string "Server", that class is a role.
+The grader uses the roles to decide which reference solutions complete the classes under test.
 """
 
 from __future__ import annotations

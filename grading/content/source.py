@@ -42,6 +42,7 @@ PLAIN_KINDS = ("setup", "given", "predict", "run", "chart")
 NAMED_KINDS = ("exercise", "check", "hints", "part")
 """The kinds whose head is ``kind=NAME``. A "part" marker starts a new notebook."""
 CLASS_EXERCISE = re.compile(r"^@exercise\(.*\nclass ", re.MULTILINE)
+"""Matches ``@exercise("21.1")`` if the next line starts a class."""
 CLAIM_HEADS = ("claim", "claim solved")
 """The heads of a ``Claim``. The second is for assertions that need the reference solutions."""
 HEADS = (
@@ -193,7 +194,8 @@ def _milestones(cells: Iterable[SourceCell]) -> list[str]:
 def _label(path: Path) -> str:
     """Return the file's name for messages: ``source.py``, or ``b_log/source.py`` if it is in a subfolder."""
     folder = path.parent.name
-    return path.name if folder[:1].isdigit() else f"{folder}/{path.name}"
+    is_lab_folder = folder[:1].isdigit()  # such as 09_raft
+    return path.name if is_lab_folder else f"{folder}/{path.name}"
 
 
 def exercise_functions(cell: SourceCell) -> dict[str, Definition]:
@@ -216,7 +218,7 @@ def _has_exercise_decorator(definition: Definition) -> bool:
 
 def _split_into_cells(text: str) -> Iterator[SourceCell]:
     """Split a file's text at its cell markers."""
-    head = ""
+    head = ""  # the text above the first marker has no head
     head_line = 1
     body = []
     lines = [*text.splitlines(), CELL_MARKER]  # the extra marker ends the last cell

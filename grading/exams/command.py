@@ -126,8 +126,8 @@ def _run_exam_command(args: argparse.Namespace) -> int:
     selection = _select_kinds(labs, options, folder, earlier)
     kind_names = [kind.name for kind in selection.chosen]
     slots = choose_cases(kind_names, seed, earlier.slots, selection.used_slots)
-    avoided = exam_folder.to_avoid(folder)
-    drawn = draw(kind_names, args.versions, seed, avoided, slots)
+    avoided_fingerprints = exam_folder.to_avoid(folder)
+    drawn = draw(kind_names, args.versions, seed, avoided_fingerprints, slots)
 
     # Render the pages.
     versions = [
@@ -148,11 +148,16 @@ def _run_exam_command(args: argparse.Namespace) -> int:
         is_shuffled=earlier.is_shuffled,
     )
     provenance = _reconcile_with_earlier(folder, earlier, provenance, force=args.force)
-    written = exam_folder.write(
-        folder, html_pages, _fingerprints(drawn), avoided, force=args.force, provenance=provenance
+    pages_written = exam_folder.write(
+        folder,
+        html_pages,
+        _fingerprints(drawn),
+        avoided_fingerprints,
+        force=args.force,
+        provenance=provenance,
     )
 
-    if written:
+    if pages_written:
         print(f"Wrote {counted(len(versions), 'version')} to {folder}")
     else:
         print(f"{folder} already has this exam. Nothing changed.")
@@ -222,7 +227,8 @@ def _kinds_to_avoid(earlier: Provenance, originals: Sequence[Provenance], used: 
 
     A reprint or a resit must arrive at the same plan as before, so it takes the list that was recorded then.
     """
-    if earlier.slots:
+    is_reprint = bool(earlier.slots)
+    if is_reprint:
         return earlier.used_kinds
     if originals:
         return originals[0].used_kinds
@@ -308,7 +314,8 @@ def _validated_title(text: str) -> str:
     title = " ".join(text.split())
     if not 1 <= len(title) <= MAX_TITLE_LENGTH:
         raise CourseError(f"--title must have 1 to {MAX_TITLE_LENGTH} characters, but it has {len(title)}.")
-    if any(unicodedata.category(character) in ("Cc", "Cs") for character in title):
+    control_or_surrogate = ("Cc", "Cs")
+    if any(unicodedata.category(character) in control_or_surrogate for character in title):
         raise CourseError("--title contains a control character or is not valid UTF-8. Type it again.")
     return title
 

@@ -7,7 +7,9 @@
 The result has a `Slot` for each question, such as ("raft_election", "a longer log loses to a later term").
 
 A *short* kind asks for numbers or selections. A *reasoning* kind shows a protocol with one change, and asks
-for a written argument about whether it is still safe.
+for a written argument about whether it is still safe. If it is, the case is *harmless*.
+
+A kind's *weight* multiplies its points, and raises its priority when there is no time for every kind.
 """
 
 from __future__ import annotations
@@ -238,7 +240,8 @@ def choose_cases(
         slot = Slot(kind, case.name)
         earlier_position = earlier.index(slot) if slot in earlier else len(earlier)
         is_first_of_kind = all(other.kind != kind for other in slots)
-        should_be_harmless = len(slots) in harmless_positions
+        position = len(slots)
+        should_be_harmless = position in harmless_positions
 
         uses_in_this_exam = slots.count(slot)
         is_too_easy = is_first_of_kind and not case.hard
@@ -257,5 +260,6 @@ def _harmless_positions(kinds: Sequence[str], draw: Draw) -> list[int]:
     They are about a third. The count varies, so that students cannot infer one answer from the others.
     """
     positions = draw.shuffled(position for position, kind in enumerate(kinds) if KINDS[kind].reasoning)
-    count = (len(positions) + draw.between(-1, 3)) // 3
+    jitter = draw.between(-1, 3)  # its mean of 1 makes up for rounding down
+    count = (len(positions) + jitter) // 3
     return positions[:count]
