@@ -16,7 +16,6 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes.program import LocalProgram
 
 PROGRESS_UPDATES_MAX = 20
-"""The maximum number of progress updates."""
 
 Task = tuple[Any, ...]
 """The arguments of one call."""
@@ -35,7 +34,7 @@ def measure(program: Bundle, function: str, tasks: Sequence[Task], *, on: str = 
     results = [call(*task) for task in tasks[:1]]
 
     if on == "ray":
-        indexed_results = on_ray(call, remaining, len(remaining), "more runs")
+        indexed_results = on_ray(call, remaining, count=len(remaining), what="more runs")
         results.extend(result for _, result in sorted(indexed_results))
     else:
         results.extend(starmap(call, remaining))
@@ -72,7 +71,7 @@ def on_ray(
         for index, task in islice(unsubmitted, how_many):
             running[remote_function.remote(*task)] = index
 
-    release_launcher = hold(launcher)
+    release_launcher = hold(launcher)  # an idle Ray instance would otherwise be shut down
     try:
         submit(max(1, cores))
         for completed in range(1, count + 1):

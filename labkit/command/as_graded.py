@@ -56,10 +56,8 @@ def _with_earlier_answers(lab: Lab, earlier: Sequence[Cell], cells: Sequence[Cel
 
     completed = []
     for cell in with_earlier(cells, lab.root):
-        if cell in cells or answered_in(cell.source):
-            completed.append(cell)
-        else:  # a cell of stored helpers
-            completed.append(_without_definitions(cell, missing_names))
+        has_stored_helpers = cell not in cells and not answered_in(cell.source)
+        completed.append(_without_definitions(cell, missing_names) if has_stored_helpers else cell)
     return with_unsaved_answers(earlier, completed)
 
 

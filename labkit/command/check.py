@@ -42,11 +42,12 @@ def main(argv: Sequence[str]) -> int:
     """Run the command, and return its exit status."""
     parser = _parser()
     options = parser.parse_intermixed_args(argv)
+    is_replay = options.replay is not None  # a bare --replay gives ""
     if options.jobs and not options.seeds:
         parser.error("--jobs works only with --seeds")
-    if options.replay is not None and (options.seed or options.keyword):
+    if is_replay and (options.seed or options.keyword):
         parser.error("a counterexample has its own check and seed, so --replay takes neither -k nor --seed")
-    if options.replay is None and (options.all_steps or options.node is not None):
+    if not is_replay and (options.all_steps or options.node is not None):
         parser.error("--all-steps and --node work only with --replay")
     with breakpoints.managed():
         return _execute(options)
@@ -114,7 +115,7 @@ def matches(checks: Sequence[Check], keyword: str) -> list[Check]:
     """Select checks as ``-k`` does: by full name, by a part of the name or title, or by an expression.
 
     An expression combines parts with ``and``, ``or`` and ``not``. Titles contain these words too, so it is
-    tried last.
+    tried last. A keyword that starts with "not " is never taken as a part.
     """
     by_name = [check for check in checks if check.name == keyword]
     if by_name:

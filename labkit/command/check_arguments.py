@@ -50,7 +50,8 @@ def parse_arguments(arguments: Sequence[str]) -> CheckArguments:
     return CheckArguments(_only_lab(lab_ids, paths), exercises, paths)
 
 
-def _lab_in_file(path: Path) -> str:
+def _lab_from_content(path: Path) -> str:
+    """Return the number of the lab that a notebook's cells belong to, or "" if it is unknown."""
     return lab_of_notebook(path) if path.is_file() and path.suffix != ".py" else ""
 
 
@@ -61,7 +62,7 @@ def _only_lab(ids: Sequence[str], paths: Sequence[Path]) -> str:
     if len(labs) > 1:
         raise CourseError(f"Check one lab at a time. You named labs {labs[0]} and {labs[1]}.")
     if paths and not labs:
-        example = _lab_in_file(paths[0]) or "25"
+        example = _lab_from_content(paths[0]) or "25"
         raise CourseError(
             f"Cannot tell from its name which lab {paths[0]} belongs to. Give the lab's number too, as in: "
             f"labkit check {example} {shlex.quote(str(paths[0]))}"
@@ -88,5 +89,5 @@ def _lab_of(path: Path) -> str:
     for name in (path.stem, folder.name):
         prefix = name[:2]
         if prefix.isdecimal():
-            return _lab_in_file(path) or prefix  # the content comes first, since the digits may be a date
+            return _lab_from_content(path) or prefix  # the digits may be a date, so they come last
     return ""

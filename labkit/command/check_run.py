@@ -58,7 +58,8 @@ def run_targets(targets: Sequence[Target], options: argparse.Namespace) -> int:
         printer.show(result)
         if result.counts_as_pass:
             continue
-        if options.exitfirst or options.seeds or _is_unloadable_project(target, report):
+        stops_at_first_failure = options.exitfirst or options.seeds
+        if stops_at_first_failure or _is_unloadable_project(target, report):
             break
         remaining = [later.exercise for later in targets[index + 1 :]]
         if remaining and _is_hanging_project(target, report):
@@ -152,10 +153,10 @@ class _ReportPrinter:
         """Print a report. An unexpected failure becomes the latest one, which ``--replay`` uses."""
         target = result.target
         report = result.report
-        has_failed_before = target.lab.id in self._failed_projects
+        project_failed_before = target.lab.id in self._failed_projects
         if report.has_failed and project_of(target.lab):
             self._failed_projects.add(target.lab.id)
-            report = self._collapse_failures(result, except_first=not has_failed_before)
+            report = self._collapse_failures(result, except_first=not project_failed_before)
         print(report, end="\n\n", flush=True)
 
         if result.counts_as_pass:
@@ -163,7 +164,7 @@ class _ReportPrinter:
                 print("This system is wrong on purpose, so the failure above counts as a pass.\n")
         elif report.has_failed:
             failures.note_latest(target.lab, target.exercise, report.verdicts)
-            if not has_failed_before:
+            if not project_failed_before:
                 print(*self._suggested_commands(result), sep="\n", end="\n\n", flush=True)
 
     def explain_collapsed_failures(self) -> None:

@@ -67,7 +67,8 @@ def targets_of(arguments: Sequence[str], *, needs_work: bool = True) -> list[Tar
     """
     lab_id, exercises, paths = parse_arguments(arguments)
     work = _folder(lab_id, paths, needs_work=needs_work)
-    targets = _targets_of_paths(work, paths, with_optional=bool(exercises) or not needs_work)
+    is_only_listing = not needs_work
+    targets = _targets_of_paths(work, paths, with_optional=bool(exercises) or is_only_listing)
     return _only_exercises(targets, exercises) if exercises else targets
 
 
@@ -76,15 +77,15 @@ def _targets_of_paths(work: WorkFolder, paths: Sequence[Path], *, with_optional:
     if files := [path for path in paths if not path.is_dir()]:
         return [target for path in files for target in _targets_of_file(work.lab, path)]
     notebooks = LabNotebooks(work.lab, work.folder)
-    targets = _targets_of_lab(work, notebooks, list(map(str, paths)))
+    targets = _targets_of_lab(work, notebooks, arguments=list(map(str, paths)))
     return targets if with_optional else _without_optional(targets, notebooks.settings.optional_questions)
 
 
 def _without_optional(targets: list[Target], optional: Collection[str]) -> list[Target]:
-    """Leave out the `optional` questions and say so, unless there are no others."""
+    """Leave out the `optional` exercises and say so, unless there are no others."""
     required = [target for target in targets if target.exercise not in optional]
     skipped = [target for target in targets if target.exercise in optional]
-    if not (required and skipped):
+    if not required or not skipped:
         return targets
     names = ", ".join(target.exercise for target in skipped)
     command = shlex.join(["labkit", "check", *skipped[0].arguments])
@@ -128,7 +129,7 @@ def _targets_of_lab(work: WorkFolder, notebooks: LabNotebooks, arguments: Sequen
                 lab, file.path, file.cells, arguments, needs_check_cells=True, earlier=earlier
             )
     elif project and (work.folder / project.file).exists():
-        targets += _build_targets(lab, work.folder / project.file, [], arguments)
+        targets += _build_targets(lab, work.folder / project.file, cells=[], arguments=arguments)
     else:
         raise CourseError("\n".join([*notebooks.warnings, f"No notebook in {work.folder} can be checked."]))
     if not targets:
@@ -137,7 +138,7 @@ def _targets_of_lab(work: WorkFolder, notebooks: LabNotebooks, arguments: Sequen
         )
 
     warnings = list(notebooks.warnings)
-    if not arguments:
+    if not arguments:  # the student named no folder, and may have meant another one
         warnings.extend(work.other_work())
     return _with_warnings(targets, warnings)
 
@@ -155,7 +156,7 @@ def _targets_of_file(lab: Lab, path: Path) -> list[Target]:
             raise
         targets = _targets_of_file(lab, path.with_name(project.file))
         return _with_warnings(targets, [str(conflict)])
-    return list(_build_targets(lab, path, cells, [str(path)]))
+    return list(_build_targets(lab, path, cells, arguments=[str(path)]))
 
 
 def _build_targets(
@@ -180,8 +181,8 @@ def _build_targets(
     project = project_of(lab)
     if not cells:
         _require_main_file(project, path)
-    code = saved_code(project, cells, path.parent, lab.folder) if project else None
-    notebook = SavedNotebook(lab, cells, with_earlier_answers, code)
+    project_code = saved_code(project, cells, path.parent, lab.folder) if project else None
+    notebook = SavedNotebook(lab, cells, with_earlier_answers, project_code)
     checks = lab.load_checks(notebook.given)
     if not checks:
         raise CourseError(
@@ -193,7 +194,7 @@ def _build_targets(
     )
 
     warnings = []
-    if not code:  # only a project's modules are handed in
+    if not project_code:  # only a project's modules are handed in
         warnings += [LOCAL_MODULE.format(module) for module in local_imports(cells, path.parent)]
     warnings += notebook.portability_warnings()
 

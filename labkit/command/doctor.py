@@ -83,7 +83,7 @@ def _cluster_problems(machine: Machine) -> Iterator[str]:
 def _ray_problems(launcher: str) -> Iterator[str]:
     """Yield the reasons why Ray would not start, or would be slow."""
     try:
-        run_preflight_checks(default_address())  # Ray's preflight checks
+        run_preflight_checks(default_address())
     except ClusterError as refusal:
         outcome = "cannot start" if launcher == "ray" else "run as plain processes"
         yield f"{refusal.problem} Until then, clusters {outcome}."
@@ -117,7 +117,9 @@ def _browser_problems(machine: Machine) -> Iterator[str]:
 
 def _missing_optional_tools() -> list[str]:
     """In a clone of the repository, return the missing tools that only the grader and the tests need."""
-    if not (PACKED.parents[1] / "grading" / "__main__.py").exists():
+    labkit_parent = PACKED.parents[1]
+    has_grader = (labkit_parent / "grading" / "__main__.py").exists()
+    if not has_grader:
         return []
-    available = [tool for tool in OPTIONAL_TOOLS if sys.platform == "linux" or tool not in LINUX_ONLY]
-    return [tool for tool in available if shutil.which(tool) is None]
+    applicable = [tool for tool in OPTIONAL_TOOLS if sys.platform == "linux" or tool not in LINUX_ONLY]
+    return [tool for tool in applicable if shutil.which(tool) is None]

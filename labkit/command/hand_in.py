@@ -60,7 +60,8 @@ def hand_in(*what: Argument, to: str | os.PathLike[str] | None = None, budget: s
     names to choose among several copies. `to` is the destination file or folder, and defaults to the lab's
     folder. ``budget="small"`` makes the checks faster but less thorough.
     """
-    if is_strict():
+    is_being_graded = is_strict()
+    if is_being_graded:
         print("hand_in() does nothing while a notebook is being graded.")
         return
     try:
@@ -89,8 +90,8 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
     print_warnings(notebooks.warnings)
 
     is_blank = _is_blank(lab, submitted)
-    interruption = "" if is_blank else " The file is complete, so you can interrupt this."
-    print(f"\nChecking the saved answers.{interruption}", flush=True)
+    interrupt_hint = "" if is_blank else " The file is complete, so you can interrupt this."
+    print(f"\nChecking the saved answers.{interrupt_hint}", flush=True)
     checker = HandInChecker(notebooks, submitted, budget)
     try:
         checker.run()
@@ -119,7 +120,7 @@ def _choose_files(
     submitted = notebooks.choose(named, calling_notebook)
     if not submitted:
         raise _not_written_error(work, "No hand-in file was written.", *notebooks.warnings)
-    if not (named or calling_notebook):
+    if not named and not calling_notebook:  # the student may have meant the work in another folder
         notebooks.warnings.extend(work.other_work())
     for notebook in submitted:
         if notebook.program and not notebook.program.cells:  # the project's files are unusable
@@ -189,7 +190,8 @@ def _embedded_files(lab: Lab, notebook: NotebookFile) -> list[str]:
     if not project:
         return []
     names = [module.name for module in notebook.program.modules]
-    if notebook.program.file_text:
+    has_main_file = bool(notebook.program.file_text)
+    if has_main_file:
         names.insert(0, project.file)
     return names
 
@@ -199,7 +201,8 @@ def _refuse_unsaved_edits(
 ) -> None:
     """Raise CourseError if the kernel has run an edited answer that is not in the saved notebook yet."""
     executed = recorder.executed()
-    if lab_in(ran.cell for ran in executed) != lab.id:
+    lab_in_kernel = lab_in(ran.cell for ran in executed)
+    if lab_in_kernel != lab.id:
         return
     chosen_paths = [notebook.path for notebook in submitted]
     if calling_notebook is not None and is_chosen_by_name and calling_notebook.resolve() not in chosen_paths:
@@ -222,7 +225,7 @@ def _cells_to_compare(lab: Lab, executed: Sequence[Ran]) -> Sequence[Ran]:
         return []
     # In a project lab, a generated last cell marks the required classes as answers. Treat that cell as
     # executed, so that `unsaved` detects edits to those classes.
-    generated = [Ran(cell, None) for cell in project_code.cells[-1:]]
+    generated = [Ran(cell, when=None) for cell in project_code.cells[-1:]]
     return [*executed, *generated]
 
 

@@ -70,11 +70,12 @@ class HandInChecker:
         should_fail = should_fail_by_question(file.cells)
         stored_answers = answers.kept(self._lab)["answers"]
         submitted_answers = file.answers
+        is_project = bool(file.program)
         warnings = _program_warnings(file)
 
         def other_answer_passed(question: str) -> bool:
             """Whether the answer that labkit stored when the question passed is not the submitted one."""
-            if question not in stored_answers or file.program:
+            if question not in stored_answers or is_project:
                 return False
             stored_source: str = stored_answers[question]["source"]
             return stored_source.strip() != submitted_answers.get(question)
@@ -99,7 +100,7 @@ class HandInChecker:
                     )
 
             remaining = questions[index + 1 :]
-            if report.never_returned and file.program and remaining:  # milestones share the hanging program
+            if report.never_returned and is_project and remaining:  # milestones share the hanging program
                 print(indent(skipped_milestones(remaining, report), "  "))
                 warnings.append("The skipped milestones are in the file, and the grader will check them.")
                 break

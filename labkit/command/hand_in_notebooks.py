@@ -65,7 +65,7 @@ def _questions_in(history: CellHistory, lab_questions: Container[str | None]) ->
 class LabNotebooks:
     """Matches the files in `folder` to a lab's original notebooks. `warnings` collects the problems found.
 
-    `folder` defaults to the lab's folder.
+    `folder` defaults to the lab's folder. A *question* is a group of checks with an id, such as "9.1".
     """
 
     def __init__(self, lab: Lab, folder: Path | None = None) -> None:
@@ -113,7 +113,7 @@ class LabNotebooks:
                 chosen.append(self._choose_and_warn(candidates, current))
             elif questions := self.graded(name):
                 self.warnings.append(self._missing_warning(name, ", ".join(questions)))
-        if not (chosen or self.warnings):
+        if not chosen and not self.warnings:
             self.warnings.append(f"{self.folder} has no notebook of lab {self.lab.id}.")
         return chosen
 
@@ -128,7 +128,7 @@ class LabNotebooks:
         if cell.cell_type == "code":
             return False
         is_released = self._identifier.has_released_text(cell)
-        return not (is_released or is_embedded(cell) or is_settings_note(cell.source))
+        return not is_released and not is_embedded(cell) and not is_settings_note(cell.source)
 
     def _read_named(self, named: Sequence[Path]) -> dict[str, NotebookFile]:
         """Read the files that the student named, and return them by their original names."""
@@ -225,6 +225,7 @@ class LabNotebooks:
         return first, cells
 
     def _read(self, path: Path) -> NotebookFile:
+        """Read and identify a notebook. In a project lab, embed the student's Python files in its data."""
         data, cells = self._read_content(path)
         cells = [self._identifier.with_released_id(cell) for cell in cells]
         name = self._identifier.original_name(cells)
@@ -235,6 +236,6 @@ class LabNotebooks:
         if not project:
             return NotebookFile(name, path, data, cells)
         code = saved_code(project, cells, path.parent, self.lab.folder)
-        classes = "\n".join(cell.source.strip() for cell in project.defining(cells))
+        node_class_source = "\n".join(cell.source.strip() for cell in project.defining(cells))
         data = with_embedded(project, data, code.file_text, code.modules)
-        return NotebookFile(name, path, data, cells, code, classes)
+        return NotebookFile(name, path, data, cells, program=code, classes=node_class_source)

@@ -36,7 +36,7 @@ def save_picture(result: HistoryResult, path: Path) -> None:
     judgement = result.judgement
     title = judgement.reason
     if len(shown) < len(result.history):
-        judgement = replace(judgement, witness=None)
+        judgement = replace(judgement, witness=None)  # the linearization is of the whole history
         title += f" (showing {len(shown)} of {len(result.history):,} operations)"
 
     notes = {}
@@ -71,7 +71,7 @@ def _renumbered(operations: list[Operation]) -> list[Operation]:
     """Renumber the invoke and return events consecutively, so that omitted operations leave no gaps."""
     events = [operation.invoked for operation in operations]
     events += [operation.returned for operation in operations if operation.returned is not None]
-    numbers = {event: number for number, event in enumerate(sorted(events), 1)}
+    numbers = {event: number for number, event in enumerate(sorted(events), start=1)}
     return [
         replace(operation, invoked=numbers[operation.invoked], returned=numbers.get(operation.returned or 0))
         for operation in operations

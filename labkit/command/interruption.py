@@ -54,7 +54,8 @@ def until_interrupted(command: Callable[[], int]) -> int:
         return command()
     except BaseException as error:
         # Code that is interrupted may raise another exception, as the import of a compiled module does.
-        if not (was_pressed or isinstance(error, KeyboardInterrupt)):
+        was_interrupted = was_pressed or isinstance(error, KeyboardInterrupt)
+        if not was_interrupted:
             raise
         print("\nInterrupted.", file=sys.stderr)
         return INTERRUPTED

@@ -56,7 +56,8 @@ class CourseCell(IPyNbCell):  # type: ignore[misc]  # nbval has no type annotati
         try:
             super().runtest()
         finally:
-            if not (self.parent.timed_out or self.question):
+            is_check = bool(self.question)
+            if not self.parent.timed_out and not is_check:
                 self.parent.record_for_replay(self.cell.source)
 
 
@@ -114,8 +115,8 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
         check_id_by_source = {source: check_id for check_id, source in pending_checks.items()}
 
         for cell in self.first:
-            yield self._cell_item("setup (current release)", 0, cell, {})
-        for number, (cell, stored) in enumerate(zip(self.cells, stored_cells, strict=False), 1):
+            yield self._cell_item("setup (current release)", number=0, cell=cell, stored={})
+        for number, (cell, stored) in enumerate(zip(self.cells, stored_cells, strict=False), start=1):
             # An editor may have replaced a check cell's id. A duplicate of a check cell gets no item.
             check_id = cell.id if cell.id in self.checks else check_id_by_source.get(cell.source.strip(), "")
             if check_id in pending_checks:
@@ -197,7 +198,8 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
         options = defaultdict(
             bool, check=self.compare_outputs and cell not in self._cells_with_varying_output
         )
-        if kind_of(cell.id) != "ex" and isinstance(stored.get("metadata"), dict):
+        is_exercise = kind_of(cell.id) == "ex"
+        if not is_exercise and isinstance(stored.get("metadata"), dict):
             options.update([*find_metadata_tags(stored["metadata"]), *find_comment_markers(cell.source)])
 
         count = stored.get("execution_count")
@@ -221,7 +223,7 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
             self, name=f"check {exercise_of(cell_id)}", cell_num=number, cell=node, options=defaultdict(bool)
         )
         item.question = str(exercise_of(cell_id))
-        item.content = Cell(cell_id, "")
+        item.content = Cell(cell_id, source="")
         return item
 
 

@@ -1,4 +1,8 @@
-"""The pytest plugin used when the grader is not installed: each check passes or fails, without points."""
+"""The pytest plugin used when the grader is not installed: each check passes or fails, without points.
+
+Under ``pytest --nbval``, it tests a student's notebook with the *released* check cells: the ``check("9.1")``
+cells of the same notebook in the installed course. Editing or deleting a check therefore does not pass it.
+"""
 
 from __future__ import annotations
 
@@ -68,7 +72,7 @@ def _course_collector(path: Path, parent: pytest.Collector) -> CourseNotebook | 
 
 
 def _is_optional(path: Path, check_ids: Iterable[str]) -> bool:
-    """Whether the handout around `path` makes these check cells optional."""
+    """Whether the instructor's handout around `path` makes these check cells optional."""
     course = course_around(path.parent)
     if course is None:
         return False
@@ -83,17 +87,22 @@ def _is_optional(path: Path, check_ids: Iterable[str]) -> bool:
 def _released_checks(cells: list[Cell]) -> dict[str, str]:
     """Find the installed notebook that best matches `cells`. Return its check cells' sources by cell id."""
     released = [read_notebook(path) for path in sorted(PACKED.glob(f"labs/{lab_in(cells)}_*/*.ipynb"))]
-    best = max(released, key=lambda other: len(_features(other) & _features(cells)), default=[])
-    if not _features(best) & _features(cells):
+
+    def similarity(other: list[Cell]) -> int:
+        return len(_identifying_features(other) & _identifying_features(cells))
+
+    best = max(released, key=similarity, default=[])
+    if similarity(best) == 0:
         return {}
     return {cell.id: cell.source for cell in best if kind_of(cell.id) == "check"}
 
 
-def _features(cells: list[Cell]) -> set[str]:
+def _identifying_features(cells: list[Cell]) -> set[str]:
     """Return the features that identify a notebook: original cell ids, check calls and exercise ids."""
     features = set()
     for cell in cells:
-        if kind_of(cell.id) != OWN:
+        has_released_id = kind_of(cell.id) != OWN
+        if has_released_id:
             features.add(cell.id)
         if cell.source.startswith("check("):
             features.add(cell.source.strip())

@@ -33,7 +33,10 @@ class NotebookFile:
 
     @property
     def answers(self) -> dict[str, str]:
-        """A mapping from each exercise id to the source of the last cell that answers the exercise."""
+        """A mapping from each exercise id to the source of the last cell that answers the exercise.
+
+        Unchanged starter code is not an answer. A project's `classes` count as one, with the id "project".
+        """
         answers = {}
         for cell in self.cells:
             for exercise in sorted(written_in(cell)):

@@ -102,8 +102,8 @@ def _prepare_folder(
 
 def _open_standalone(lab: Lab, options: Sequence[str]) -> int:
     print(f"{lab.folder} is a copy of lab {lab.id} outside the course, so it is opened without an update.")
-    page = next((path.name for path in notebooks_of(lab.id, lab.folder)), "")
-    return _open(lab.folder, options, page)
+    first_notebook = next((path.name for path in notebooks_of(lab.id, lab.folder)), "")
+    return _open(lab.folder, options, first_notebook)
 
 
 def course_source(named: Path | None = None) -> Path:
@@ -111,9 +111,9 @@ def course_source(named: Path | None = None) -> Path:
 
     The first of these that is set is used.
     """
-    chosen = named or os.environ.get("LABKIT_SOURCE")
-    source = Path(chosen or _default_source()).resolve()
-    labs = [lab for lab in lab_folders(source) if not chosen or uses_labkit(lab)]
+    custom_source = named or os.environ.get("LABKIT_SOURCE")
+    source = Path(custom_source or _default_source()).resolve()
+    labs = [lab for lab in lab_folders(source) if not custom_source or uses_labkit(lab)]
     if not labs:  # updating from an empty source would delete the labs' code from the learner's folder
         raise CourseError(
             f"{source} has no labs that you can read, so nothing was changed. "
@@ -256,4 +256,5 @@ def _update(source: Path, folder: Path, *, downgrade: bool) -> None:
 
 def _default_source() -> Path:
     """Return the default source: the course inside the installed package, or else the clone's root."""
-    return PACKED if PACKED.exists() else PACKED.parents[1]
+    clone_root = PACKED.parents[1]
+    return PACKED if PACKED.exists() else clone_root

@@ -70,9 +70,9 @@ def _remove_option_values(test_paths: list[str], args: list[str]) -> None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call() -> Generator[None]:
-    """End the session if the user has quit the debugger in a handler. ``--pdb`` would open it again."""
+    """End the session if the user quit the debugger in a node's handler. ``--pdb`` would open it again."""
     try:
-        yield  # pytest loads the conftest.py files
+        yield  # pytest runs the test
     except KeyboardInterrupt as stop:
         if isinstance(stop, Interrupt) or isinstance(stop.__context__, Interrupt):
             pytest.exit("Quitting debugger")

@@ -33,8 +33,9 @@ def enter_first_project(arguments: Iterable[str]) -> None:
     `arguments` also has the values of options that a ``conftest.py`` defines, which can be any text.
     """
     paths = (argument.partition("::")[0] for argument in arguments)
-    first_existing = next(filter(os.path.exists, paths), "")
+    first_existing = next(filter(os.path.exists, paths), os.curdir)
     path = Path(os.path.abspath(first_existing))
+    # pytest also imports the conftest.py of each test* subfolder at startup.
     for folder in (*path.parents, path, *path.glob("test*")):
         _enter_for_conftest(folder)
 

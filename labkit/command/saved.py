@@ -77,7 +77,7 @@ class SavedNotebook:
 
         1. The program without the changes that cells below the question's check cell make.
         2. The program with those changes. Its report is used, with a warning, if it earns more points.
-        3. The program without top-level experiments. Its report is used, with a warning, if it passes.
+        3. The program without top-level scratch code. Its report is used, with a warning, if it passes.
 
         `budget` ("small" or "public") sets how thorough the checks are. If `names` is not empty, only the
         checks with those names run.
@@ -106,9 +106,9 @@ class SavedNotebook:
 
         if cleaned := without_scratch_code(self._whole_program()):
             cleaned_program, warning = cleaned
-            without_experiments = run(cleaned_program)
-            if without_experiments.passed:
-                return _with_warnings(without_experiments, [warning])
+            cleaned_report = run(cleaned_program)
+            if cleaned_report.passed:
+                return _with_warnings(cleaned_report, [warning])
         return _with_warnings(report, warnings)
 
     def program_for(self, question: str) -> Bundle:
@@ -144,8 +144,8 @@ def should_fail_by_question(cells: Iterable[Cell]) -> dict[str, bool]:
     expectations = {}
     for cell in cells:
         if cell.cell_type == "code":
-            for exercise, should_fail in QUESTION_CALL.findall(cell.source):
-                expectations[exercise] = bool(should_fail)
+            for question, should_fail in QUESTION_CALL.findall(cell.source):
+                expectations[question] = bool(should_fail)
     return expectations
 
 

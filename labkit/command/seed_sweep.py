@@ -69,7 +69,7 @@ class SeedSweep:
                     self._not_passed.append((verdict, seed))
                     earlier = counted(passes[check.name], "other seed")
                     note = f"This check failed with seed {seed}, after it passed with {earlier}."
-                    return Report(suite.job.exercise, (verdict,), (note,))
+                    return Report(suite.job.exercise, (verdict,), warnings=(note,))
                 if verdict.passed:
                     passes[check.name] += 1
                     pass_warnings |= verdict.causes

@@ -61,14 +61,15 @@ def start(labs: Path, options: Sequence[str], page: str = FIRST_PAGE) -> int:
     overridden = {_option_name(option) for option in options}
     defaults = [argument for argument in arguments(labs, page) if _option_name(argument) not in overridden]
     if page == HOME_PAGE.name and overridden.isdisjoint([ROOT_DIR, DEFAULT_URL]):
-        add_to_workspace(page, without=continued_notebook(labs, labs))
+        add_to_workspace(page, without=continued_notebook(labs, root=labs))
     LabApp.launch_instance([*defaults, *options])
     return 0
 
 
 def prepare_start_page(labs: Path) -> str:
     """Write the home page and return its name. If that fails, say why and return the course map's name."""
-    if labs.name != HOME_PAGE.parent.name:
+    is_labs_folder = labs.name == HOME_PAGE.parent.name
+    if not is_labs_folder:
         return FIRST_PAGE
     try:
         write_home_page(labs.parent)

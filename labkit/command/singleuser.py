@@ -86,7 +86,8 @@ def prepare(folder: Path) -> Path:
     for notice in notices:
         print(notice.text, file=sys.stderr, flush=True)
 
-    if has_record(folder):
+    is_course_copy = has_record(folder)  # labkit leaves an update record in every copy that it makes
+    if is_course_copy:
         with suppress(OSError):
             folder.chmod(0o700)  # the home directory may be readable by other students
         if page := _first_page(folder / "labs", notices):
@@ -139,7 +140,10 @@ def root_for(page: Path, configured: str) -> Path:
 
 
 def _updates_page(notices: Sequence[Notice], start_page: str) -> bytes:
-    """Render the notices as a Markdown page, escaping any Markdown syntax in their text."""
+    """Render the notices as a Markdown page, escaping any Markdown syntax in their text.
+
+    The page links to `start_page`, which is empty if there is no course to open.
+    """
     if start_page:
         title = f"Course update of {time.strftime('%Y-%m-%d')}"
         footer = f"[Continue to the course]({start_page})"

@@ -1,4 +1,7 @@
-"""The updater's representation of a notebook cell: an id, a digest of the text, and the cell's JSON."""
+"""The updater's representation of a notebook cell: an id, a digest of the text, and the cell's JSON.
+
+When ``labkit lab`` updates a notebook, it compares digests to tell which cells the learner has edited.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,7 @@ class DigestedCell(NamedTuple):
 
     @property
     def mark(self) -> str:
-        """The released name of `digest`."""
+        """An older name for `digest`, kept for compatibility."""
         return self.digest
 
     @property

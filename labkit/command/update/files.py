@@ -61,7 +61,9 @@ def _copy_properties(source: Path, target: Path) -> None:
     """Copy permissions and ownership, as far as the file system and the user's privileges allow."""
     status = source.stat()
     if hasattr(os, "chown"):
-        for owner in (-1, status.st_uid):  # set the group alone first, since only root may change the owner
+        # Set the group alone first, since only root may change the owner.
+        unchanged_owner = -1
+        for owner in (unchanged_owner, status.st_uid):
             with suppress(OSError):
                 os.chown(target, owner, status.st_gid)
     with suppress(OSError):

@@ -120,7 +120,7 @@ def renew(course: Path, folder: Path, notebook: Path) -> str:
         backup = files.copy_aside(target)
         backup_note = f"; your version is saved as {backup.name}"
     files.write(target, content)
-    write_changes(target, (folder / BACKUPS / name).parent, outdated=())
+    write_changes(target, (folder / BACKUPS / name).parent, outdated=())  # removes NAME-changes.md
     return f"{target} is now a fresh copy{backup_note}."
 
 
@@ -128,11 +128,11 @@ def _files_to_copy(course: Path, folder: Path) -> dict[str, Path]:
     """Return the files to copy, by relative path.
 
     If `folder` contains an incomplete lab that the handout omits, that lab's files come from the installed
-    course.
+    course. If `folder` comes from a handout and `course` is not one, only such repairs are copied.
     """
     if must_keep_handout(course, folder):
-        delivered = {lab_of(name) for name in read_record(folder).delivered}
-        return repairs(learners_files(course), folder, apart_from=delivered)
+        delivered_labs = {lab_of(name) for name in read_record(folder).delivered}
+        return repairs(learners_files(course), folder, apart_from=delivered_labs)
     sources = learners_files(course)
     if is_handout(course):
         repaired = repairs(learners_files(installed_course()), folder, apart_from=set(map(lab_of, sources)))

@@ -6,7 +6,10 @@
 - A file that the course no longer has is deleted, unless it is a notebook or was edited.
 
 To detect edits, the folder's *record* stores the digest of every version of a file that an update may have
-written. A file that matches none of them was edited by the learner.
+written. A file that matches none of them was edited by the learner. These digests, computed by ``mark``,
+are in ``record.known``. ``record.delivered`` has only the digest of each file's latest delivered version.
+
+A *handout* is a version of the course that an instructor has prepared for a class. It may omit some labs.
 """
 
 from __future__ import annotations
@@ -132,8 +135,7 @@ class FolderUpdate:
         if not is_handout(self.course):
             return absent
 
-        # The learner keeps the files and notes of labs that an instructor's handout (a class's
-        # version of the course) omits.
+        # The learner keeps the files and notes of labs that the handout omits.
         released = _lab_ids(self.course) | {""}  # "" stands for the files that belong to no lab
         unreleased = _lab_ids(self.folder) - released
         return [name for name in absent if lab_of(name) in released and lab_of_notes(name) not in unreleased]

@@ -55,7 +55,7 @@ class Merged:
     learners_own: list[str] = field(default_factory=list)
     """Cells that the learner added, including the orphaned ones."""
 
-    # The released names of three fields
+    # Older names of three fields, kept for compatibility
     corrected = property(attrgetter("updated"))
     left = property(attrgetter("conflicts"))
     own = property(attrgetter("learners_own"))
@@ -82,8 +82,9 @@ def merge(
     removed_indexes = _record_removals(origins, position_by_index, base, merged)
     surviving_indexes = set(range(len(cells))) - removed_indexes
     learners_indexes = surviving_indexes - position_by_index.keys()
-    new_positions = position_by_index | dict.fromkeys(removed_indexes, None)
-    insertions = place(learners_indexes, new_positions, new)
+    removed_without_position = dict.fromkeys(removed_indexes, None)
+    new_positions = position_by_index | removed_without_position
+    indexes_to_insert_at = place(learners_indexes, new_positions, new)
 
     # New starter code must not override an answer that the learner wrote in another exercise's cell.
     answered: set[str] = set()
@@ -92,7 +93,7 @@ def merge(
     taken_ids = {cell.id for cell in new}
 
     def insert_learners_cells(position: int) -> None:
-        for index in insertions.get(position, ()):
+        for index in indexes_to_insert_at.get(position, ()):
             raw = _as_learners_cell(cells[index], taken_ids)
             taken_ids.add(raw["id"])
             merged.cells.append(raw)
@@ -147,7 +148,8 @@ def _is_wanted(cell_id: str, answered: Container[str | None], merged: Merged) ->
     """
     if cell_id.endswith(OUTCOME_SUFFIX):
         return any(cell["id"] + OUTCOME_SUFFIX == cell_id for cell in merged.cells)
-    return not (kind_of(cell_id) == "ex" and exercise_of(cell_id) in answered)
+    is_answered_exercise = kind_of(cell_id) == "ex" and exercise_of(cell_id) in answered
+    return not is_answered_exercise
 
 
 def _append_common_cell(merged: Merged, old: DigestedCell, origin: CellOrigin, new: DigestedCell) -> None:
@@ -177,6 +179,7 @@ def _as_learners_cell(cell: DigestedCell, taken: Container[str]) -> dict[str, An
     while cell_id in taken or not VALID_ID.fullmatch(cell_id):
         cell_id = mark(f"{cell_id} {cell.digest}")[:GENERATED_ID_LENGTH]
 
-    unwanted = RELEASE_METADATA if id_in_metadata(cell) else ()
+    is_copy_of_released = bool(id_in_metadata(cell))
+    unwanted = RELEASE_METADATA if is_copy_of_released else ()
     metadata = {key: value for key, value in cell.metadata.items() if key not in unwanted}
     return cell.raw | {"id": cell_id, "metadata": metadata}

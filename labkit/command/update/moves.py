@@ -1,4 +1,8 @@
-"""Find the files that a release has moved from the top of a lab's folder into ``checks/`` or ``support/``."""
+"""Find the files that a release has moved from the top of a lab's folder into ``checks/`` or ``support/``.
+
+For example, ``checks.py`` became ``checks/__init__.py``. When ``labkit lab`` updates a learner's folder, it
+removes the old file, which could otherwise shadow or duplicate the new one.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Word the messages that ``update_notebook`` shows about one notebook, the learner's file `target`.
 
-For example: "01_echo.ipynb: 2 cells updated, 1 cell added".
+For example: "09a_election.ipynb: 2 cells updated, 1 cell added".
 
 A *conflict* is a cell that both the learner and the new release changed. `conflicts` maps the id of each to
 the kind of change: "reworded", "relaxed" or "changed". The cells' new text is on the *changes page*, a

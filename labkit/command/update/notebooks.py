@@ -79,8 +79,8 @@ def update_notebook(
 
     merged = _merge_release(old_cells, stamp, release, recorded)
     outdated = find_outdated(release.path.parent, release.cells, merged, stamp)
-    has_old_page = _has_unclassified_page(target, stamp, outdated)
-    needs_update = outdated.to_report or has_old_page or _has_changes(old_cells, stamp, release, merged)
+    has_legacy_page = _has_legacy_changes_page(target, stamp, outdated)
+    needs_update = outdated.to_report or has_legacy_page or _has_changes(old_cells, stamp, release, merged)
     if not needs_update:
         return
     if refusal := _reason_not_to_write(target, old_cells, stamp, release, merged, downgrade=downgrade):
@@ -111,7 +111,7 @@ def _merge_release(
     return merge(old_cells, release.cells, base, combined(history.digests, recorded))
 
 
-def _has_unclassified_page(target: Path, stamp: Stamp, outdated: Outdated) -> bool:
+def _has_legacy_changes_page(target: Path, stamp: Stamp, outdated: Outdated) -> bool:
     """Whether the changes page is from an older labkit, which reported rewordings as changed requirements."""
     # That labkit did not record in the stamp which starter code each outdated answer was written for.
     return bool(outdated.answered_stubs) and not stamp.answered_stubs and changes_path(target).is_file()
@@ -157,14 +157,14 @@ def _has_changes(
     """
     if merged.updated or merged.added or merged.removed or merged.orphaned:
         return True
-    if _has_other_points(old_cells, release):
+    if _has_changed_points(old_cells, release):
         return True
     if stamp.cells:
         return list(stamp.cells.items()) != list(release.digests.items())  # the order counts too
     return [cell.raw["source"] for cell in old_cells] != [raw["source"] for raw in merged.cells]
 
 
-def _has_other_points(old_cells: Sequence[DigestedCell], release: ReleasedNotebook) -> bool:
+def _has_changed_points(old_cells: Sequence[DigestedCell], release: ReleasedNotebook) -> bool:
     """Whether the release changes the points in any cell's nbgrader metadata."""
     points = {cell.id: cell.nbgrader.get("points") for cell in release.cells}
     comparable = [cell for cell in old_cells if cell.id in points and cell.nbgrader]
