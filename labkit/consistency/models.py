@@ -123,8 +123,8 @@ class Register(Model):
         raise self._unknown(f)
 
     def is_read(self, operation: Operation) -> bool:
-        refused = operation.f == "cas" and operation.outcome == "ok" and operation.result is False
-        return refused or operation.f in self.reads
+        is_failed_cas = operation.f == "cas" and operation.outcome == "ok" and operation.result is False
+        return is_failed_cas or operation.f in self.reads
 
 
 class KeyValue(Register):
@@ -192,7 +192,9 @@ class GrowSet(Model):
         if f != "read" or not isinstance(result, Sequence | set | frozenset):
             return result
         members = frozenset(map(canonical, result))
-        return members if len(members) == len(result) else ("a member twice", result)
+        if len(members) != len(result):
+            return ("a member twice", result)  # equals no state, so the read is never legal
+        return members
 
 
 class Queue(Model):

@@ -1,5 +1,8 @@
 """Find the reads of list-append transactions that are wrong in any order of the transactions.
 
+A list-append transaction appends unique values to lists and reads whole lists. An `AppendIndex` holds a
+history's reads, the writer of each (key, value), and the values appended by each (transaction id, key).
+
 `Transactions` offers these checks to the isolation checker. The anomalies have the names that Adya (1999) and
 the Elle checker use. Suppose that T1 appends 1 and then 2 to an empty list:
 

@@ -1,7 +1,8 @@
 """Prepare a history for the sequential consistency search, which works on small integers for speed.
 
 Processes, keys and each key's values (its *states*) are numbered from 0. So are each key's *calls*, the
-distinct combinations of an operation's name, argument and result.
+distinct combinations of an operation's name, argument and result. A *session* is one process's completed
+operations, in program order.
 
 For example, A writes x = 7 and B reads x = 7 twice. A's write is session 0, and B's reads are session 1.
 The key x is key 0, its initial value is state 0, and 7 is state 1. The write is call 0, and both reads are
@@ -25,7 +26,7 @@ KeyState = tuple[int, int]
 
 
 class _IndeterminateWrite(NamedTuple):
-    """A write without a response. It may be placed once its `session` has reached `position`."""
+    """A write without a response. It can take effect after the first `position` operations of `session`."""
 
     operation: Operation
     session: int
@@ -59,7 +60,7 @@ class IndexedHistory:
 
         # Only in these models is a write's argument known to be the state that a later read returns.
         self.last_reads = self._find_last_reads() if type(model) in (Register, KeyValue) else {}
-        self.observed_writes = self._find_observed() if self.last_reads else []
+        self.observed_writes = self._find_observed_writes() if self.last_reads else []
 
         self.encoded_sessions = []
         for session in self.sessions:
@@ -121,7 +122,7 @@ class IndexedHistory:
         written_once = [value for value, count in Counter(written).items() if count == 1]
         return {(key, state) for key, state in written_once if key not in omitted_keys}
 
-    def _find_observed(self) -> list[int]:
+    def _find_observed_writes(self) -> list[int]:
         observed_writes = []
         for index, write in enumerate(self.indeterminate):
             op = write.operation

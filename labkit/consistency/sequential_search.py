@@ -113,7 +113,7 @@ class InterleavingSearch:
         return self._visit(positions, states, used, (trail, op))
 
     def _has_pending_reads(self, key: int, state: int, positions: Positions) -> bool:
-        """Whether `state` is a unique value of `key` that some session has yet to read."""
+        """Whether `state` is written to `key` only once, and some session has yet to read it."""
         last_reads = self._history.last_reads.get((key, state), {})
         return any(positions[session] <= last_read for session, last_read in last_reads.items())
 

@@ -102,12 +102,12 @@ def _full_sessions(relation: ReadsFrom) -> Iterator[list[Operation]]:
         if previous is None:
             yield session
         else:
-            earlier = session_of[previous.id]
-            yield [*earlier[: earlier.index(previous) + 1], *session]
+            process_session = session_of[previous.id]
+            yield [*process_session[: process_session.index(previous) + 1], *session]
 
 
 def _edges(session: list[Operation], relation: ReadsFrom, *, monotonic_writes: bool) -> Iterator[Precedence]:
-    """Yield the edges that the guarantees require between the writes that one session made or read.
+    """Yield the edges that all four guarantees require between the writes that one session made or read.
 
     With `monotonic_writes`, the session's writes are already ordered, so edges that follow by transitivity
     are omitted.

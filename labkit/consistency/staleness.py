@@ -79,6 +79,7 @@ def _measure(read: Operation, observed: Operation | None, writes: list[Operation
 
     `writes` lists all writes to the key, in order of invocation.
     """
+    # `invoked` and `returned` are positions in the history. The initial value precedes position 0.
     completed_at = -1 if observed is None else observed.returned
     if completed_at is None:  # no write is certainly newer than a write without a response
         return Staleness(read, versions=0, ms=0.0)
@@ -94,12 +95,13 @@ def _measure(read: Operation, observed: Operation | None, writes: list[Operation
 
 
 def _age_ms(read: Operation, missed: list[Operation]) -> float | None:
-    times = [op.returned_us for op in missed if op.returned_us is not None]
+    """Return the time from the first completion of a missed write to the read, or None if it is unknown."""
+    completions_us = [op.returned_us for op in missed if op.returned_us is not None]
     if not missed:
         return 0.0
-    if not times or read.invoked_us is None:
+    if not completions_us or read.invoked_us is None:
         return None
-    return (read.invoked_us - min(times)) / 1000
+    return (read.invoked_us - min(completions_us)) / 1000
 
 
 def _check_bounds(measurement: Staleness, versions: int | None, ms: float | None) -> None:

@@ -35,10 +35,10 @@ def mismatch(call: Steps, response: Steps) -> str:
         return (
             f"the number of steps is {len(call)} in the call, but {len(response)} in the response; {advice}"
         )
-    for number, (requested, reported) in enumerate(zip(call, response, strict=True), 1):
+    for number, (requested, reported) in enumerate(zip(call, response, strict=True), start=1):
         is_append = requested[0] == "append"
-        fields = 3 if is_append else 2  # the third field of a read is known only in the response
-        if tuple(requested[:fields]) != tuple(reported[:fields]):
+        field_count = 3 if is_append else 2  # the third field of a read is known only in the response
+        if tuple(requested[:field_count]) != tuple(reported[:field_count]):
             return (
                 f"step {number} is {shortened(requested)} in the call, but {shortened(reported)} in the "
                 f"response; {advice}"

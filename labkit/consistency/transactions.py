@@ -119,7 +119,7 @@ class Transactions:
         edges = list(self._committed_dependencies())
         unread = self.unread_appends()
 
-        hubs = {key: -number for number, key in enumerate(unread, 1)}
+        hubs = {key: -number for number, key in enumerate(unread, start=1)}
         for key, hub in hubs.items():
             edges += _edges_to_writers(hub, "via", key, unread[key])
 
@@ -166,12 +166,12 @@ class Transactions:
         """Yield ``ww`` edges along each key's latest version, and from its end to each unread append."""
         unread = self.unread_appends()
         for key, read in self._index.longest_read.items():
-            longest = read.external
-            for previous, value in pairwise(longest):
+            latest_version = read.external
+            for previous, value in pairwise(latest_version):
                 previous_writer = self._writer_number(key, previous)
                 yield Dependency(previous_writer, self._writer_number(key, value), "ww", key, value)
-            if longest:
-                last_writer = self._writer_number(key, longest[-1])
+            if latest_version:
+                last_writer = self._writer_number(key, latest_version[-1])
                 for writer, value in unread[key].items():
                     yield UnreadAppend(last_writer, writer, "ww", key, value)
 
@@ -184,13 +184,16 @@ class Transactions:
                 last_seen = read.external[-1]
                 yield Dependency(self._writer_number(key, last_seen), reader, "wr", key, last_seen)
 
-            longest = self._index.longest_read[key].external
-            if len(read.external) < len(longest):
-                first_missed = longest[len(read.external)]
+            latest_version = self._index.longest_read[key].external
+            if len(read.external) < len(latest_version):
+                first_missed = latest_version[len(read.external)]
                 yield Dependency(reader, self._writer_number(key, first_missed), "rw", key, first_missed)
 
     def _writer_number(self, key: Any, value: Any) -> int:
-        """Return the number of the transaction that appended `value`, or 0 if none did."""
+        """Return the number of the transaction that appended `value`, or 0 if none did.
+
+        No transaction has the number 0, so `_committed_dependencies` discards its edges.
+        """
         writer = self._index.writers.get((key, value))
         return writer.id + 1 if writer else 0
 
@@ -211,7 +214,8 @@ class Transactions:
 
         frontier: list[Operation] = []  # the completed transactions that precede no other completed one
         for position, op in events:
-            if position == op.invoked:
+            is_invocation = position == op.invoked
+            if is_invocation:
                 for earlier in frontier:
                     yield Dependency(earlier.id + 1, op.id + 1, "time")
             else:

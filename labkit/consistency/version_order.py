@@ -56,7 +56,8 @@ def unavoidable_cycle(
     Otherwise return an example of a forbidden cycle, and the keys whose orders were tried. `edges` alone must
     contain no forbidden cycle. `unread` maps each key to its writers and their values.
     """
-    if all(len(writers) < 2 for writers in unread.values()):
+    has_competing_writers = any(len(writers) > 1 for writers in unread.values())
+    if not has_competing_writers:
         return (), []
 
     component_of = components(transaction_graph(edges))
@@ -68,7 +69,8 @@ def unavoidable_cycle(
     appends_by_component = defaultdict[int, Appends](dict)
     for key, writers in unread.items():
         for writer, value in writers.items():
-            if component_of.get(writer) in edges_by_component:
+            is_on_cycle = component_of.get(writer) in edges_by_component
+            if is_on_cycle:
                 appends = appends_by_component[component_of[writer]]
                 appends.setdefault(writer, {})[key] = value
 
@@ -81,7 +83,7 @@ def unavoidable_cycle(
 
 def _search(edges: list[Dependency], appends: Appends, budget: StepBudget) -> tuple[EdgePath, list[Any]]:
     """Search one component: whenever two writers conflict in `_Schedule`, try both of their orders."""
-    example: EdgePath = ()
+    first_cycle: EdgePath = ()
     keys: dict[Any, None] = {}  # an ordered set of the keys whose orders were tried
     stack: list[EdgePath] = [()]  # each entry holds the ww edges that one branch of the search assumes
     while stack:
@@ -91,7 +93,7 @@ def _search(edges: list[Dependency], appends: Appends, budget: StepBudget) -> tu
 
         # A schedule without locks gets stuck only if the assumed edges have closed a cycle.
         if assumed and not _Schedule(graph, appends={}, budget=budget).run():
-            example = example or find_cycle(graph)
+            first_cycle = first_cycle or find_cycle(graph)
             continue
 
         schedule = _Schedule(graph, appends, budget)
@@ -102,7 +104,7 @@ def _search(edges: list[Dependency], appends: Appends, budget: StepBudget) -> tu
         keys[key] = None
         for before, after in ((holder, waiter), (waiter, holder)):
             stack.append((*assumed, Dependency(before, after, "ww", key, appends[after][key])))
-    return example, list(keys)
+    return first_cycle, list(keys)
 
 
 class _Schedule:

@@ -2,6 +2,9 @@
 
 An action starts or extends a *branch*: an alternative continuation of the recorded run. A ``Timeline``
 holds the steps so far, and a ``Stepper`` is the runtime that executes new ones.
+
+An event's ``node`` is where it happens, and its ``peer`` is the message's other end: the destination of a
+"send", or the source of a "deliver" or "drop". Its ``id`` is the message's number.
 """
 
 from __future__ import annotations
@@ -43,13 +46,13 @@ class Action(NamedTuple):
 
 def timer_argument(name: Any) -> str:
     """Format a timer's name, which may be of any type, as the string that a user passes to ``fire``."""
-    return name if type(name) is str else text(name, 1_000)
+    return name if type(name) is str else text(name, limit=1_000)
 
 
 def possible_actions(timeline: Timeline, index: int) -> Iterator[Action]:
     """Yield the what-if actions that are possible after the step at `index`."""
     has_failed = timeline.failed_at is not None and index >= timeline.failed_at
-    if timeline.setup is None or has_failed:
+    if timeline.setup is None or has_failed:  # without a setup, the run is read-only
         return
     states = {node: timeline.state(node, index) for node in timeline.nodes}
     if any(state.status == "not started" for state in states.values()):
@@ -57,7 +60,7 @@ def possible_actions(timeline: Timeline, index: int) -> Iterator[Action]:
     yield from _message_actions(timeline, index, states, is_fifo=timeline.setup.system.fifo)
     yield from _node_actions(states, timeline.setup.system.node_ids)
     if timeline.cuts(index):
-        yield Action("heal", (), "cut links")
+        yield Action("heal", subject="cut links")
 
 
 def _message_actions(
@@ -118,7 +121,7 @@ def perform(stepper: Stepper, action: Action) -> list[Step]:
     if action.method == "run":
         return _run(stepper, *action.arguments)
     if action.method in ("deliver", "drop"):
-        return [_move_message(stepper, action.method, *action.arguments)]
+        return [_deliver_or_drop(stepper, action.method, *action.arguments)]
     if action.method == "heal":
         if not stepper.has_cuts:
             raise DebuggerError("no link is cut at this step")
@@ -141,7 +144,7 @@ def _run(stepper: Stepper, count: int) -> list[Step]:
     return steps
 
 
-def _move_message(stepper: Stepper, kind: str, number: int) -> Step:
+def _deliver_or_drop(stepper: Stepper, kind: str, number: int) -> Step:
     sent = stepper.messages.get(number) if type(number) is int else None
     if sent is None:
         raise DebuggerError(f"no message #{number} has been sent yet; options() lists the messages in flight")
@@ -164,6 +167,7 @@ def _expect_oldest_on_link(stepper: Stepper, sent: Event) -> None:
 
 
 def _act_on_node(stepper: Stepper, method: str, node: NodeId, argument: Any = None) -> list[Step]:
+    """Execute an action on `node`. `argument` is the timer for "fire", or the disk damage for "crash"."""
     _expect_status(stepper, node, *REQUIRED_STATUSES.get(method, ("up",)))
     if method == "fire":
         return [_fire(stepper, node, argument)]

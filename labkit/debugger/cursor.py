@@ -1,4 +1,8 @@
-"""The debugger's cursor: navigate and search a recorded run, and inspect node state at any step."""
+"""The debugger's cursor: navigate and search a recorded run, and inspect node state at any step.
+
+A *step* is one event with its effects. Users refer to it by its `Number`; its *position* is its index in
+``timeline.steps``. A *branch* is an alternative continuation of the run, which ``Session`` creates.
+"""
 
 from __future__ import annotations
 
@@ -153,11 +157,11 @@ class Cursor:
 
     def forward(self, to: str = "step") -> Self:
         """Go to the next "step", "fault", "loss" or "print", or to the next step of a node such as "n1"."""
-        return self.move(self.stops(to), 1, self.name_of(to))
+        return self.move(self.stops(to), direction=1, name=self.name_of(to))
 
     def back(self, to: str = "step") -> Self:
         """Go to the previous step that matches `to`, which takes the same values as in ``forward``."""
-        return self.move(self.stops(to), -1, self.name_of(to))
+        return self.move(self.stops(to), direction=-1, name=self.name_of(to))
 
     def move(self, stops: Sequence[int], direction: int, name: str) -> Self:
         """Go to the next (`direction` > 0) or previous step among `stops`, a sorted list of step indexes.
@@ -206,7 +210,7 @@ class Cursor:
         """
         subscripts = "".join(f"[{text(key)}]" for key in keys)
         name = f"change of {node}'s {field}{subscripts}"
-        return self.move(self._changes(node, (field, *keys), storage), -1, name)
+        return self.move(self._changes(node, (field, *keys), storage), direction=-1, name=name)
 
     def _changes(self, node: NodeId, path: tuple[Any, ...], storage: bool) -> list[int]:
         """Return the indexes of the steps that changed the value at `path`. Raise if its field is unknown."""
@@ -256,9 +260,10 @@ def _number(step: Number | Step | ValueOrigin) -> Number:
 
 def search_pattern(query: object) -> re.Pattern[str]:
     """Compile a search query. Numbers do not match inside longer numbers or message ids such as #19."""
-    wanted = query if isinstance(query, str) else text(query, 1_000)
+    wanted = query if isinstance(query, str) else text(query, limit=1_000)
     if not wanted.strip():
         raise DebuggerError("the search text is empty")
+    # "19" matches in "term=19" and "is 19.", but not in "119", "n19", "#19", "0.19", "190" or "19.5".
     start = r"(?<![\w#])(?<!\d\.)" if wanted[0].isdigit() else ""
     end = r"(?!\.?\d)" if wanted[-1].isdigit() else ""
     return re.compile(start + re.escape(wanted) + end, re.IGNORECASE)

@@ -28,6 +28,7 @@ EVENT_MARKS |= {"ok": "o", "fail": "x", "info": "u"}
 """The code of the marker that is drawn for each kind of event. "info" is an operation's unknown outcome."""
 NO_LANE = -1
 NO_MOMENT = -1
+"""Marks an end of an arrow that is not linked to an event in ``Scene.moments``."""
 HALF_COLUMN = 0.5
 EDGE_OFFSET = 0.6
 """Arrows and spans are clipped this far before the window's ``start`` and ``stop``."""
@@ -42,7 +43,7 @@ class Diagram(ScenePicture):
         self._steps = timeline.steps
         self._position = position
         scene = _scene(timeline, self.window)
-        super().__init__(scene, scene)
+        super().__init__(scene, whole=scene)
 
     def columns(self) -> list[tuple[int, float, float]]:
         """Return (step index, left edge, width) per column, measured in fractions of the diagram's width."""
@@ -58,7 +59,9 @@ class Diagram(ScenePicture):
         baseline = self.bottom + 13
         elements = [band, text_at(8, baseline, "step")]
         for index in self.window:
-            elements.append(text_at(self._x(index), baseline, str(self._steps[index].number), "middle"))
+            elements.append(
+                text_at(self._x(index), baseline, str(self._steps[index].number), anchor="middle")
+            )
         return elements
 
 
@@ -72,7 +75,7 @@ def _scene(timeline: Timeline, window: range) -> Scene:
         marks = _marks(step)
         if index == timeline.failed_at:
             marks += "V"  # a violation
-        scene.moments.append(SceneEvent(index, lane, step.event.kind, "", marks))
+        scene.moments.append(SceneEvent(at=index, node=lane, kind=step.event.kind, text="", marks=marks))
     scene.arrows += _arrows(timeline, window, lanes)
     scene.spans += _spans(timeline, window, lanes)
     scene.leaders += _leaders(timeline, window, lanes)
@@ -90,7 +93,7 @@ def _marks(step: Step) -> str:
 
 
 def _arrows(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterator[Arrow]:
-    """Yield an arrow for each message that arrives or is lost in the window, or is sent but stays "open"."""
+    """Yield an arrow per message that arrives or is lost in the window, or is sent and stays in flight."""
 
     def arrow(source: str | None, to: str | None, event: Event, sent: float, end: float, fate: str) -> Arrow:
         return Arrow(
@@ -111,11 +114,12 @@ def _arrows(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterato
                 send = timeline.sends.get((event.peer, event.id))
                 sent = send.position if send else index - HALF_COLUMN
                 fate = "arrived" if event.kind == "deliver" else "lost"
-                yield arrow(event.peer, event.node, event, max(sent, window.start - EDGE_OFFSET), index, fate)
+                clipped_start = max(sent, window.start - EDGE_OFFSET)
+                yield arrow(event.peer, event.node, event, sent=clipped_start, end=index, fate=fate)
             elif event.kind == "send":
                 arrivals = timeline.arrivals.get((event.node, event.id))
                 if not arrivals or arrivals[0].position >= window.stop:
-                    yield arrow(event.node, event.peer, event, index, index, "open")
+                    yield arrow(event.node, event.peer, event, sent=index, end=index, fate="open")
 
 
 def _spans(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterator[Span]:
@@ -124,7 +128,7 @@ def _spans(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterator
         statuses = [timeline.state(node, index).status for index in window]
         for status, start, end in _stretches(window, statuses):
             if status in ("down", "paused"):
-                yield Span(status, lane, start, end, "")
+                yield Span(status, lane, start, end, text="")
 
     labels = ["links are cut" if timeline.cuts(index) else "" for index in window]
     for label, start, end in _stretches(window, labels):

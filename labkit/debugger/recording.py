@@ -52,14 +52,14 @@ def record(source: Any, judge: Judge | None = None, violation: Violation | None 
             "a cluster or a trace"
         )
     with without_collection():
-        steps, step_of_row = split(trace, getattr(source, "fault_details", {}))
+        steps, step_index_by_event = split(trace, getattr(source, "fault_details", {}))
         history = getattr(source, "history", None) or History()
 
         run_violation = getattr(source, "violation", None)
         failed_at = None
-        if run_violation and step_of_row:
-            last_row = len(step_of_row) - 1
-            failed_at = step_of_row[min(run_violation.at, last_row)]
+        if run_violation and step_index_by_event:
+            last_event = len(step_index_by_event) - 1
+            failed_at = step_index_by_event[min(run_violation.at, last_event)]
 
         setup = None
         if isinstance(source, Runtime):
@@ -115,7 +115,10 @@ def _scheduled_calls(run: Runtime, steps: list[Step]) -> dict[NodeId, tuple[Sche
 
 
 def _add_states(run: Runtime, setup: Setup, steps: list[Step]) -> tuple[list[Step], str]:
-    """Re-execute the steps to capture node states. Also return a note if the run is not reproducible."""
+    """Re-execute the steps to capture node states. Return the steps and a note for the user.
+
+    The note says why the run is not reproducible, and is empty if it is reproducible.
+    """
     stepper = Stepper(setup)
     sends = numbered_sends(steps)
     for index, step in enumerate(steps):
@@ -189,6 +192,7 @@ def timeline_of(stepper: Stepper, steps: list[Step], prefix: Timeline | None = N
     """Build a timeline from the `steps` that `stepper` has executed.
 
     If no invariant was violated, also run the check's assertions on the final state (``setup.judge``).
+    `prefix` is a timeline that `steps` extends, whose lookup tables can be reused.
     """
     violation = stepper.violation
     note = ""
@@ -248,8 +252,8 @@ def _different_lines(old: Step, new: Step) -> tuple[list[str], list[str]] | None
     Attributes that exist in only one version of the code are ignored.
     """
     shared = set(old.after.attributes or ()) & set(new.after.attributes or ())
-    before = list(_behavior(old, shared))
-    after = list(_behavior(new, shared))
+    before = list(_behavior_lines(old, shared))
+    after = list(_behavior_lines(new, shared))
     if before == after:
         return None
     only_old = [line for line in before if line not in after]
@@ -259,7 +263,8 @@ def _different_lines(old: Step, new: Step) -> tuple[list[str], list[str]] | None
     return before, after  # the same effects in another order
 
 
-def _behavior(step: Step, attributes: set[str]) -> Iterator[str]:
+def _behavior_lines(step: Step, attributes: set[str]) -> Iterator[str]:
+    """Yield a line for each change to one of `attributes`, each change to storage, and each output."""
     yield from sorted(change.describe(UNLIMITED) for change in step.changes if change.path[0] in attributes)
     yield from sorted(f"storage {change.describe(UNLIMITED)}" for change in step.storage_changes)
     yield from (step.describe_effect(event, UNLIMITED) for event in _outputs(step))

@@ -77,10 +77,12 @@ class PageRenderer:
         debugger = self.debugger
         timeline = self.debugger.timeline
         diagram = Diagram(timeline, debugger.position)
+        # Reaching an exercise that is not written yet ends the run, but is not shown as a failure.
+        has_failed = timeline.violation is not None and not timeline.violation.is_unwritten
 
         return {
             "verdict": cut_message(debugger.verdict, DETAIL_LENGTH),
-            "hasFailed": timeline.violation is not None and not timeline.violation.is_unwritten,
+            "hasFailed": has_failed,
             "failedAt": timeline.failed_at,
             "origins": [
                 (origin.when, origin.text, timeline.index(origin.step)) for origin in debugger.origins
@@ -196,7 +198,10 @@ class PageRenderer:
         return is_private(self.debugger.timeline.state(node, self.debugger.position).attributes, path)
 
     def _shown_nodes(self) -> list[NodeId]:
-        """Return the nodes to display. In a large system, prefer those of the current step and the filter."""
+        """Return the nodes to display, leaving out those that never take a step.
+
+        In a large system, prefer the current step's nodes, and the node that the filter names, if any.
+        """
         timeline = self.debugger.timeline
         step = self.debugger.step
         wanted = {*timeline.nodes_near([step], MAX_NODES)[:MAX_NODES], step.node, self.step_filter.name}
@@ -249,7 +254,8 @@ def _violation_position(timeline: Timeline) -> int:
         return timeline.failed_at
     # The violation was found after the run. If possible, date it to when its last offending value was set.
     offending_values = timeline.violation.marks if timeline.violation else ()
-    if offending_values and all(value.row is not None for value in offending_values):
+    are_all_in_trace = all(value.row is not None for value in offending_values)
+    if offending_values and are_all_in_trace:
         return max((timeline.index(origin.step) for origin in timeline.evidence.origins), default=0)
     return len(timeline.steps) - 1
 

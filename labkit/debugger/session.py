@@ -68,8 +68,8 @@ class Session(Cursor):
         reload: Reload | None = None,
         guard: Callable[[], AbstractContextManager[Any]] = nullcontext,
     ) -> None:
-        last = len(timeline.steps) - 1 if timeline.failed_at is None else timeline.failed_at
-        super().__init__(timeline, last if position is None else position)
+        default_position = len(timeline.steps) - 1 if timeline.failed_at is None else timeline.failed_at
+        super().__init__(timeline, default_position if position is None else position)
         self.difference: Difference | None = None
         """The first step that differs from the previous run, if ``rerun`` created this session."""
         self._original = timeline
@@ -143,7 +143,7 @@ class Session(Cursor):
             if stepper is None or not is_at_end:
                 stepper = recording.stepper_at(self.timeline, setup, start)
             steps = self.timeline.steps[: start + 1] + perform(stepper, action)
-            self.timeline = recording.timeline_of(stepper, steps, self.timeline if is_at_end else None)
+            self.timeline = recording.timeline_of(stepper, steps, prefix=self.timeline if is_at_end else None)
         self._stepper = stepper
         self.position = len(steps) - 1
         earlier_actions = [taken for taken in self._actions if taken.start < start]
@@ -216,17 +216,17 @@ class Session(Cursor):
     def verdict(self) -> str:
         """A sentence that states whether this run or branch violates an invariant."""
         timeline = self.timeline
-        is_new = self._is_rerun or self.branch_point is not None
+        is_rerun_or_branch = self._is_rerun or self.branch_point is not None
         if timeline.violation is None:
             subject = "branch" if self._actions else "run"
-            caveat = ""
-            if timeline.setup and (is_new or timeline.setup.is_hidden):
+            caveat = ""  # warns that some of the check's assertions could not be evaluated
+            if timeline.setup and (is_rerun_or_branch or timeline.setup.is_hidden):
                 caveat = timeline.setup.unchecked
             return f"No invariant is violated on this {subject}. {caveat}".strip()
 
         if timeline.failed_at is not None:
             return f"Violation at step {timeline.steps[timeline.failed_at].number}: {timeline.violation.what}"
-        when = "if the run ends here" if is_new else "at the end"
+        when = "if the run ends here" if is_rerun_or_branch else "at the end"
         return f"Violation {when}: {timeline.violation.what}"
 
     @property
@@ -249,7 +249,8 @@ class Session(Cursor):
         yield from (f"    {line}" for line in (*self.timeline.notes_on(step), *step.details()))
 
         for node in self.timeline.nodes:
-            if self.timeline.of_node(node):
+            has_steps = bool(self.timeline.of_node(node))
+            if has_steps:
                 yield from self._node_lines(node)
 
     def _node_lines(self, node: NodeId) -> Iterator[str]:

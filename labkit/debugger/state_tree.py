@@ -21,7 +21,7 @@ from labkit.state.text import text
 from labkit.state.values import Path, parts_of
 
 MAX_ENTRIES = 100
-"""An expanded value shows only its last parts."""
+"""An expanded value shows only its last *parts*: a container's items, or an object's fields."""
 VALUE_LENGTH = 140
 EXPANDED_VALUE_LENGTH = 12_000
 
@@ -101,7 +101,8 @@ class StateTree:
         short_text = self._memory.text_of(value)
         parts = list(parts_of(value).items()) if is_expanded and has_parts else []
 
-        can_expand = has_parts or "…" in short_text
+        is_truncated = "…" in short_text
+        can_expand = has_parts or is_truncated
         toggle = partial(self._memory.toggle, key)
         go_to_last_change = partial(self._cursor.last_change, self._node, *path, storage=self._is_storage)
         yield {

@@ -37,8 +37,9 @@ def record_step_check(
             step.after = step.after._replace(
                 attributes=attributes, storage=call.storage_after, display=display
             )
-            is_first_boot = call.step.kind == "start" and call.step.data == ()
-            step.number = numbering.count(is_numbered=not is_first_boot)
+            # The data of a "start" is the initial storage: () if that is empty, and None for a restart.
+            is_boot_from_scratch = call.step.kind == "start" and call.step.data == ()
+            step.number = numbering.count(is_numbered=not is_boot_from_scratch)
         else:  # a crash
             step.after = step.before._replace(status="down", timers={})
             step.number = numbering.count(is_numbered=False)

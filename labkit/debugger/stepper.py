@@ -10,6 +10,9 @@ Nodes are deterministic, so replaying the recorded events at the recorded times 
 
 The base class ``Runtime`` keeps a ``Member`` record for each node in ``_members``, applies the effects of
 handlers, checks the invariants, and logs events to ``_rows``. This class adds the network and the clock.
+
+For a client, ``member.calls`` lists its operations, ``member.waiting`` is the index of the next one, and
+``member.busy`` says whether one is in flight.
 """
 
 from __future__ import annotations
@@ -37,6 +40,7 @@ DEFAULT_DELAY_US = 1_000
 UNLIMITED_EVENTS = 1 << 62
 RANDOM_BITS = 53
 MILLION = 1_000_000
+"""Clock drift is measured in parts per million."""
 
 
 class Stepper(Runtime):
@@ -230,7 +234,7 @@ class Stepper(Runtime):
         return self.states[node]
 
     def _next_call(self, member: Member) -> Call | None:
-        """Return the operation that a client could invoke now. ``member.waiting`` is its index."""
+        """Return the operation that a client could invoke now, if any."""
         is_free = member.up and not member.busy and member.waiting < len(member.calls)
         return member.calls[member.waiting] if is_free else None
 
@@ -241,14 +245,14 @@ class Stepper(Runtime):
         that are cut afterwards, and the (skew, drift) of each node's clock.
         """
         if event.kind == "net":
-            self._log("net", "", event.data)
+            self._log("net", "", event.data)  # a network change has no node
             self._cuts, clocks = detail
             for node, member in self._members.items():
                 member.skew_us, member.drift_ppm = clocks.get(node, (0, 0))
         elif event.kind == "drop":
             self._drop(event.id, event.data)
         elif event.kind == "crash":
-            self._crash(self._members[event.node], None, detail or "kept")
+            self._crash(self._members[event.node], within=None, damage=detail or "kept")
         elif event.kind in ("pause", "resume"):
             self._members[event.node].paused = event.kind == "pause"
             self._log(event.kind, event.node)

@@ -143,9 +143,12 @@ class Step:
 
     @property
     def foreground(self) -> Foreground:
-        """The step without a given log's own events."""
+        """The step without a given log's own events.
+
+        Its ``input`` is the step's event, or an "apply" event if the step applies log entries.
+        """
         if self.background is None:
-            return Foreground(self.event, self.effects, 0)
+            return Foreground(self.event, self.effects, hidden=0)
         return self.background.foreground(self.event, self.effects)
 
     @property
@@ -158,16 +161,18 @@ class Step:
     def results(self, *, with_background: bool = False) -> StepResults:
         """Return the step's changes and effects, by default without those of a given log."""
         changes = self.changes
-        saves = self.storage_changes
+        storage_changes = self.storage_changes
         background = self.background
         if background is None or with_background:
-            return StepResults(changes, saves, self.effects, 0)
+            return StepResults(changes, storage_changes, self.effects, background=0)
         attributes = self.after.snapshot.attributes
         shown_changes = [change for change in changes if not background.owns_path(attributes, change.path)]
-        shown_saves = [change for change in saves if not background.owns_name(change.path[0])]
+        shown_storage_changes = [
+            change for change in storage_changes if not background.owns_name(change.path[0])
+        ]
         event, effects, hidden_count = self.foreground
         hidden_count += len(changes) - len(shown_changes)
-        return StepResults(shown_changes, shown_saves, own_effects(event, effects), hidden_count)
+        return StepResults(shown_changes, shown_storage_changes, own_effects(event, effects), hidden_count)
 
     def title(self, limit: int | None = None) -> str:
         """Describe the event in one line.
@@ -199,7 +204,8 @@ class Step:
     def full_text(self) -> str:
         """The text that ``search`` matches against: the title and all details, unabridged."""
         lines = [self.title(UNLIMITED), *self.details(UNLIMITED, with_background=True)]
-        if self.foreground.input is not self.event:
+        title_hides_event = self.foreground.input is not self.event
+        if title_hides_event:
             lines.insert(1, _wording(UNLIMITED).sentence(self.event))
         return "\n".join(lines)
 
@@ -262,7 +268,13 @@ def split(trace: Trace, details: Mapping[int, Any]) -> tuple[list[Step], list[in
     step_of_row = [0] * len(trace)
     numbering = Numbering()
     for index, grouped in enumerate(steps_in(trace)):
-        step = Step(0, grouped.event, grouped.effects, details.get(grouped.row), grouped.row)
+        step = Step(
+            number=0,
+            event=grouped.event,
+            effects=grouped.effects,
+            detail=details.get(grouped.row),
+            row=grouped.row,
+        )
         step.number = numbering.next(step)
         steps.append(step)
         for row in grouped.rows:
@@ -282,7 +294,7 @@ def _add_cuts(steps: list[Step], unlogged_heals: Mapping[int, list[Event]]) -> N
     for step in steps:
         while heal_rows and heal_rows[0] <= step.row:
             for heal in unlogged_heals[heal_rows.popleft()]:
-                still_cut = NetworkChange("", "cut", cuts).after(heal.data)
+                still_cut = NetworkChange(text="", action="cut", links=cuts).after(heal.data)
                 cuts = frozenset() if still_cut is None else still_cut.links
                 step.cuts = cuts
         if step.event.kind == "net" and step.detail:

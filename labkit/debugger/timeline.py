@@ -130,10 +130,10 @@ class Timeline:
     def evidence(self) -> ConflictEvidence:
         """The values that violate the invariant, and the steps at which they were set."""
         rows = self.rows or [step.row for step in self.steps]
-        steps = (
+        handler_steps = (
             (step, row) for step, row in zip(self.steps, rows, strict=False) if step.event.kind in HANDLERS
         )
-        moments = (Moment(step.number, row, step.node, step.after.snapshot) for step, row in steps)
+        moments = (Moment(step.number, row, step.node, step.after.snapshot) for step, row in handler_steps)
         offending_values = self.violation.marks if self.violation else ()
         return evidence_for(offending_values, moments)
 
@@ -182,7 +182,9 @@ class Timeline:
             return {}
         steps = linked_steps(self.trace)
         annotate(steps, self.trace)
-        return {step.number: list(timing_notes(step, len(step.applied))) for step in steps if step.applied}
+        return {
+            step.number: list(timing_notes(step, limit=len(step.applied))) for step in steps if step.applied
+        }
 
     def of_node(self, node: NodeId) -> list[int]:
         """Return the indexes of the steps that happened at `node`."""

@@ -58,7 +58,11 @@ class QueuedValue:
 
 
 def conflict(operations: Sequence[Operation], initial: tuple[Any, ...]) -> list[Operation]:
-    """Return conflicting operations, or [] if the queue is linearizable."""
+    """Return conflicting operations, or [] if the queue is linearizable.
+
+    An operation's `outcome` is "ok" if it completed, or "info" if it has no response. Raise `NotApplicable`
+    if the values are not unique.
+    """
     items = _items_by_value(operations, initial)
     try:
         empty_dequeues = _match_dequeues(items, operations)
@@ -75,7 +79,16 @@ def _items_by_value(operations: Sequence[Operation], initial: tuple[Any, ...]) -
     """Create an item for each enqueued value. Raise `NotApplicable` if a value is enqueued twice."""
     # The initial values count as enqueued one by one, before the history began.
     enqueues = [
-        Operation(-1, "", "", "enqueue", value=value, outcome="ok", invoked=position, returned=position)
+        Operation(
+            id=-1,
+            client="",
+            process="",
+            f="enqueue",
+            value=value,
+            outcome="ok",
+            invoked=position,
+            returned=position,
+        )
         for position, value in enumerate(initial, start=-len(initial))
     ]
     enqueues += [op for op in operations if op.f == "enqueue"]
@@ -151,7 +164,8 @@ def _check_empty(enqueued: list[QueuedValue], empty_dequeues: list[Operation]) -
     for dequeue in empty_dequeues:
         assert dequeue.returned is not None
         period = bisect_right(starts, dequeue.invoked) - 1
-        if period >= 0 and ends[period] > dequeue.returned:
+        was_never_empty = period >= 0 and ends[period] > dequeue.returned
+        if was_never_empty:
             evidence = []
             for item in stored:
                 if item.dequeue_start > dequeue.invoked and item.enqueue_end < dequeue.returned:

@@ -19,11 +19,11 @@ def reason(culprit: Operation, core: Sequence[Operation], history: Sequence[Oper
     if type(model) is Lock and len(core) > 1:
         return "the lock is already held" if culprit.f == "acquire" else "the lock is not held"
     if type(model) in (GrowSet, Log) and culprit.f == "read" and isinstance(culprit.result, list | tuple):
-        return _lost(culprit, core) or _unexpected(culprit, history, model)
+        return _describe_missing_element(culprit, core) or _describe_extra_element(culprit, history, model)
     return ""
 
 
-def _lost(read: Operation, core: Sequence[Operation]) -> str:
+def _describe_missing_element(read: Operation, core: Sequence[Operation]) -> str:
     """Describe an element that the read lacks, although it was added or seen before the read began."""
     present = set(map(canonical, read.result))
     for earlier in core:
@@ -35,7 +35,7 @@ def _lost(read: Operation, core: Sequence[Operation]) -> str:
     return ""
 
 
-def _unexpected(read: Operation, history: Sequence[Operation], model: Model) -> str:
+def _describe_extra_element(read: Operation, history: Sequence[Operation], model: Model) -> str:
     """Describe an element that the read contains more often than it had been added."""
     writes = (op for op in history if op.f != "read" and op.invoked < (read.returned or 0))
     added = Counter(map(canonical, model.initial))
@@ -43,12 +43,12 @@ def _unexpected(read: Operation, history: Sequence[Operation], model: Model) -> 
 
     seen: Counter[Any] = Counter()
     for element in read.result:
-        name = canonical(element)
-        seen[name] += 1
-        if not added[name]:
+        canonical_element = canonical(element)
+        seen[canonical_element] += 1
+        if not added[canonical_element]:
             return f"it contains {shortened(element)}, which had not been added"
-        allowed = 1 if type(model) is GrowSet else added[name]
-        if seen[name] > allowed:
+        allowed = 1 if type(model) is GrowSet else added[canonical_element]
+        if seen[canonical_element] > allowed:
             return f"it contains {shortened(element)} too many times"
     return ""
 

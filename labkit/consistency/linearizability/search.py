@@ -88,7 +88,7 @@ class OrderSearch:
         self.reuse_writes = reuse_writes
 
         # The work that is left. Each entry of the heap `to_revisit` is a node whose indeterminate writes
-        # are still to be tried, after three numbers that give its priority.
+        # are still to be tried: (-next_return, number of used writes, `nodes` when it was pushed, node).
         self.moves: list[Move] = []  # a stack
         self.to_revisit: list[tuple[int, int, int, SearchNode]] = []
 
@@ -214,6 +214,7 @@ class OrderSearch:
                 first_by_call.setdefault(calls[write], write)
 
         state_after = {write: rows[state][call] for call, write in first_by_call.items()}
+        # The writes are in order of return, and the sort is stable: reversing puts the earliest last.
         legal = [write for write in reversed(state_after) if state_after[write] != NOT_LEGAL]
         returning_call = calls[next_return]
         return sorted(legal, key=lambda write: rows[state_after[write]][returning_call] != NOT_LEGAL)

@@ -38,16 +38,16 @@ Layer = tuple[list[Operation], list[Operation]]
 
 def conflict(operations: Sequence[Operation], initial: frozenset[Any]) -> list[Operation]:
     """Return conflicting operations, or [] if the set is linearizable."""
-    last_invoked: Operation | None = None  # among the required operations of the layers so far
+    latest_required: Operation | None = None  # the required operation invoked last in the layers so far
     try:
         for required, layer in _layers(operations, initial):
-            if last_invoked is not None and layer:
+            if latest_required is not None and layer:
                 first_returned = min(layer, key=_return_position)
-                if _return_position(first_returned) < last_invoked.invoked:
-                    raise ChainConflict(first_returned, last_invoked)
+                if _return_position(first_returned) < latest_required.invoked:
+                    raise ChainConflict(first_returned, latest_required)
 
-            candidates = required if last_invoked is None else [*required, last_invoked]
-            last_invoked = max(candidates, key=_invoked, default=None)
+            candidates = required if latest_required is None else [*required, latest_required]
+            latest_required = max(candidates, key=_invoked, default=None)
     except ChainConflict as contradiction:
         return contradiction.operations
     return []

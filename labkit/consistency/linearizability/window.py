@@ -66,12 +66,12 @@ class Window:
         reads: list[int] = []
         writes: list[int] = []
 
-        for returning, position in enumerate(map(_returned, completed)):
-            reads = [index for index in reads if index >= returning]
-            writes = [index for index in writes if index >= returning]
+        for return_index, returned_at in enumerate(map(_returned, completed)):
+            reads = [index for index in reads if index >= return_index]
+            writes = [index for index in writes if index >= return_index]
 
             new_reads = []
-            while not_yet_invoked and completed[not_yet_invoked[0]].invoked <= position:
+            while not_yet_invoked and completed[not_yet_invoked[0]].invoked <= returned_at:
                 index = not_yet_invoked.popleft()
                 if model.is_read(completed[index]):
                     new_reads.append(index)
@@ -83,7 +83,7 @@ class Window:
             self.open_reads.append(reads)
             self.open_writes.append(writes)
             self.new_reads.append(new_reads)
-            self.indeterminate_invoked.append(bisect_left(indeterminate_invocations, position))
+            self.indeterminate_invoked.append(bisect_left(indeterminate_invocations, returned_at))
 
 
 def _returned(operation: Operation) -> int:

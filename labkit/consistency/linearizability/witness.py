@@ -1,4 +1,9 @@
-"""A witness for a linearizable history: a linearization, computed lazily."""
+"""A witness for a linearizable history: a linearization, computed lazily.
+
+A *linearization* is a legal order of the operations in which each takes effect at one instant between its
+invocation and its return: its *linearization point*. The history's *events* are these invocations and
+returns, numbered in order.
+"""
 
 from __future__ import annotations
 
