@@ -2,7 +2,7 @@
 
 The instructor names a lab ("04") or one of its notebooks ("04a"). The solutions go to ``answers.json`` in the
 lab's folder, which maps exercise ids to source code. Those that were released earlier stay. Throughout,
-`root` is the instructor's complete course.
+`root` is the instructor's complete course, and `course` or `folder` is the students' copy.
 """
 
 from __future__ import annotations
@@ -27,7 +27,8 @@ def solved_by(root: Path, name: str) -> tuple[CourseLab, set[str]]:
     if not notebooks:
         raise CourseError(f"Lab {lab.id} has no notebook {name}; it has {', '.join(lab.cells_by_notebook)}.")
     cells = (cell for file in notebooks for cell in lab.cells_by_notebook[file])
-    return lab, {cell.name for cell in cells if cell.kind == "check" and cell.name in lab.exercises}
+    checked_ids = (cell.name for cell in cells if cell.kind == "check")
+    return lab, {exercise for exercise in checked_ids if exercise in lab.exercises}
 
 
 def release_solutions(root: Path, name: str, course: Path) -> Path:
@@ -42,14 +43,14 @@ def solutions_to_release(
     root: Path, folder: Path, labs: Mapping[str, CourseLab], requested: Sequence[str]
 ) -> dict[str, set[str]]:
     """Map each lab to the exercises whose solutions are already released, or are `requested` ("04,05a")."""
-    solved = {lab_id: _released_exercises(lab, folder) for lab_id, lab in labs.items()}
+    to_release = {lab_id: _released_exercises(lab, folder) for lab_id, lab in labs.items()}
     for text in requested:
         for name in text.split(","):
             lab, exercises = solved_by(root, name)
             if lab.id not in labs:
                 raise CourseError(f"Lab {lab.id} has not been handed out. Add --labs {lab.id}.")
-            solved[lab.id] |= exercises
-    return solved
+            to_release[lab.id] |= exercises
+    return to_release
 
 
 def _released_exercises(lab: CourseLab, course: Path) -> set[str]:
@@ -63,6 +64,6 @@ def _released_exercises(lab: CourseLab, course: Path) -> set[str]:
 def write_solutions(lab: CourseLab, exercises: Collection[str], course: Path) -> Path:
     """Write the lab's solutions file in `course`, with exactly these exercises, and return its path."""
     path = course / "labs" / lab.name / "answers.json"
-    texts = {exercise: cell.solved for exercise, cell in lab.exercises.items() if exercise in exercises}
-    path.write_text(json.dumps(texts, ensure_ascii=False, indent=1) + "\n", encoding="utf-8")
+    solutions = {exercise: cell.solved for exercise, cell in lab.exercises.items() if exercise in exercises}
+    path.write_text(json.dumps(solutions, ensure_ascii=False, indent=1) + "\n", encoding="utf-8")
     return path

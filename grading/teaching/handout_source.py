@@ -48,7 +48,7 @@ class HandoutSource:
     """The digest of the clone's path or of the repository's address."""
 
 
-PACKAGE_FILE = HandoutSource("a package installed from a wheel or archive", "")
+PACKAGE_FILE = HandoutSource("a package installed from a wheel or archive", digest="")
 """All wheels and archives count as this one source, because their file names change with every version."""
 
 
@@ -67,7 +67,7 @@ def source_of(root: Path) -> HandoutSource:
             "a package installed from a clone", digest_of(f"installed from {path.resolve()}")
         )
     if is_from_git:
-        repository = re.sub(r"(\.git)?/*$", "", url.path)
+        repository = re.sub(r"(\.git)?/*$", "", url.path)  # "/ann/course.git/" becomes "/ann/course"
         return HandoutSource("a package installed from a Git URL", digest_of(f"{url.hostname}{repository}"))
     return PACKAGE_FILE
 
@@ -121,7 +121,7 @@ def _require_no_edits(folder: Path, source: HandoutSource, changes: Sequence[Fil
 
 def _require_published_files(folder: Path, replaced: Sequence[FileChange]) -> None:
     """Refuse to replace a file that no early release had in this form, since it may be customised."""
-    customised = _unpublished(folder, replaced)
+    customised = _unpublished_files(folder, replaced)
     if customised:
         problem = "has no record of its source, and has files that may have been customised"
         advice = (
@@ -153,21 +153,22 @@ def _conflict(folder: Path, problem: str, changes: Sequence[FileChange], advice:
     return HandoutConflict("\n".join(lines))
 
 
-def _unpublished(folder: Path, changes: Sequence[FileChange]) -> list[FileChange]:
+def _unpublished_files(folder: Path, changes: Sequence[FileChange]) -> list[FileChange]:
     """Select the files whose content in the handout is not that of a published version."""
     published = set(PUBLISHED.read_text(encoding="utf-8").split())
     unpublished = []
     for change in changes:
         content = (folder / change.name).read_bytes()
+        # The handout command itself rewrites a hints file to withhold hints, so that is no customisation.
         withholds_hints = change.name.endswith(HINTS_FILE) and PLACEHOLDER.encode() in content
         is_published = fingerprint(change.name, content)[:PUBLISHED_DIGITS] in published
-        if not (is_published or withholds_hints):
+        if not is_published and not withholds_hints:
             unpublished.append(change)
     return unpublished
 
 
 def _has_foreign_cells(name: str, stage: Path, folder: Path) -> bool:
-    """Whether the handout has a notebook `name` with a cell that the staged lab's history lacks."""
+    """Whether the handout has a notebook `name` with a cell that no version of the staged lab had."""
     if not name.endswith(".ipynb"):
         return False
     known_digests: set[str] = set()

@@ -42,6 +42,7 @@ ORAL = "oral"
 AUDIENCES = ("student", "examiner")
 """The subfolders of oral sheets, both in the grades folder and in a marker's."""
 ORAL_SHEET = re.compile(r"(?P<owner>.+?)(?:\.attempt-(?P<attempt>\d+))?\.html")
+"""Matches "kim.html", which is the first attempt, and "kim.attempt-2.html"."""
 
 Listing = dict[Path, dict[str, str]]
 """{a mark sheet's path, relative to ``marks/``: {student id: the student's name on that sheet}}"""
@@ -63,12 +64,13 @@ def read_listing(settings: Settings, lab: str, records: Sequence[Record]) -> Lis
         if item_of(sheet) in item_ids or lab_of_folder(sheet) == lab:
             raise CourseError(f"{settings.marks_folder / sheet.parent}: {reason}")
 
-    marks = Marks(settings, sheets, (record["student"] for record in records), students_of(list(records)))
+    student_ids = (record["student"] for record in records)
+    marks = Marks(settings, sheets, student_ids, students_of(list(records)))
     listing: Listing = {}
     for row in sheets.rows:
         if row.item not in item_ids:
             continue
-        with suppress(ValueError):  # grade reports an unknown student
+        with suppress(ValueError):  # an unknown student, which the ``grade`` command reports
             student = marks.student_of(row)
             listing.setdefault(row.sheet, {})[student] = row.name or student
     return listing
@@ -76,7 +78,7 @@ def read_listing(settings: Settings, lab: str, records: Sequence[Record]) -> Lis
 
 def folders_of(settings: Settings, lab: str) -> list[Path]:
     """Return the folders of a lab's markers."""
-    prefix = marker_folder(lab, "")
+    prefix = marker_folder(lab, marker="")
     paths = sorted(settings.marks_folder.glob("*"))
     return [path for path in paths if path.is_dir() and path.name.startswith(prefix)]
 
@@ -84,7 +86,10 @@ def folders_of(settings: Settings, lab: str) -> list[Path]:
 def write_pages(
     settings: Settings, lab: str, records: Sequence[Record], names: Mapping[str, str], rubric: str = ""
 ) -> None:
-    """Write each marker's page with the latest submissions, and the `rubric`, which is Markdown."""
+    """Write each marker's page with the latest submissions, and the `rubric`, which is Markdown.
+
+    `names` maps student ids to display names.
+    """
     listing = read_listing(settings, lab, records)
     title = lab_title(records[0]["assignment"]) if records else f"Lab {lab}"
     items = {item.id: item for item in settings.items(lab)}
@@ -117,9 +122,10 @@ def write_pages(
 
     # A mark sheet outside the markers' folders has no index.html, so it gets a page next to it.
     for sheet, students in listing.items():
-        if not lab_of_folder(sheet):
-            page = (settings.marks_folder / sheet).with_suffix(PAGE_SUFFIX)
-            write_page(page, {sheet: students}, is_index=False)
+        is_in_marker_folder = bool(lab_of_folder(sheet))
+        if not is_in_marker_folder:
+            page_path = (settings.marks_folder / sheet).with_suffix(PAGE_SUFFIX)
+            write_page(page_path, {sheet: students}, is_index=False)
 
 
 def copy_oral_sheets(settings: Settings, lab: str, grades: Path) -> Iterator[str]:
@@ -132,7 +138,8 @@ def copy_oral_sheets(settings: Settings, lab: str, grades: Path) -> Iterator[str
     if not folders:
         return
     all_records = json.loads((grades / "grades.json").read_bytes())
-    records = [record for record in all_records if record["max_score"] and lab_of(record) == lab]
+    worth_points = (record for record in all_records if record["max_score"])
+    records = [record for record in worth_points if lab_of(record) == lab]
     try:
         listing = read_listing(settings, lab, records)
     except CourseError as error:

@@ -25,6 +25,7 @@ def file_name(marker: str) -> str:
     >>> file_name("Dr. शिक्षक")
     'Dr शिक्षक'
     """
+    # ``\w`` does not match combining marks, so ``word_characters`` adds those in this name.
     words = re.findall(rf"\w[{word_characters(marker)}-]*", marker)
     return " ".join(words)[:MARKER_LENGTH_MAX].strip()
 
@@ -49,18 +50,18 @@ def legacy_names(
     `listing` has the students on each existing mark sheet, and `assigned` maps students to their markers.
     Several markers can share a legacy name. The folder then belongs to the one with most students in it.
     """
-    claims: Counter[str] = Counter()  # how many of each marker's students are in their legacy folder
+    students_in_legacy_folder: Counter[str] = Counter()  # by marker
     for sheet, students in listing.items():
         folder = name_key(sheet.parts[0])
         for student in students:
             marker = assigned.get(student)
             if marker and folder == name_key(marker_folder(lab, _legacy_name(marker))):
-                claims[marker] += 1
+                students_in_legacy_folder[marker] += 1
 
     folders = {name_key(sheet.parts[0]) for sheet in listing}
     taken = {name_key(marker) for marker in (*markers, *assigned.values())}
     names = {}
-    for marker, _ in claims.most_common():
+    for marker, _ in students_in_legacy_folder.most_common():
         legacy = _legacy_name(marker)
         has_own_folder = name_key(marker_folder(lab, marker)) in folders
         if not has_own_folder and name_key(legacy) not in taken:

@@ -9,6 +9,7 @@ between two *sheets*, each with a row per student::
 
 A column of the *roster*, the class list, can also assign the markers. The students come from the grading
 results, which have a ``Record`` per submission. A ``Listing`` maps each existing sheet to its students.
+A *group* is the students who submit together. A marker's *share* is the students on their new sheet.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ from labkit.notebook.course.lab import CourseError
 BYTE_ORDER_MARK = "\ufeff"
 """Excel reads a CSV file as UTF-8 only if it starts with this character."""
 NO_MARKER = re.compile(rf"(?i)#?N/A|#NV|{FORMULA_ERROR.pattern}")
-"""The error values that a spreadsheet's lookup leaves if it finds no marker."""
+"""The error values that a spreadsheet's lookup leaves if it finds no marker, such as "#N/A"."""
 
 
 def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[str, str]:
@@ -49,11 +50,12 @@ def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[
         raise CourseError(f"{table.name} has two columns {heading!r}. Rename one of them.")
 
     matches = match_class(records, roster)
-    markers = {}
+    marker_by_student = {}
     first_spellings: dict[str, str] = {}  # by the normalized name of the marker's folder
     for record in records:
         match = matches[label(record)]
-        if match.row is None or match.doubt:
+        may_be_someone_else = bool(match.doubt)
+        if match.row is None or may_be_someone_else:
             continue
         cell = roster.rows[match.row][column]
         spelling = " ".join(unicodedata.normalize("NFC", cell).split())
@@ -67,8 +69,8 @@ def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[
                 f"The markers {first_spelling!r} and {spelling!r} in {table.name} would share a folder. "
                 "Write them alike, or give them different names."
             )
-        markers[record["student"]] = file_name(first_spelling)
-    return markers
+        marker_by_student[record["student"]] = file_name(first_spelling)
+    return marker_by_student
 
 
 def add_sheets(
@@ -183,12 +185,12 @@ def _shared_student_warnings(item: Item, sheets: Listing) -> Iterator[str]:
 def _markers_of_groups(item: Item, sheets: Listing, records: Sequence[Record]) -> dict[str, str]:
     """Map each student to the marker whose folder has a member of their group."""
     groups = {record["student"]: authors_of(record) for record in records}
-    folder_prefix = marker_folder(item.lab, "")
-    markers = {}
+    folder_prefix = marker_folder(item.lab, marker="")
+    marker_by_group = {}
     for sheet, folder in _marker_folders_of(sheets).items():
         for student in sheets[sheet]:
-            markers[groups[student]] = folder.removeprefix(folder_prefix)
-    return {student: markers[group] for student, group in groups.items() if group in markers}
+            marker_by_group[groups[student]] = folder.removeprefix(folder_prefix)
+    return {student: marker_by_group[group] for student, group in groups.items() if group in marker_by_group}
 
 
 def _divide_students(
@@ -233,7 +235,7 @@ def _assigned_marker(members: Sequence[str], assigned: Mapping[str, str]) -> str
 
 
 def _unused_path(settings: Settings, item: Item, marker: str) -> Path:
-    """Return the path of a new sheet."""
+    """Return the path of a new sheet, such as ``24-design-Ann-2.csv`` if Ann already has one."""
     name = marker_folder(item.lab, marker)
     existing = (path for path in folders_of(settings, item.lab) if name_key(path.name) == name_key(name))
     folder = next(existing, settings.marks_folder / name)

@@ -71,7 +71,7 @@ def scores_frame(records: Sequence[Record]) -> pd.DataFrame:
     return pd.DataFrame(
         {
             "student": record["student"],
-            "lab": record["assignment"][:2],
+            "lab": _lab_id(record["assignment"]),
             "score": final_score(record),
             "max_score": record["max_score"],
             "started": _has_started(record),
@@ -86,7 +86,7 @@ def checks_frame(records: Sequence[Record]) -> pd.DataFrame:
     rows = []
     for record in records:
         student = record["student"]
-        lab = record["assignment"][:2]
+        lab = _lab_id(record["assignment"])
         for question, check in checks_of(record):
             if check["status"] not in NOT_ATTEMPTED:
                 rows.append((student, lab, question, check["title"], check["public"], check["status"]))
@@ -107,6 +107,11 @@ def page(
     return render("overview.html", labs=labs, has_roster=roster is not None, warnings=warnings, course=title)
 
 
+def _lab_id(assignment: str) -> str:
+    """Return "09" for "09_raft"."""
+    return assignment[:2]
+
+
 def _lab_section(
     assignment: str,
     all_records: Sequence[Record],
@@ -118,12 +123,12 @@ def _lab_section(
     scores = scores_frame(records).query("started")
     charts = []
     if len(scores):
-        charts = [_distribution(scores), *_most_failed(checks_frame(records))]
+        charts = [_score_histogram(scores), *_most_failed_charts(checks_frame(records))]
 
     students = [_student_row(record, names[record["student"]], linked) for record in records]
     students.sort(key=lambda row: (not row["flags"], row["name"].casefold()))  # flagged students first
     return {
-        "id": assignment[:2],
+        "id": _lab_id(assignment),
         "title": lab_title(assignment),
         "started": len(scores),
         "late": int((scores.days_late > 0).sum()),
@@ -177,7 +182,8 @@ def _not_started(
 ) -> Iterator[tuple[str, str]]:
     """Yield (name, reason) for each student who has not started a lab."""
     for record in records:
-        if not _has_started(record) and not record.get("failed"):
+        has_grader_failed = record.get("failed")
+        if not _has_started(record) and not has_grader_failed:
             reason = "no exercise written" if record["questions"] else "no readable notebook"
             yield names[record["student"]], reason
     for name in _without_submission(records, roster, names):
@@ -195,13 +201,13 @@ def _without_submission(
     return [name for student, name in names.items() if student not in submitted]
 
 
-def _distribution(scores: pd.DataFrame) -> _ChartImage:
+def _score_histogram(scores: pd.DataFrame) -> _ChartImage:
     """Draw a ten-bin histogram of the scores. Full marks and extra credit fall in the last bin."""
     altair = vega.enable()  # the altair module, with the course's theme
     width = scores.max_score.max() / BINS
     # The small addition keeps a rounding error from moving a score on a boundary into the lower bin.
-    tenths = (scores.score / width + 1e-9).astype(int).clip(upper=BINS - 1)
-    counts = tenths.value_counts().reindex(range(BINS), fill_value=0)
+    bin_indexes = (scores.score / width + 1e-9).astype(int).clip(upper=BINS - 1)
+    counts = bin_indexes.value_counts().reindex(range(BINS), fill_value=0)
     frame = pd.DataFrame(
         {"low": counts.index * width, "high": (counts.index + 1) * width, "students": counts}
     )
@@ -217,7 +223,7 @@ def _distribution(scores: pd.DataFrame) -> _ChartImage:
     return _image(chart, f"Students by score: {', '.join(bars)}.")
 
 
-def _most_failed(checks: pd.DataFrame) -> list[_ChartImage]:
+def _most_failed_charts(checks: pd.DataFrame) -> list[_ChartImage]:
     """Chart only the most-failed check per question, because one mistake often fails several checks."""
     failed = checks[checks.status != "passed"].groupby(["question", "check"]).student.nunique()
     if failed.empty:

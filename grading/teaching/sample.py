@@ -92,7 +92,8 @@ def _write_class(lab: CourseLab, folder: Path, students: int) -> None:
         _write_project(project, folder)
 
     (folder / "course.toml").write_text(settings, encoding="utf-8")
-    list(initialise(lab.lab.root, folder / "course.toml"))  # create the secret, and discard the messages
+    course_root = lab.lab.root
+    list(initialise(course_root, folder / "course.toml"))  # create the secret, and discard the messages
     _write_gradebook(folder / "gradebook.csv", numbers, columns)
     _write_late_times(folder / "times.csv")
     with zipfile.ZipFile(folder / "submissions.zip", "w", zipfile.ZIP_DEFLATED) as archive:
@@ -127,9 +128,9 @@ def _write_late_times(path: Path) -> None:
 def _write_project(project: CourseLab, folder: Path) -> None:
     [(name, text)] = project.notebooks().items()  # a project has one notebook
     with zipfile.ZipFile(folder / "project.zip", "w", zipfile.ZIP_DEFLATED) as archive:
-        for number, answers in enumerate(sample_project.project_answers(project), 1):
+        for number, answers in enumerate(sample_project.project_answers(project), start=1):
             prefix = f"student{number:03d}_{FIRST_ID + number}_{_FIRST_PROJECT_FILE_ID + number}"
-            archive.writestr(f"{prefix}_{name}", _filled(text, answers))
+            archive.writestr(f"{prefix}_{name}", _filled_notebook(text, answers))
     for sheet, rows in sample_project.SHEETS.items():
         with replacing(folder / "filled-in" / sheet) as file:
             file.write(rows)
@@ -153,9 +154,9 @@ def _uploads(lab: CourseLab, numbers: range) -> Iterator[tuple[str, str]]:
         if number == PDF:
             yield f"{prefix}_{first_file_id}_lab{lab.id}.pdf", "%PDF-1.4\n%%EOF\n"
         elif number != ABSENT:
-            markdown_cell = next(iter(answers), "") if number == MARKDOWN else ""
-            for file_id, (name, text) in enumerate(notebooks.items(), first_file_id):
-                yield f"{prefix}_{file_id}_{name}", _filled(text, answers, markdown_cell)
+            markdown_cell_id = next(iter(answers), None) if number == MARKDOWN else None
+            for file_id, (name, text) in enumerate(notebooks.items(), start=first_file_id):
+                yield f"{prefix}_{file_id}_{name}", _filled_notebook(text, answers, markdown_cell_id)
 
 
 def _answers(
@@ -182,12 +183,14 @@ def _answers(
     return texts
 
 
-def _filled(notebook_text: str, answers: Mapping[str, str], markdown: str = "") -> str:
-    """Return the notebook's JSON with the answers filled in. The cell with id `markdown` becomes Markdown."""
+def _filled_notebook(
+    notebook_text: str, answers: Mapping[str, str], markdown_cell_id: str | None = None
+) -> str:
+    """Return the notebook's JSON with the answers filled in, and optionally one cell turned to Markdown."""
     notebook = json.loads(notebook_text)
     for cell in notebook["cells"]:
         cell["source"] = answers.get(cell["id"], cell["source"])
-        if cell["id"] == markdown:
+        if cell["id"] == markdown_cell_id:
             cell["cell_type"] = "markdown"
             del cell["outputs"], cell["execution_count"]
     return json.dumps(notebook, indent=1)

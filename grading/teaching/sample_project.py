@@ -1,4 +1,8 @@
-"""The project of the sample class: four programs with design documents, and filled-in mark sheets."""
+"""The project of the sample class: four programs with design documents, and filled-in mark sheets.
+
+``sample.py`` generates a synthetic class, on which an instructor can try out the grading commands. This
+module adds work to grade by hand. A *mark sheet* is the CSV file in which a *marker* enters those grades.
+"""
 
 from __future__ import annotations
 
@@ -75,15 +79,16 @@ def project_answers(project: CourseLab) -> Iterator[dict[str, str]]:
     correct_programs = designs(project)
     batched = correct_programs["batched"].read_text("utf-8")
     serial = correct_programs["one_at_a_time"].read_text("utf-8")
-    copy = re.sub(r"\w+", lambda word: RENAMED.get(word[0], word[0]), serial)
+    plagiarised = re.sub(r"\w+", lambda word: RENAMED.get(word[0], word[0]), serial)
     for program, structure in (
         (batched, "The primary forwards operations to the backup in batches."),
         (serial, "The primary forwards one operation at a time, and the backup pulls the state."),
-        (copy, "The primary sends Forward, and the backup sends Pull to get the state."),
+        (plagiarised, "The primary sends Forward, and the backup sends Pull to get the state."),
     ):
         yield {program_cell: program, document_cell: DOCUMENT.format(structure=structure)}
 
     # Student 4 has a bug in milestone 3, and no document.
+    # The prefix of a wrong answer's name is the correct program that it was derived from.
     bugs = (answer for answer in wrong_answers(project) if answer.name.startswith("[pipelined]"))
     buggy_program = next(bug for bug in bugs if bug.exercises == ("24.3",))
     yield {program_cell: buggy_program.sections[0].source}

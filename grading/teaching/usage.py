@@ -42,6 +42,8 @@ def description(summaries: Mapping[str, str]) -> str:
 
 def version() -> str:
     """Return the installed grader's version, or its folder if it runs from a clone, which has no version."""
-    for package in metadata.distributions(name=SCRIPT, path=[str(GRADING.parent)]):
+    installed = metadata.distributions(name=SCRIPT, path=[str(GRADING.parent)])
+    package = next(iter(installed), None)
+    if package is not None:
         return f"{SCRIPT} {package.version}"
     return f"{SCRIPT} from the source in {GRADING.parent}"

@@ -6,6 +6,8 @@ in the lab's hints file becomes::
 
     ["first hint", "second hint", "Your instructor has withheld this hint."]
 
+The file also lists the numbers of the withheld hints, here ``[3]``, under ``WITHHELD_KEY``.
+
 The ``handout`` command calls ``withhold`` on `stage`, a temporary copy of the course. It then updates the
 handout in `folder` from there, and calls ``require_absent``.
 """
@@ -64,8 +66,9 @@ def withhold(stage: Path, labs: Iterable[CourseLab], policy: HintPolicy) -> list
         if not withheld_numbers:
             continue
 
+        first_withheld_index = withheld_numbers[0] - 1
         for texts in hints.values():
-            for index in range(withheld_numbers[0] - 1, len(texts)):
+            for index in range(first_withheld_index, len(texts)):
                 removed.append(texts[index])
                 texts[index] = PLACEHOLDER
         text = json.dumps({**hints, WITHHELD_KEY: withheld_numbers}, ensure_ascii=False, indent=1) + "\n"
@@ -87,7 +90,7 @@ def files_with(hints: Iterable[str], paths: Iterable[Path]) -> list[Path]:
 
 def require_absent(hints: Iterable[str], folder: Path, stage: Path) -> None:
     """Raise CourseError if a withheld hint remains in the handout, for example in a backup or cell output."""
-    paths = (path for path in sorted(folder.rglob("*")) if not _is_course_file(path, folder, stage))
+    paths = (path for path in sorted(folder.rglob("*")) if not _is_exempt_from_search(path, folder, stage))
     if leaking := files_with(hints, paths):
         raise CourseError(
             f"These files contain withheld hints: {', '.join(map(str, leaking))}. "
@@ -132,15 +135,16 @@ def _level_changes(previous_levels: Mapping[str, str | None], levels: Mapping[st
 def _level_in(lab_folder: Path) -> str | None:
     """Return which hints are withheld: "none", "last" or "all". Return None if the file is unreadable."""
     try:
-        numbers = json.loads((lab_folder / HINTS_FILE).read_bytes()).get(WITHHELD_KEY)
-        if not numbers:
+        withheld_numbers = json.loads((lab_folder / HINTS_FILE).read_bytes()).get(WITHHELD_KEY)
+        if not withheld_numbers:
             return "none"
-        return "all" if 1 in numbers else "last"
+        withholds_first_hint = 1 in withheld_numbers
+        return "all" if withholds_first_hint else "last"
     except (OSError, ValueError, TypeError, AttributeError):
         return None
 
 
-def _is_course_file(path: Path, folder: Path, stage: Path) -> bool:
+def _is_exempt_from_search(path: Path, folder: Path, stage: Path) -> bool:
     """Return True if `path` is identical to its original in `stage`, and so need not be searched for hints.
 
     A file with "hint" in its name, such as ``hints.json.bak``, is always searched.

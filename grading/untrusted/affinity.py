@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-_PROCESSOR = 36
+_CORE_FIELD_INDEX = 36
 """The position of a thread's current core in its ``stat`` file, counted from the state. See proc(5)."""
 _THIS_THREAD = 0
 """The pid by which the affinity calls refer to their caller."""
@@ -55,7 +55,7 @@ def on_one_core(pids: Iterable[int]) -> Iterator[None]:
 def _current_core() -> int:
     stat = Path("/proc/thread-self/stat").read_bytes()
     _, _, after_command_name = stat.rpartition(b")")
-    return int(after_command_name.split()[_PROCESSOR])
+    return int(after_command_name.split()[_CORE_FIELD_INDEX])
 
 
 def _set_affinity(pid: int, cores: set[int]) -> None:

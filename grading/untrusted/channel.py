@@ -69,7 +69,7 @@ class HostFailed(BaseException):
 
 
 class Pipe:
-    """The judge's end (`own`) of a socket to the process `pid`, which is 0 if it is unknown.
+    """The judge's end (`own`) of a socket to the process `pid`. For the template, `pid` is 0 (unknown).
 
     A node speaks in binary frames (``exchange``). The template and the zygotes speak in JSON lines (``send``
     and ``receive``), and fork on request.
@@ -108,7 +108,7 @@ class Pipe:
 
             while len(data) < _HEADER_BYTES:
                 data += self._read_more(meter)
-            body_size, request_number, _ = _HEADER.unpack_from(data)
+            body_size, request_number, _clock = _HEADER.unpack_from(data)
             if request_number != self._request_number or body_size > wire.LINE_BYTES_MAX:
                 raise ValueError(
                     f"it is not the reply to this request, or exceeds {wire.LINE_BYTES_MAX:,} bytes"
@@ -220,13 +220,13 @@ class Pipe:
         if hasattr(socket, "SO_PASSCRED"):
             self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
         local_end, remote_end = socket.socketpair(type=kind)
-        # Keep their end open until the acknowledgement: macOS can lose a descriptor that is closed in flight.
+        # Keep the remote end open until it is acknowledged: macOS can lose a descriptor closed in flight.
         with remote_end:
             try:
                 socket.send_fds(self._socket, [command], [remote_end.fileno()])
                 is_template = not self.pid  # it may still be starting
                 self._await_control(START_S if is_template else CALL_S)
-                pid_bytes, ancillary, _, _ = self._socket.recvmsg(
+                pid_bytes, ancillary, _flags, _address = self._socket.recvmsg(
                     wire.PID_BYTES, socket.CMSG_SPACE(_CREDENTIALS_BYTES)
                 )
                 if not pid_bytes:
@@ -335,7 +335,7 @@ class Zygote:
     """A process that has compiled a student's program, and forks node processes on request."""
 
     def __init__(self, host: Template, bundle: Bundle) -> None:
-        provided_code = Bundle(bundle.given, (), bundle.bases)
+        provided_code = Bundle(given=bundle.given, bases=bundle.bases)
         self._channel = host.fork(provided_code)
         self.pid = self._channel.pid
         try:

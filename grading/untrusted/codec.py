@@ -37,7 +37,7 @@ BIG_INT = 4  # an integer beyond 64 bits, as a hexadecimal string
 
 _HEX_LENGTH_MAX = INT_BITS_MAX // 4 + len("-0x")  # a hexadecimal digit has 4 bits
 _OPEN_EXTENSIONS_MAX = DECODED_NESTING_MAX // TAGGED_LEVELS
-"""The nesting limit, expressed in extension values, each of which counts as ``TAGGED_LEVELS`` levels.
+"""How deeply extension values may nest. Each counts as ``TAGGED_LEVELS`` levels: its type and its parts.
 
 It is checked before decoding further, because each nested call takes tens of kilobytes of the C stack.
 """
@@ -225,6 +225,7 @@ class NodeCodec(Codec):
     """
 
     def __init__(self, classes: Mapping[str, type]) -> None:
+        # Only a class that extends one of msgpack's own types, as an IntEnum does, needs the slower mode.
         self.is_strict = any(issubclass(cls, _MSGPACK_TYPES) for cls in classes.values())
         super().__init__(classes)
         self._requests: dict[bytes, Any] = {}

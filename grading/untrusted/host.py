@@ -62,7 +62,8 @@ class Given:
 
     def _warm_up(self) -> None:
         """Trigger the work that happens on first use, so that the forks need not repeat it."""
-        import_libraries(["from labkit import exercise"], ())  # every program needs it, and it takes 30 ms
+        # Every program needs this import, and it takes 30 ms.
+        import_libraries(["from labkit import exercise"], own_files=())
         precompiled([])
         names = vars(self.loaded.given) if self.loaded.given else {}
         for cls in classes_of(names).values():
@@ -81,7 +82,7 @@ def load(channel: socket.socket) -> NoReturn:
     sections, modules = _compiled_program(channel)
     sources = [section for section in (*sections, *modules) if isinstance(section, Section)]
     import_libraries([section.source for section in sources], {section.name for section in sources})
-    signal.setitimer(signal.ITIMER_PROF, 0)
+    signal.setitimer(signal.ITIMER_PROF, 0)  # cancel the limit
 
     gc.collect()
     gc.freeze()  # so that garbage collection in a fork does not copy the shared memory pages
@@ -109,7 +110,7 @@ def _read_request(channel: socket.socket) -> dict[str, Any]:
 def _become_node(
     loaded: Loaded, sections: list[Section | CodeType], modules: Sequence[Section], channel: socket.socket
 ) -> NoReturn:
-    """Close every inherited file except the socket, and only then run the learner's code."""
+    """Close every inherited file except the socket, and only then run the student's code."""
     descriptor = channel.fileno()
     os.closerange(0, descriptor)
     os.closerange(descriptor + 1, FILES_MAX)
@@ -130,7 +131,7 @@ def fork_on_request(control: socket.socket, then: Callable[[socket.socket], NoRe
     """
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # reap the children automatically
     while True:
-        command, descriptors, _, _ = socket.recv_fds(control, 1, 1)
+        command, descriptors, _flags, _address = socket.recv_fds(control, bufsize=1, maxfds=1)
         if not descriptors:  # the judge has closed the connection
             os._exit(0)
         with socket.socket(fileno=descriptors[0]) as channel:
@@ -170,7 +171,7 @@ def limit(processes: int) -> None:
 
 
 def main() -> NoReturn:
-    """``host.py [--sandboxed] FD PROCESSES``: run as a template on the socket FD."""
+    """``host.py [--sandboxed] FD PROCESSES``: run as a template on the socket FD, with a process limit."""
     if "--sandboxed" in sys.argv:
         _given.seal = seccomp.installer(seccomp.FORBIDDEN_IN_NODES)
     descriptor, processes = sys.argv[-2:]

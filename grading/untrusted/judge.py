@@ -50,7 +50,7 @@ class Judged(Program, Protocol):
 
 
 class LabJudge:
-    """Runs checks on one submission, in forks of `host` or, if `host` is None, in this process."""
+    """Runs checks on one submission, in forks of the template process `host`, or here if that is None."""
 
     def __init__(self, lab: CourseLab, host: Template | None, limits: Limits | None = None) -> None:
         self._lab = lab
@@ -90,7 +90,7 @@ class LabJudge:
     def _verdict(self, program: RemoteProgram, check: Check, seed: str, budget: str) -> Verdict:
         """Run one check within the time limits, and return its verdict.
 
-        Some checks drive a node step by step (``node_harness``). If such a check fails, it is run again, so
+        Some checks drive a node step by step, like a unit test. If such a check fails, it is run again, so
         that the counterexample can show the node's state after each step.
         """
         if self._meter.is_exhausted:
@@ -131,12 +131,12 @@ Seed = Callable[[Check], str]
 
 @contextmanager
 def judging(lab: CourseLab, host: str, limits: Limits | None = None) -> Iterator[LabJudge]:
-    """Yield a judge for one submission. All of the submission's processes are killed on exit.
+    """Yield a judge for one submission, and kill its processes on exit. `host` is one of ``HOSTS``.
 
     Raises CourseError if `host` is "sandbox" and this machine cannot create one.
     """
     if host == "local":
-        yield LabJudge(lab, None)
+        yield LabJudge(lab, host=None)
         return
     if host == "sandbox":
         require()
@@ -157,7 +157,8 @@ def _run(program: RemoteProgram, check: Check, seed: str, budget: str, *, record
             verdict = run_check(check, program, seed=seed, budget=budget)
         if program.has_ended_process and not verdict.passed:
             return replace(verdict, causes={**verdict.causes, Cause.PROCESS_ENDED: ENDED})
-        if program.meter.exceeded:
+        timed_out = bool(program.meter.exceeded)
+        if timed_out:
             return verdict
         return explained(verdict, program.causes(has_failed=not verdict.passed))
     finally:

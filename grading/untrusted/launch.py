@@ -32,7 +32,7 @@ PROCESSES_MORE = 64
 THREADS_OF_OTHER_PROGRAMS = 2048
 """Headroom in RLIMIT_NPROC. That limit also counts the user's other programs, such as a browser.
 
-In the sandbox, the learner's code cannot start processes or threads at all.
+In the sandbox, the student's code cannot start processes or threads at all.
 """
 
 
@@ -145,6 +145,7 @@ def _kill(pid: int) -> None:
 
 
 def _owner(path: Path) -> int:
+    """Return the user id of a path in ``/proc``, or -1, which is no user's, if the process has exited."""
     try:
         return path.stat().st_uid
     except OSError:

@@ -55,7 +55,7 @@ class LeftoverState:
         Do not call this while a node is running.
         """
         for function in self._cached_functions:
-            # labkit puts a ``CachedFunction`` between the cache and the function, to collect these.
+            # labkit puts a ``CachedFunction`` between the cache and the function, to collect mutable results.
             mutable_results = function.__wrapped__.results
             if mutable_results:  # a node may have modified one
                 return False
@@ -89,8 +89,8 @@ class LeftoverState:
                 if not is_stateless(value):
                     unvisited += self._record(value)
             dicts = [value for value in self._mutable_objects if isinstance(value, dict)]
-            return References(self._mutable_objects, dicts)
-        except Exception:
+            return References(self._mutable_objects, collections=dicts)
+        except Exception:  # an object cannot be inspected
             return None
 
     def _record(self, value: Any) -> list[Any]:

@@ -23,9 +23,9 @@ FIXED = frozenset({
 })  # fmt: skip
 """The stateless types."""
 FIXED_MODULES = frozenset({"__future__", "_abc", "dataclasses", "datetime", "fractions", "typing", "uuid"})
-"""Standard modules that define only such types."""
+"""Standard modules that define only stateless types."""
 FIXED_NAMES = frozenset({"Decimal", "Pattern", "PosixPath", "Struct", "_tuplegetter"})
-"""The names of such types in other standard modules."""
+"""The names of stateless types in other standard modules."""
 IMMUTABLE_CONTAINERS = frozenset({
     tuple, frozenset, staticmethod, classmethod, property, types.MethodType, types.MappingProxyType,
     functools.partial, operator.attrgetter, operator.itemgetter,

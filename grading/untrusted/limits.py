@@ -114,7 +114,7 @@ class Meter:
             return f"this check used more than {self.limits.check_s:g} s of CPU time"
         if self.used_s > self.limits.submission_s:
             return f"the submission used more than {self.limits.submission_s:g} s of CPU time"
-        if self.is_exhausted:
+        if self.is_exhausted:  # by the wall clock, since the CPU time was tested above
             return f"the submission ran for more than {self.limits.elapsed_s:g} s"
         if time.monotonic() - self._check_started_at > self.limits.elapsed_s / 2:
             return f"this check ran for more than {self.limits.elapsed_s / 2:g} s"

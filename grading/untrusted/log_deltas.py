@@ -31,7 +31,7 @@ def compressed(fields: Mapping[str, Any], logs: Logs) -> list[Any]:
     pairs = []
     prefix_lengths = []
     for field, value in fields.items():
-        name = str.__str__(field)  # it may be a member of a StrEnum
+        name = str.__str__(field)  # an exact str, even for a member of a StrEnum
         is_log = type(value) is tuple and len(value) >= LOG_MIN
         if not is_log:
             pairs.append([name, value])
@@ -41,9 +41,9 @@ def compressed(fields: Mapping[str, Any], logs: Logs) -> list[Any]:
         logs[name] = value
         # Compare by identity, because equal values can differ, as 1 and True do.
         shares_prefix = value is previous or all(map(is_, previous, value))
-        length = min(len(previous), len(value)) if shares_prefix else 0
-        prefix_lengths.append([name, length])
-        pairs.append([name, value[length:]])
+        prefix_length = min(len(previous), len(value)) if shares_prefix else 0
+        prefix_lengths.append([name, prefix_length])
+        pairs.append([name, value[prefix_length:]])
 
     if prefix_lengths:
         return ["append", pairs, prefix_lengths]

@@ -14,13 +14,14 @@ from pathlib import Path
 def mount_options(
     shown: Collection[Path], secret: Collection[Path], reached: Collection[Path], folder: Path
 ) -> list[str]:
-    """Return bwrap's options for a read-only file system, with the empty `folder` as working directory.
+    """Return bubblewrap's options for a read-only file system, with the empty `folder` as working directory.
 
     The paths in `shown` are bind-mounted. Those in `secret` that lie inside one of them are *masked*: covered
     by an empty mount. Of the paths in `reached`, only the links on the way are added, never their targets.
     """
     bound = _real_paths(shown)
-    masked = {path for path in _real_paths(secret) - bound if not bound.isdisjoint(path.parents)}
+    unbound_secrets = _real_paths(secret) - bound
+    masked = {path for path in unbound_secrets if any(parent in bound for parent in path.parents)}
     waypoints: set[Path] = set()
     for path in (*shown, *reached, folder):
         if os.path.exists(path):

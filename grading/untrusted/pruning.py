@@ -45,8 +45,11 @@ def pruned(bundle: Bundle) -> Bundle:
     if bundle.modules and main_file(bundle.sections):
         return bundle
 
+    # For each section, the loader's decisions to run or skip particular statements.
     choices = select(own_sources(bundle.sections)).choices
-    cells = [_candidates(section, choice) for section, choice in zip(bundle.sections, choices, strict=True)]
+    cells = [
+        _loader_statements(section, choice) for section, choice in zip(bundle.sections, choices, strict=True)
+    ]
     program = list(chain.from_iterable(cells))
     liveness = _StatementLiveness(program)
     # Add the names that live statements read, until no further statement becomes live.
@@ -98,7 +101,7 @@ def _root_names(program: list[Uses], modules: Collection[Section]) -> set[str]:
     return roots
 
 
-def _candidates(section: Section, choices: Mapping[int, Choice]) -> list[Uses]:
+def _loader_statements(section: Section, choices: Mapping[int, Choice]) -> list[Uses]:
     """Return the statements that the node's process would either run or report as skipped.
 
     The loader runs only some types of statements by default. `choices` overrides that, by statement index.
@@ -138,7 +141,8 @@ def _creates_class(node: ast.AST) -> bool:
     if not isinstance(node, ast.Call):
         return False
     name = getattr(node.func, "id", getattr(node.func, "attr", ""))
-    return name in ("make_dataclass", "new_class") or (name == "type" and len(node.args) > 1)
+    is_type_constructor = name == "type" and len(node.args) > 1  # type(name, bases, body), not type(value)
+    return name in ("make_dataclass", "new_class") or is_type_constructor
 
 
 def _is_decorated_factory(statement: ast.stmt) -> bool:

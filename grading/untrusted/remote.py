@@ -75,7 +75,7 @@ class RemoteProgram:
         self._causes: dict[Cause, str] = {}
         self._lost_zygotes = 0
 
-        self.codec = Codec({})  # enough for the first reply, which describes the classes
+        self.codec = Codec(classes={})  # enough for the first reply, which describes the classes
         student_classes, self.problems = self._ask_for_contents(given)
         self.classes: Mapping[str, type] = {**student_classes, **given}
         self.codec = Codec(self.classes)
@@ -86,9 +86,9 @@ class RemoteProgram:
         The classes are stand-ins, with the same fields as the student's but none of their code.
         """
         try:
-            node = self.node("")
-            reply = node.ask(["contents"], None)
-            contents = wire.from_line(node.read(reply, "contents", "loading"))
+            node = self.node(slot="")
+            reply = node.ask(["contents"], now_us=None)
+            contents = wire.from_line(node.read(reply, wanted="contents", caller="loading"))
             classes = wire.read_classes(contents.get("classes"), given)
             omissions = map(Omission, wire.read_texts(contents.get("omissions", [])))
             return classes, [*omissions, *wire.read_texts(contents.get("problems"))]
@@ -116,13 +116,13 @@ class RemoteProgram:
     def call(self, function: str, *arguments: Any) -> Any:
         """Call one of the program's top-level functions. Raises Unwritten or ProgramError."""
         if self._function_node is None:
-            self._function_node = self.node("")
+            self._function_node = self.node(slot="")
         node = self._function_node
         self._used_nodes[node] = None
         node.owner = weakref.ref(self)
         try:
-            reply = node.ask(["call", function, arguments], None)
-            return self.codec.checked_view(node.read(reply, "result", function))
+            reply = node.ask(["call", function, arguments], now_us=None)
+            return self.codec.checked_view(node.read(reply, wanted="result", caller=function))
         except (NodeFailed, ValueError) as error:
             self._function_node = None
             raise ProgramError(f"{function} gave no readable result: it {error}") from error
@@ -154,7 +154,7 @@ class RemoteProgram:
 
     def causes(self, *, has_failed: bool) -> dict[Cause, str]:
         """Collect possible causes of failure in this check, such as shared state or use of the wall clock."""
-        # One process that has run a node is enough to analyze the source code.
+        # A process that is told of a failure also analyzes the source code. One that ran a node is enough.
         analyst = next((node for node in self._used_nodes if node is not self._function_node), None)
         for node in list(self._used_nodes):
             self._ask_for_causes(node, has_failed=has_failed and node is analyst)
@@ -162,9 +162,10 @@ class RemoteProgram:
 
     def _ask_for_causes(self, node: RemoteNode, *, has_failed: bool) -> None:
         with suppress(NodeFailed, ProgramError, TypeError, ValueError):  # the verdict stands without them
-            reply = node.ask(["causes", has_failed], None)
-            for cause, text in node.read(reply, "causes", "the program"):
-                if Cause(cause) in INSPECTED:  # a node may not report the other kinds
+            reply = node.ask(["causes", has_failed], now_us=None)
+            for cause, text in node.read(reply, wanted="causes", caller="the program"):
+                may_come_from_node = Cause(cause) in INSPECTED
+                if may_come_from_node:
                     self._causes.setdefault(Cause(cause), wire.read_text(text))
 
     def mark_idle(self, incarnations: Iterable[RemoteNode]) -> None:
@@ -397,8 +398,8 @@ class RemoteHandle:
     def _look(self, request: str) -> dict[str, Any]:
         """Ask for a view of the node's state, as named values. It is empty if the process has failed."""
         try:
-            reply = self._node.ask([request], None)
-            raw = self._node.read(reply, "view", f"{self._id}'s {request}")
+            reply = self._node.ask([request], now_us=None)
+            raw = self._node.read(reply, wanted="view", caller=f"{self._id}'s {request}")
             return wire.read_pairs(raw, self._program.classes, self._program.codec.checked_view)
         except NodeFailed:
             return {}

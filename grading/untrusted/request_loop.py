@@ -71,7 +71,7 @@ def run(
     with blocking.forbidden():  # make ``time.sleep`` and ``input`` raise in the student's code
         stopwatch = Stopwatch()
         loaded.add(sections, modules=modules)
-        if stopwatch.is_over:  # report only the timeout
+        if stopwatch.is_over:  # keep only the load errors that report the timeout
             loaded.problems[:] = [text for text in loaded.problems if TooLong.__name__ in text]
         timed_out = stopwatch.is_over
         stopwatch.ticks = 0
@@ -101,7 +101,7 @@ def serve(
 
         stopwatch.ticks = 0
         body = node.reply(data[header_size:], None if now_us == wire.NO_TIME else now_us)
-        timed_out = stopwatch.ticks > 0 and stopwatch.is_over  # the first test nearly always saves a call
+        timed_out = stopwatch.ticks > 0 and stopwatch.is_over  # ticks is usually 0, which saves a call
         if timed_out or load_timeout_message is not None:
             stopwatch.ticks = 0
             body = _timeout_reply(node, body, load_timeout_message)

@@ -124,7 +124,8 @@ def _file_system_options(folder: Path) -> list[str]:
 
     # A virtual environment finds the standard library through the Python that created it.
     base_python = getattr(sys, "_base_executable", sys.executable)
-    return mount_options(shown, secret, [Path(sys.executable), Path(base_python), HOST], folder)
+    entry_points = [Path(sys.executable), Path(base_python), HOST]
+    return mount_options(shown, secret, reached=entry_points, folder=folder)
 
 
 def _library_folders() -> list[Path]:

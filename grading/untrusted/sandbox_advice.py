@@ -1,4 +1,4 @@
-"""Explain why bubblewrap does not work on this system, and what to do about it."""
+"""Explain why bubblewrap, the grader's sandbox, does not work on this system, and what to do about it."""
 
 from __future__ import annotations
 
@@ -96,9 +96,9 @@ def advice(error: str, system: System) -> str:
 def _namespace_causes(system: System) -> list[str]:
     causes = []
     where = "on the container's host" if system.container else "as root"
-    for name, value in ((CLONE, "1"), (MAXIMUM, "15000")):
+    for name, enabling_value in ((CLONE, "1"), (MAXIMUM, "15000")):
         if system.sysctl.get(name) == "0":
-            causes.append(f"User namespaces are disabled. Run this {where}: sysctl {name}={value}")
+            causes.append(f"User namespaces are disabled. Run this {where}: sysctl {name}={enabling_value}")
     if system.container:
         causes.append(
             f"This is a {system.container} container, and its security profile does not allow bubblewrap to "
@@ -130,5 +130,5 @@ def _bubblewrap_version() -> tuple[int, int] | None:
         output = subprocess.run(["bwrap", "--version"], capture_output=True, timeout=5, check=False).stdout
     except (OSError, subprocess.TimeoutExpired):
         return None
-    version = re.search(rb"(\d+)\.(\d+)", output)
+    version = re.search(rb"(\d+)\.(\d+)", output)  # as in "bubblewrap 0.8.0"
     return (int(version[1]), int(version[2])) if version else None

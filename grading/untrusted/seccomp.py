@@ -1,4 +1,8 @@
-"""Seccomp system call filters: one for the whole sandbox, and a stricter one for each node's process."""
+"""Seccomp system call filters: one for the whole sandbox, and a stricter one for each node's process.
+
+A *filter* is a small program in BPF bytecode, which Linux runs to allow or deny each system call. The grader
+uses filters to keep a student's nodes from reaching each other, or anything outside the sandbox.
+"""
 
 from __future__ import annotations
 

@@ -72,11 +72,11 @@ class ServedNode:
             if len(reply) > wire.LINE_BYTES_MAX:
                 return self._replace_oversized_reply(effects)
             return reply
-        except Unwritten as unwritten:  # the learner has not answered an exercise
+        except Unwritten as unwritten:  # the student has not answered an exercise
             return self.failure("unwritten", str(unwritten))
         except ProgramError as error:
             return self.failure("error", str(error))
-        except BaseException as error:  # any exception from learner code is reported to the judge
+        except BaseException as error:  # any exception from student code is reported to the judge
             return self.failure("error", explain(error))
 
     def failure(self, kind: str, text: str) -> bytes:
@@ -156,7 +156,8 @@ class ServedNode:
 
     def _causes(self, has_failed: bool) -> bytes:
         """Report possible causes of a failed check, such as shared state or a read of the wall clock."""
-        causes = self._inspector.causes(ran_nodes=self.program.nodes > 0, has_failed=has_failed)
+        nodes_created = self.program.nodes
+        causes = self._inspector.causes(ran_nodes=nodes_created > 0, has_failed=has_failed)
         pairs = [[cause.value, wire.encodable(text)] for cause, text in causes.items()]
         return self.codec.pack(["causes", pairs])
 

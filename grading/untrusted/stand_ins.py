@@ -51,13 +51,13 @@ def describe_member(member: Enum) -> list[Any]:
     """
     name = member._name_
     value = member._value_
-    # Call the built-in type's method, because the learner's class may override it.
+    # Call the built-in type's method, because the student's class may override it.
     if isinstance(member, str):
         value = str.__str__(member)
     elif isinstance(member, int):
         value = int.__int__(member)
     elif isinstance(member, float):
-        value = float.__repr__(member)
+        value = float.__repr__(member)  # a described value is an int or a str; ``_new_member`` parses it
     elif type(value) not in (int, str):
         value = name
     parts = [member_key(member), value, name, _text(repr, member), _text(str, member)]
@@ -78,7 +78,7 @@ def _description(cls: type) -> list[Any]:
 def _text(convert: Callable[[Any], str], member: Enum) -> str:
     try:
         return without_module_numbers(convert(member))
-    except Exception:  # the learner's own ``__repr__`` or ``__str__`` raised
+    except Exception:  # the student's own ``__repr__`` or ``__str__`` raised
         return f"{type(member).__name__}.{member._name_}"
 
 

@@ -53,22 +53,23 @@ class _Budget:
 
 
 def encoded(state: Snapshot) -> dict[str, Any]:
-    """Return a snapshot as named values. The key "" holds the declaration, and the others attributes."""
-    attributes, display = state
+    """Return a snapshot as named values. The declaration goes under ``_DECLARATION_KEY``."""
+    attributes, declaration = state
     private = tuple(sorted(getattr(attributes, "private", ())))
     values: dict[str, Any] = {}
     budget = _Budget()
     for name, value in attributes.items():
         remaining_before = budget.remaining
         try:
-            values[name] = _encoded(value, budget, 0)
+            values[name] = _encoded(value, budget, depth=0)
         except _TooLarge:
             values[name] = TOO_LARGE
             # Leave some budget for the other attributes, but only half, to bound the total work.
             budget.remaining = remaining_before // 2
 
-    fields = tuple(tuple(field) for field in display.fields.values())
-    values[_DECLARATION_KEY] = (private, fields, display.leads)
+    fields = tuple(tuple(field) for field in declaration.fields.values())
+    is_leader = declaration.leads
+    values[_DECLARATION_KEY] = (private, fields, is_leader)
     return values
 
 
@@ -97,17 +98,21 @@ def _encoded(value: Any, budget: _Budget, depth: int) -> Any:
 def decoded(values: Mapping[str, Any]) -> Snapshot:
     """Rebuild a snapshot from untrusted plain data. Return an empty one if the data is malformed."""
     budget = _Budget()
-    declaration = Show()
+    declaration_builder = Show()
     try:
         private, fields, is_leader = values[_DECLARATION_KEY]
         for raw_field in islice(fields, FIELDS_MAX):
             field = Field(*raw_field)
-            declaration.add(field._replace(facts=tuple(field.facts)))
-        declaration.leads(is_leader)
+            declaration_builder.add(field._replace(facts=tuple(field.facts)))
+        declaration_builder.leads(is_leader)
 
-        attributes = {_name(name): _decoded(value, budget, 0) for name, value in values.items() if name}
+        attributes = {
+            _name(name): _decoded(value, budget, depth=0)
+            for name, value in values.items()
+            if name != _DECLARATION_KEY
+        }
         private_names = frozenset(map(_name, private))
-        return Snapshot(Instance(attributes, "", private_names), declaration.display())
+        return Snapshot(Instance(attributes, private=private_names), declaration_builder.display())
     except (KeyError, TypeError, ValueError):
         return Snapshot()
 

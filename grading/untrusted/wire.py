@@ -49,7 +49,7 @@ MEMBERS_MAX = FIELDS_MAX
 READ_BYTES = 1 << 14
 """The size of a read. No write to a node's socket may be larger, because a read would truncate it."""
 HEADER = struct.Struct("<IIq")
-"""The header of each request and reply: body size, sequence number, and the node's clock in microseconds."""
+"""The header of each request and reply: body size, request number, and the node's clock in microseconds."""
 NO_TIME = -(1 << 63)
 """The clock in a header if the check only orders events, and does not simulate time."""
 
@@ -77,7 +77,8 @@ def from_line(line: bytes) -> dict[str, Any]:
         raise ValueError("it is nested too deeply") from None
     if type(value) is not dict:
         raise ValueError("it is not a JSON object")
-    if b"\\u" in line:
+    has_unicode_escape = b"\\u" in line
+    if has_unicode_escape:
         json.dumps(value, ensure_ascii=False).encode()  # raises on lone surrogates
     return value
 
