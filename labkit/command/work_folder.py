@@ -1,7 +1,8 @@
 """Find the folder that holds a student's work on a lab, for ``labkit check`` and ``labkit hand-in``.
 
 The work may be in a course folder, in a *standalone* copy of one lab's folder, or in *loose files*: only the
-student's notebook or program, which are then checked against the installed lab.
+student's notebook or program, which are then checked against the installed lab. In a *project* lab, the work
+is one program, in the notebook or in a Python file, instead of separate exercises.
 """
 
 from __future__ import annotations
@@ -58,7 +59,8 @@ class WorkFolder(NamedTuple):
             return False
         if project := project_of(self.lab):
             return not saved_code(project, cells, self.folder).unwritten
-        return any(map(written_in, cells))
+        answered_exercises_by_cell = map(written_in, cells)
+        return any(answered_exercises_by_cell)
 
     def other_work(self) -> Iterator[str]:
         """Yield a warning for each other folder with work that the student may have meant."""
@@ -76,7 +78,8 @@ def lab_of_notebook(path: Path) -> str:
     try:
         return lab_in(read_notebook(path)) or ""
     except MergeConflict:
-        return path.name[:2] if path.name[:2].isdecimal() else ""
+        prefix = path.name[:2]  # a notebook's name starts with the number of its lab
+        return prefix if prefix.isdecimal() else ""
 
 
 def work_folder(lab_id: str, named: Sequence[Path] = ()) -> WorkFolder:
@@ -123,8 +126,8 @@ def _lab_near(lab_id: str, place: Path) -> Lab | None:
 
 def _only_lab_below(lab_id: str) -> Lab | None:
     """Return the lab in a course or a standalone folder directly below the working directory."""
-    if root := renamed_course(Path.cwd()):
-        return load_lab(lab_id, root)
+    if course_below := renamed_course(Path.cwd()):
+        return load_lab(lab_id, course_below)
     labs = _labs_below(lab_id)
     if len(labs) > 1:
         names = ", ".join(lab.folder.name for lab in labs)

@@ -63,6 +63,7 @@ def _run_checker(
 
 
 def _causal_order(relation: ReadsFrom) -> Order:
+    """Return program order plus reads-from, with the vector clocks that `Order.is_before` compares."""
     order = Order(relation)
     for op in relation.operations:
         write = relation.writer.get(op.id)

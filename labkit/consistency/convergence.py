@@ -64,6 +64,6 @@ def check_strong_convergence(observations: Iterable[Observation]) -> Judgement:
     return Judgement("ok", f"strongly convergent: {count} observations")
 
 
-def _divergence(level: str, first: _ReplicaState, second: _ReplicaState) -> Judgement:
-    sentence = f"not {level}: {first}, but {second}"
+def _divergence(guarantee: str, first: _ReplicaState, second: _ReplicaState) -> Judgement:
+    sentence = f"not {guarantee}: {first}, but {second}"
     return Judgement("violation", sentence, Contradiction(sentence))

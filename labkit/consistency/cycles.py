@@ -1,4 +1,4 @@
-"""Dependencies between transactions, and dependency cycles. Identifiers call a cycle a `circle`.
+"""Dependencies between transactions, and dependency cycles. Some names call a cycle a `circle`.
 
 A dependency says that transaction T1 must be serialized before transaction T2 (Adya 1999, chapter 3). ``ww``:
 T2 overwrote T1's write. ``wr``: T2 read T1's write. ``rw`` (an anti-dependency): T1 did not see T2's write.
@@ -101,6 +101,7 @@ def _cycle_through(start: int, hops: Mapping[int, list[EdgePath]], shorter_than:
     """Return the shortest cycle through `start` (Dijkstra's algorithm), or () if none is short enough."""
     tie_breaker = count()
     visited: set[int] = set()
+    # Each entry is (length of the path, tie-breaker, transaction at its end, path).
     heap: list[tuple[int, int, int, EdgePath]] = [(0, next(tie_breaker), start, ())]
     while heap:
         length, _, transaction, path = heappop(heap)
@@ -118,7 +119,11 @@ def _cycle_through(start: int, hops: Mapping[int, list[EdgePath]], shorter_than:
 
 
 def anomaly_of(circle: EdgePath) -> str:
-    """Return the cycle's anomaly name, as used by Adya and Elle. Real-time edges do not affect the name."""
+    """Return the cycle's anomaly name, as used by Adya and Elle. Real-time edges do not affect the name.
+
+    G0 is a write cycle, and G1c is circular information flow. The others have anti-dependencies: read skew is
+    an example of G-single, and write skew of G2.
+    """
     kinds = [edge.kind for edge in circle]
     if "rw" not in kinds:
         return "G1c" if "wr" in kinds else "G0"

@@ -144,10 +144,10 @@ def _cycle_through(graph: Graph, start: int, shorter_than: int) -> tuple[EdgePat
 
         parents[node] = parent, edge
         if node == start:
-            return _without_hubs(parents, start), edges_followed
+            return _rebuild_cycle(parents, start), edges_followed
 
 
-def _without_hubs(parents: dict[int, tuple[int, Dependency | None]], start: int) -> EdgePath:
+def _rebuild_cycle(parents: dict[int, tuple[int, Dependency | None]], start: int) -> EdgePath:
     """Rebuild the cycle from the search's parent pointers, merging each path through hubs into one edge."""
     path: list[Dependency] = []
     node = start
@@ -190,6 +190,7 @@ def components(graph: Graph) -> dict[int, int]:
 
 def _postorder(graph: Graph) -> Iterator[int]:
     seen: set[int] = set()
+    # Each entry is (node, whether its successors have been visited).
     stack = [(node, False) for node in graph]
     while stack:
         node, is_finished = stack.pop()

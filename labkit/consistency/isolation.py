@@ -75,15 +75,15 @@ def check_isolation(
     if level not in LEVELS:
         raise ValueError(f"unknown isolation level {level!r}; choose one of: {', '.join(LEVELS)}")
     operations = list(history)
-    steps = StepBudget(budget)
+    step_budget = StepBudget(budget)
 
     try:
         for op in operations:
             if op.f != "txn":
                 raise CannotJudge(f"{op} is not a transaction")
         transactions = _with_valid_reads(Transactions(operations), level)
-        steps.spend(len(transactions.committed))
-        cycle = _find_forbidden_cycle(transactions, level, steps)
+        step_budget.spend(len(transactions.committed))
+        cycle = _find_forbidden_cycle(transactions, level, step_budget)
     except Anomaly as anomaly:
         return anomaly.judgement(level, operations)
     except CannotJudge as reason:

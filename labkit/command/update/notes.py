@@ -1,6 +1,7 @@
 """Find the notes that belong with a set of notebooks.
 
-Notes are in ``labs/notes/`` and not in their lab's folder, so that a project can use them without that lab.
+A lab's *notes* are Markdown pages and their figures, which are copied along with the notebooks that link to
+them. They are in ``labs/notes/`` and not in the lab's folder, so that a project can use them without the lab.
 """
 
 from __future__ import annotations
@@ -8,7 +9,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
+# For example: labs/notes/09_raft.md or labs/notes/figures/09_roles.svg
 NOTES_FILE = re.compile(r"labs/notes/(?:(\d\d)_\w+\.md|figures/(\d\d)_\w+\.svg)")
+# The target of a Markdown link, as in [the notes](../notes/09_raft.md#elections)
 NOTES_LINK = re.compile(r"\]\(\.\./(notes/\d\d_\w+\.md)[#)]")
 
 

@@ -3,7 +3,7 @@
 This is the first step of ``merge``. A released cell has an id such as ``ex-01-3`` (exercise 1.3). If that is
 the fifth cell and the learner has answered it, the result includes::
 
-    Origin(id="ex-01-3", digest=<the starter code's digest>, cell_index=4, edited=True)
+    CellOrigin(id="ex-01-3", digest=<the starter code's digest>, cell_index=4, edited=True)
 
 Some editors replace ids, so a cell is identified by the first of these that matches: (1) its id, (2) the copy
 of that id in its metadata, (3) its text, if the notebook has lost all ids, (4) its ``@exercise`` decorator.
@@ -69,7 +69,8 @@ def find_origins(
     origins = []
     for index, cell_id in sorted(id_by_index.items()):
         cell = cells[index]
-        if cell.digest in all_versions.get(cell_id, ()) or _matches_checksum(cell):
+        is_unedited = cell.digest in all_versions.get(cell_id, ()) or _matches_checksum(cell)
+        if is_unedited:
             origins.append(CellOrigin(cell_id, cell.digest, index))
         else:
             origins.append(CellOrigin(cell_id, digest_before_edit(cell, cell_id), index, edited=True))
@@ -99,12 +100,12 @@ def _released_ids(cells: Sequence[DigestedCell], all_versions: Digests) -> dict[
         if RELEASED_ID.fullmatch(cell.id) or cell.id in all_versions:
             id_by_index[index] = cell.id
 
-    taken = {"", *id_by_index.values()}  # a guesser may give "" if it finds no id
+    taken = set(id_by_index.values())
     for guess_ids in _id_guessers(cells, all_versions):
         for index, cell in enumerate(cells):
             if index in id_by_index:
                 continue
-            free_ids = [cell_id for cell_id in guess_ids(cell) if cell_id not in taken]
+            free_ids = [cell_id for cell_id in guess_ids(cell) if cell_id and cell_id not in taken]
             if free_ids:
                 id_by_index[index] = free_ids[0]
                 taken.add(free_ids[0])
@@ -114,7 +115,10 @@ def _released_ids(cells: Sequence[DigestedCell], all_versions: Digests) -> dict[
 def _id_guessers(
     cells: Sequence[DigestedCell], all_versions: Digests
 ) -> list[Callable[[DigestedCell], list[str]]]:
-    """Return the functions that suggest released ids for a cell without one, the most reliable first."""
+    """Return the functions that suggest released ids for a cell without one, the most reliable first.
+
+    A function that finds no id returns [] or [""].
+    """
     ids_by_digest: dict[str, list[str]] = {}
     if has_lost_ids(cells):
         for cell_id, digests in all_versions.items():

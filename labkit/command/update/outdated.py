@@ -69,7 +69,8 @@ def find_outdated(
             kind_to_report = comparison.latest_change.kind
 
         outdated.cells.append(cell)
-        if cell.id in merged.conflicts:
+        is_changed_by_this_update = cell.id in merged.conflicts
+        if is_changed_by_this_update:
             outdated.to_report[cell.id] = kind_to_report
     return outdated
 

@@ -21,7 +21,10 @@ from labkit.command.update.cells import DigestedCell
 from labkit.notebook.course.cells import kind_of
 
 ANCHOR_KINDS = ("setup", "ex", "check", "hint")
-"""The kinds of *anchor* cells ("ex" is an exercise). An added cell does not follow other cells past them."""
+"""The kinds of *anchor* cells ("ex" is an exercise).
+
+If the release moves a cell past an anchor, the added cells below that cell do not move with it.
+"""
 TOP_OF_NOTEBOOK = -1
 """The position above the first cell."""
 

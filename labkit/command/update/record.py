@@ -18,6 +18,7 @@ from labkit.command.update.history import combined
 from labkit.notebook.course.folder import LEGACY_RECORD, RECORD
 
 TREES = ("labs", "datasets")
+"""The top-level folders that hold the course files."""
 WHOLE_FILE = ""
 """The key of a whole file's digest. Notebooks have one key per cell instead."""
 EARLY_RELEASES = Path(__file__).with_name("early_releases.json")

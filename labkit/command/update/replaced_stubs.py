@@ -35,7 +35,8 @@ def answered_elsewhere(
     new_stubs = [cell for cell in release if cell.id in merged.updated and kind_of(cell.id) == "ex"]
     if not new_stubs:
         return []
-    project = project_of(Lab(lab_folder.name[:2], lab_folder))
+    lab_id = lab_folder.name[:2]  # "09" for 09_raft
+    project = project_of(Lab(lab_id, lab_folder))
     revisions_by_exercise = read_revisions(lab_folder)
     has_project_file = project is not None and (learners_folder / project.file).exists()
     answered = _answered_in_added_cells(merged)
@@ -64,6 +65,6 @@ def _has_new_requirements(
     """Whether `stub` changes the requirements of the stub that it replaces among `old_cells`."""
     empty_cell = DigestedCell(id="", digest="", raw={"source": ""})
     old_stub = next((cell for cell in old_cells if cell.id == stub.id), empty_cell)
-    old_digest = written_for(revisions, old_stub.source, old_stub.digest)
-    change = change_since(revisions, old_digest, old_stub.source, stub.source)
+    old_digest = written_for(revisions, answer=old_stub.source, received=old_stub.digest)
+    change = change_since(revisions, old_digest, answer=old_stub.source, stub=stub.source)
     return change is not None and change.kind == CHANGED

@@ -82,7 +82,8 @@ def written_for(revisions: Sequence[Revision], answer: str, received: str) -> st
 def change_since(revisions: Sequence[Revision], digest: str, answer: str, stub: str) -> Change | None:
     """Return the change from the revision identified by `digest` to the current `stub`.
 
-    Return None if `answer` is up to date.
+    Return None if `answer` is up to date. If either stub is missing from `revisions`, the answer counts as up
+    to date only if it has the current stub's signatures and docstrings.
     """
     digests = [revision.cell for revision in revisions]
     are_both_recorded = digest in digests and digests[-1] == cell_digest(stub)
@@ -94,7 +95,7 @@ def change_since(revisions: Sequence[Revision], digest: str, answer: str, stub: 
     later = revisions[last_occurrence + 1 :]
     if not later:
         return None
-    strongest_kind = max((revision.kind for revision in later), key=KINDS.index)
+    strongest_kind = max((revision.kind for revision in later), key=KINDS.index)  # KINDS is mildest first
     notes = tuple(revision.note for revision in later if revision.note)
     return Change(strongest_kind, notes)
 

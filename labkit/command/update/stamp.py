@@ -1,7 +1,11 @@
 """The release stamp: notebook metadata that identifies the common ancestor for the next three-way merge.
 
 The stamp is in the same file as the cells, so the two agree even after an interrupted update or after an old
-browser tab overwrites the file.
+browser tab overwrites the file. It is stored under ``metadata.labkit``, where "written" holds
+`Stamp.answered_stubs`::
+
+    {"version": "2026.12.24.955", "cells": "ex-01-1:<digest> ex-01-2:<digest>",
+     "outdated": "ex-01-2", "written": "ex-01-2:<digest>"}
 """
 
 from __future__ import annotations

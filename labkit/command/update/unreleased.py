@@ -29,6 +29,8 @@ def lab_of(name: str) -> str:
 def repairs(installed: Mapping[str, Path], folder: Path, *, apart_from: Collection[str]) -> dict[str, Path]:
     """Return the entries of `installed` that belong to labs with missing files in `folder`.
 
+    `installed` maps names such as "labs/09_raft/given.py" to their paths in the installed course.
+
     Missing notebooks do not count, and the lab ids in `apart_from` are skipped. If an incomplete lab builds
     on an earlier lab that also has missing files, the earlier lab is included too, as are missing notes.
     """

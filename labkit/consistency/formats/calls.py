@@ -1,4 +1,8 @@
-"""The signatures of each model's operations in a history file: valid arguments and results."""
+"""The signatures of each model's operations in a history file: valid arguments and results.
+
+A *model* is the type of object under test, as chosen by ``labkit check-history --model``. The file's reader
+uses these tables to reject a malformed event, such as adding "x" to a counter, before any checker runs.
+"""
 
 from __future__ import annotations
 
@@ -71,8 +75,9 @@ def _is_scalar(value: Any) -> bool:
 
 VALID_STEPS = 'a list of ["append", "x", 1] and ["r", "x", null] (in a response: ["r", "x", [1]])'
 WRITE = Signature(takes=_anything)
-CAS = Signature(takes=_is_pair, expected="[expected, new]")
+CAS = Signature(takes=_is_pair, expected="[expected, new]")  # compare-and-set
 # For each --model name: its sequential specification, and the signature of each operation.
+# Transactions have no specification, because the isolation checker needs none.
 CALLS: dict[str, tuple[type[Model] | None, dict[str, Signature]]] = {
     "register": (Register, {"read": Signature(returns=_anything), "write": WRITE, "cas": CAS}),
     "kv": (
@@ -104,7 +109,10 @@ CALLS: dict[str, tuple[type[Model] | None, dict[str, Signature]]] = {
     ),
     "log": (Log, {"append": WRITE, "read": Signature(returns=_is_list, expected="a list")}),
     "lock": (Lock, {"acquire": Signature(), "release": Signature()}),
-    "transactions": (None, {"txn": Signature(_is_transaction, _is_transaction, VALID_STEPS)}),
+    "transactions": (
+        None,
+        {"txn": Signature(takes=_is_transaction, returns=_is_transaction, expected=VALID_STEPS)},
+    ),
 }
 # For the models that restrict their initial state: a validator, and a description for error messages.
 INITIAL: dict[str, tuple[Callable[[Any], bool], str]] = {

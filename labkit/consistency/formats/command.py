@@ -27,7 +27,7 @@ from labkit.nodes.history import History
 
 BAD_INPUT = 3
 OUT_OF_MEMORY = "out of memory. Check a shorter history, or allow more memory."
-CONTROL_CHARACTER = re.compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f]")
+CONTROL_CHARACTER = re.compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f]")  # all but the newline
 EPILOG = f"""exit status:
   0  the history is consistent
   1  it has a violation
@@ -100,6 +100,7 @@ def _check(args: argparse.Namespace, level: Level) -> HistoryResult:
 
 
 def _report_error(args: argparse.Namespace, metadata: dict[str, Any], error: BadInput | OSError) -> int:
+    """Print the error and return the exit status. `_check` has already turned read errors into `BadInput`."""
     message = f"cannot write {args.picture}: {error.strerror}" if isinstance(error, OSError) else str(error)
     _print_escaped(f"{args.file}: {message}", sys.stderr)
     if args.json:
@@ -123,8 +124,8 @@ def _parse_arguments(argv: list[str], *, can_draw: bool) -> argparse.Namespace:
     add("--level", type=_level_name, choices=LEVELS, metavar="LEVEL", help=f"one of {levels} {default}")
     add("--initial", metavar="JSON", help="the object's initial state")
     add("--independent-keys", action="store_true", help="every value is a [key, value] pair, as in Jepsen")
-    orders = "take the order of events from the lines, or from their times (default: detect)"
-    add("--order", choices=("auto", "lines", "time"), default="auto", help=orders)
+    order_help = "take the order of events from the lines, or from their times (default: detect)"
+    add("--order", choices=("auto", "lines", "time"), default="auto", help=order_help)
     add("--max-versions", type=int, metavar="N", help="for bounded-staleness: writes that a read may miss")
     add("--max-ms", type=float, metavar="MS", help="for bounded-staleness: how stale a read may be")
     add("--budget", type=int, default=BUDGET, help=f"maximum number of states to search (default: {BUDGET})")

@@ -48,6 +48,7 @@ CLOSING = {"[": "]", "(": ")", "{": "}", "#{": "}"}
 NON_FINITE = re.compile(rf"{STRING.pattern}|##(?:-?Inf|NaN)\b")
 """Infinity or NaN. Strings match too, so that the text inside them can be left alone."""
 USED_FIELDS = ("process", "type", "f", "key", "value", "time")
+"""The fields of an event that the checkers read."""
 NOT_SIMPLE: Any = object()
 """The result of `parse_simple` for a form that it cannot parse. None would not do: it is the value of nil."""
 
@@ -97,7 +98,7 @@ def _end_of_map(text: str, start: int) -> int:
     depth = 0
     for token in STRUCTURE.finditer(text, start):
         depth += _depth_change(token[0])
-        if not depth:
+        if depth == 0:
             return token.end()
     raise BadInput("this EDN map is never closed; the file may have been cut off")
 
@@ -115,7 +116,8 @@ def _parse_event(form: str) -> Entry:
     try:
         event: Entry = parse(form)
     except BadInput:
-        if re.search(r"[{\s,]:process\s+:nemesis\b", STRING.sub("", form)):
+        without_strings = STRING.sub("", form)
+        if re.search(r"[{\s,]:process\s+:nemesis\b", without_strings):
             # Jepsen's fault injector may log Java objects that are not EDN. Its events are ignored anyway.
             return {"process": "nemesis", "type": "info", "f": None}
         # ##Inf and ##NaN are allowed in fields that the checkers ignore. Parse once with 0 and once with 1 in

@@ -1,10 +1,15 @@
-"""Detect Jepsen's independent-keys format, in which each event's value is a ``[key, value]`` pair."""
+"""Detect Jepsen's independent-keys format, in which each event's value is a ``[key, value]`` pair.
+
+The Jepsen test framework uses this format to record many objects in one history: a write of ``["x", 3]``
+writes 3 to the register x. A file does not declare the format, so ``check-history`` infers it.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from typing import Any
 
+OPERATIONS_WITHOUT_ARGUMENT = ("read", "get", "dequeue", "delete", "acquire", "release")
 SAMPLE_SIZE = 1000
 """The number of events at the start of a file that are examined to detect independent keys."""
 
@@ -43,6 +48,6 @@ def _keyword(event: dict[str, Any], field: str) -> str:
 
 def _is_certainly_keyed(f: str, first: Any, second: Any) -> bool:
     """Whether ``[first, second]`` must be ``[key, value]``, since it is no argument for the operation `f`."""
-    if f == "cas":
+    if f == "cas":  # a compare-and-set with a key has the value [key, [expected, new]]
         return not isinstance(first, list) and isinstance(second, list) and len(second) == 2
-    return second is None and f in ("read", "get", "dequeue", "delete", "acquire", "release")
+    return second is None and f in OPERATIONS_WITHOUT_ARGUMENT

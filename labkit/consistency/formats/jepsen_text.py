@@ -24,13 +24,16 @@ LOG = re.compile(r"\b(?:jepsen|maelstrom)\.[a-z]")
 LOGGER = re.compile(r"\bjepsen\.(?:util|print)\b[\s:-]*?(?=:nemesis|\w)")
 """Matches the name of a logger that prints events, up to the start of its message."""
 EVENT = re.compile(r"(\S+)\s+:(invoke|ok|fail|info)\s+:(\S+)(?:\s+(.*))?")
+"""Matches "1 :ok :read 3". The groups are the process, the type, f and the rest of the line."""
 COLOUR = re.compile(r"\x1b\[[\d;]*m")
+"""Matches an ANSI colour code."""
 ERROR_LINE = re.compile(r"(?!.*\s:)(?:\s+[A-Za-z]|[A-Za-z]+:? +\S).*")
 """Matches a continuation line of an error, such as PostgreSQL's "  Detail: ...", but never an event."""
 EVENT_START = re.compile(r"\d+(\s+:|$)")
 """Matches a log message that starts with a process number, even if the rest of the event is damaged."""
 PROCESS_NUMBER = re.compile(r"[0-9]{1,18}")
 TRAILING_HINT = re.compile(r"(?<!\s)\s+:hint\s+\d+$")
+"""Matches a suffix such as " :hint 7", which is not part of the value."""
 EXPECTED = "expected an event such as '1 :ok :read 3'"
 
 
@@ -40,7 +43,7 @@ def jepsen_events(text: str) -> Iterator[tuple[int, Entry]]:
     parse_line = _parse_log_line if is_log else _parse_event
 
     after_error = False
-    for number, line in enumerate(COLOUR.sub("", text).split("\n"), 1):
+    for number, line in enumerate(COLOUR.sub("", text).split("\n"), start=1):
         if after_error and not is_log and _continues_error(line):
             continue
         try:
@@ -60,7 +63,7 @@ def _continues_error(line: str) -> bool:
 def _parse_log_line(line: str) -> Entry | None:
     """Parse a line of a log. Return None if it holds no event."""
     etcd_event = JEPSEN.fullmatch(line)  # the older syntax of Jepsen's etcd logs
-    if etcd_event and not etcd_event["keyword"]:
+    if etcd_event and not etcd_event["keyword"]:  # a value such as :timed-out is handled below
         return read_jepsen(line)
 
     logger = LOGGER.search(line)
@@ -82,7 +85,7 @@ def _parse_event(text: str) -> Entry | None:
     match = EVENT.fullmatch(text)
     if match is None:
         raise BadInput(EXPECTED)
-    process, kind, f, rest = match.groups("")
+    process, kind, f, rest = match.groups(default="")
     if CLIENT_EVENT.search(STRING.sub("", rest)):
         raise BadInput(SEVERAL_EVENTS)
 

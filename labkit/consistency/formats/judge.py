@@ -52,7 +52,8 @@ def judge(recording: HistoryBuilder, model: Model | None, level: Level, order: s
     judgement = _check(history, model, level)
 
     notes = []
-    if order == "auto" and event_order is not None:
+    is_sorted_by_time = event_order is not None
+    if order == "auto" and is_sorted_by_time:
         notes.append(MERGED_NOTE)
 
     relies_on_real_time = level.name in REAL_TIME_LEVELS and judgement.verdict != "unknown"

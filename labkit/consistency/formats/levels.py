@@ -15,6 +15,7 @@ from labkit.consistency.staleness import check_bounded_staleness
 from labkit.nodes.history import History
 
 SESSION_LEVELS = {"session": tuple(GUARANTEES)} | {name: (short,) for short, name in GUARANTEES.items()}
+"""The session guarantees that each level checks, as in ``"monotonic reads": ("MR",)``. "session" has all."""
 READ_WRITE_LEVELS = ("causal convergence", "causal", "pram", *SESSION_LEVELS, "bounded staleness")
 """These levels need a register or a key-value store, with reads and writes of unique values."""
 LEVELS = ("linearizable", "sequential", *READ_WRITE_LEVELS, *isolation.LEVELS)
@@ -53,7 +54,9 @@ class Level:
             return check_sequential(history, model, self.budget)
 
         initial = model.initial
-        if isinstance(initial, dict) and "get" in model.reads:
+        # Only a key-value store has "get". In a register, a dict is an ordinary value.
+        has_initial_per_key = isinstance(initial, dict) and "get" in model.reads
+        if has_initial_per_key:
             raise BadInput(f"the level {self.name!r} needs the same --initial value for every key")
         if self.name in SESSION_LEVELS:
             return check_sessions(history, SESSION_LEVELS[self.name], initial=initial)

@@ -42,7 +42,7 @@ Reader = Callable[[str], Entry | None]
 
 def numbered_lines(path: Path) -> Iterator[tuple[int, str]]:
     """Return the non-blank lines with their 1-based line numbers."""
-    lines = enumerate(map(str.strip, read_text(path).split("\n")), 1)
+    lines = enumerate(map(str.strip, read_text(path).split("\n")), start=1)
     return ((number, line) for number, line in lines if line)
 
 
@@ -50,7 +50,8 @@ def reader_for(first_line: str) -> Reader:
     """Choose the parser for a file from its first line."""
     if first_line.startswith("{:"):
         return read_porcupine
-    if re.match(r"[A-Z]+\s", first_line):
+    starts_with_log_level = re.match(r"[A-Z]+\s", first_line)
+    if starts_with_log_level:
         return read_jepsen
     return read_json
 
@@ -106,7 +107,7 @@ def read_jepsen(line: str) -> Entry | None:
     if f == "cas" and kind == "fail" and value is not None:
         # In these logs, a failed cas did run, and found a value other than the expected one.
         kind = "ok"
-        value = [*value, False]
+        value = [*value, False]  # [expected, new, succeeded]
     return {"process": _int(process), "type": kind, "f": f, "value": value}
 
 

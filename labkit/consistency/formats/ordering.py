@@ -1,4 +1,9 @@
-"""Sort events by timestamp, for history files whose lines are not in chronological order."""
+"""Sort events by timestamp, for history files whose lines are not in chronological order.
+
+An *event* is an operation's invocation or response, and is identified by its index in the file. A `recording`
+holds each event's timestamp in `times`, and the operations in `calls`. A call's `start` and `end` are the
+indexes of its two events.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +13,9 @@ from typing import Any
 
 from labkit.consistency.formats.recording import HistoryBuilder
 from labkit.consistency.models import canonical
+
+INVOCATION_RANK = 0
+RESPONSE_RANK = 1
 
 
 def is_in_time_order(recording: HistoryBuilder) -> bool:
@@ -57,7 +65,7 @@ def time_order(recording: HistoryBuilder, *, ties_overlap: bool = False) -> list
     for index, (process, timestamp) in enumerate(zip(processes(recording), recording.times, strict=True)):
         if timestamp is not None:
             time = timestamp
-        rank_by_type = 0 if index in invocations else 1
+        rank_by_type = INVOCATION_RANK if index in invocations else RESPONSE_RANK
 
         latest_time, latest_rank = latest_by_process.get(process, (-inf, -1))
         if time > latest_time:

@@ -1,4 +1,8 @@
-"""Detect the format of a history file, and read it into a `History` and its model."""
+"""Detect the format of a history file, and read it into a `History` and its model.
+
+The *model* is the sequential specification that ``check-history`` tests the history against, such as a
+register. Besides JSON and CSV, the formats are those of the Jepsen test framework and the Porcupine checker.
+"""
 
 from __future__ import annotations
 
@@ -81,11 +85,13 @@ def _events(text: str) -> Iterator[tuple[int, Entry]]:
     if JSON_START.match(text):
         return json_events(text)
     if header := find_header(text):
-        return csv_events(text, *header)
+        header_line, delimiter = header
+        return csv_events(text, header_line, delimiter)
     if LOG.search(text) or CLIENT_EVENT.search(text[:DETECTION_CHARACTERS]):
         return jepsen_events(text)
 
-    line = text.count("\n", 0, len(text) - len(text.lstrip())) + 1
+    content_start = len(text) - len(text.lstrip())
+    line = text.count("\n", 0, content_start) + 1
     first_line = text.lstrip().partition("\n")[0]
     raise BadInput(f"line {line}: {short_json(first_line)} is in no known format; the formats are {FORMATS}")
 

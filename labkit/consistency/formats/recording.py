@@ -10,7 +10,8 @@
 
 Events follow the conventions of the Jepsen test framework. ``f`` names the operation, and its `Signature`
 says which arguments and results are valid. A response has the type "ok", "fail" (no effect) or "info"
-(outcome unknown).
+(outcome unknown). Two signatures get special treatment: `WRITE`, which takes any value and has no result, and
+`CAS` (compare-and-set), whose response repeats its arguments.
 """
 
 from __future__ import annotations
@@ -97,7 +98,7 @@ class HistoryBuilder:
             self._pending[process_id] = self._add_call(process, f, signature, event, pending)
         else:
             call = _matching_call(pending, process, kind, f, event)
-            _record_response(call, kind, signature, event, len(self.lines))
+            _record_response(call, kind, signature, event, index=len(self.lines))
             del self._pending[process_id]
 
         time = event.get("time")
@@ -126,7 +127,7 @@ class HistoryBuilder:
         """Return the history with its events in `order`, a list of their indexes (default: file order)."""
         # For each event, its position in the history, counted from 1.
         positions = list(range(1, len(self.lines) + 1))
-        for position, index in enumerate(order or (), 1):
+        for position, index in enumerate(order or (), start=1):
             positions[index] = position
         ticks = self._ticks_per_us
         times = [None if time is None else int(time // ticks) for time in self.times]
@@ -240,7 +241,8 @@ def _split_key(event: Entry, signature: Signature, call: Call | None) -> Entry:
     """
     value = event.get("value")
     if not is_pair(value):
-        if call is None:
+        is_invocation = call is None
+        if is_invocation:
             needs_value = signature.takes is not None
         else:
             needs_value = signature.returns is not None or signature is CAS

@@ -18,9 +18,9 @@ class CommandAnswer(NamedTuple):
 
 
 ANSWERS = {
-    "ok": CommandAnswer(0, "yes"),
-    "violation": CommandAnswer(1, "no"),
-    "unknown": CommandAnswer(2, "unknown"),
+    "ok": CommandAnswer(exit_status=0, word="yes"),
+    "violation": CommandAnswer(exit_status=1, word="no"),
+    "unknown": CommandAnswer(exit_status=2, word="unknown"),
 }
 
 
@@ -28,7 +28,7 @@ ANSWERS = {
 class HistoryResult:
     """The result of checking a history file.
 
-    `lines` contains the line numbers of each operation's invocation and response.
+    `lines` contains the line numbers of each operation's invocation and response, indexed by operation id.
     """
 
     judgement: Judgement
@@ -38,7 +38,10 @@ class HistoryResult:
 
     @property
     def counterexample(self) -> list[Operation]:
-        """The operations that show the violation, in order of invocation."""
+        """The operations that show the violation, in order of invocation.
+
+        These are the ones that cannot be ordered (`core`), and the writes that they observed (`possible`).
+        """
         violation = self.judgement.violation
         ids = {op.id for op in (*violation.core, *violation.possible)} if violation else set()
         return [self.history.operations[op_id] for op_id in sorted(ids)]
@@ -66,14 +69,12 @@ class HistoryResult:
     def _with_line_numbers(self, operation: Operation) -> str:
         start, end = self.lines[operation.id]
         location = f"line {start}" if end in (None, start) else f"lines {start} and {end}"
-        description = (
-            f"T{operation.id + 1} by {operation.process}"
-            if operation.f == "txn"
-            else describe_with_process(operation)
-        )
-        return f"{location}: {description}"
+        if operation.f == "txn":  # messages number transactions from T1
+            return f"{location}: T{operation.id + 1} by {operation.process}"
+        return f"{location}: {describe_with_process(operation)}"
 
     def _fields(self, operation: Operation) -> dict[str, Any]:
+        # A counterexample may hold a copy of the operation without its response.
         recorded = self.history.operations[operation.id]
         line, response_line = self.lines[operation.id]
         return {

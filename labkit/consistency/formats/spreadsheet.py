@@ -45,7 +45,7 @@ GROUPED_NUMBER = re.compile(
 IPV4_ADDRESS = re.compile(r"(?:(?:25[0-5]|2[0-4]\d|1\d\d)(?:\.|$)){4}")
 
 
-class _Separators:
+class _ThousandsSeparatorCheck:
     """Rejects numbers with thousands separators.
 
     An ambiguous number such as 1,500 is accepted as a decimal only if its column also contains an unambiguous
@@ -53,7 +53,7 @@ class _Separators:
     """
 
     def __init__(self, delimiter: str) -> None:
-        self._point_may_group = delimiter == ";"  # locales that use ";" may write 1500 as 1.500
+        self._point_may_separate_thousands = delimiter == ";"  # such locales may write 1500 as 1.500
         # The (column, mark) of each unambiguous decimal.
         self._decimal_marks: set[tuple[str, str]] = set()
         # For each (column, mark), the line number and text of its first ambiguous cell.
@@ -69,7 +69,7 @@ class _Separators:
             return
 
         mark = grouped["mark"]
-        if mark == "." and (not self._point_may_group or IPV4_ADDRESS.fullmatch(cell)):
+        if mark == "." and (not self._point_may_separate_thousands or IPV4_ADDRESS.fullmatch(cell)):
             return  # an ordinary decimal point, or an address
         if not decimal:
             raise BadInput(f"the {column} {cell} has thousands separators; save the numbers without them")
@@ -91,7 +91,7 @@ def find_header(text: str) -> tuple[int, str] | None:
     The header is the first row that names at least two required columns.
     """
     first_lines = text[:HEADER_CHARACTERS].split("\n")[:HEADER_LINES]
-    for number, line in enumerate(first_lines, 1):
+    for number, line in enumerate(first_lines, start=1):
         for delimiter in ",;\t":
             names = set(_column_names(line.split(delimiter)))
             if len(names.intersection(REQUIRED_COLUMNS)) >= 2:
@@ -104,7 +104,7 @@ def csv_events(text: str, header_line: int, delimiter: str) -> Iterator[tuple[in
     body = io.StringIO(text.split("\n", header_line - 1)[-1])  # without the lines above the header
     rows = csv.reader(body, delimiter=delimiter, skipinitialspace=True, strict=True)
     csv.field_size_limit(max(csv.field_size_limit(), MAX_LINE_BYTES))
-    separators = _Separators(delimiter)
+    separator_check = _ThousandsSeparatorCheck(delimiter)
 
     line = header_line  # where the current row starts; a row may span several lines
     try:
@@ -114,14 +114,14 @@ def csv_events(text: str, header_line: int, delimiter: str) -> Iterator[tuple[in
             if _is_data_row(row, header):
                 for column, cell in zip(header, row, strict=False):
                     if column in ("value", "time") and not cell.isdigit():
-                        separators.add(column, cell.strip(), line)
+                        separator_check.add(column, cell.strip(), line)
                 yield line, _parse_row(header, row, delimiter)
             line = header_line + rows.line_num
     except csv.Error as error:
         raise BadInput(f"line {line}: not CSV: {error}") from None
     except BadInput as error:
         raise BadInput(f"line {line}: {error}") from None
-    separators.require_unambiguous()
+    separator_check.require_unambiguous()
 
 
 def _is_data_row(row: list[str], header: list[str]) -> bool:

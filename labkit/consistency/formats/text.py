@@ -26,6 +26,7 @@ UNSUPPORTED = {
     b"\x28\xb5\x2f\xfd": "compressed with zstd; decompress it first",
     b"JEPSEN\x00": "Jepsen's binary store; use the history.edn next to it",
 }
+# UTF-32 comes first, because its little-endian byte order mark starts with that of UTF-16.
 ENCODINGS = {
     codecs.BOM_UTF32_LE: "UTF-32",
     codecs.BOM_UTF32_BE: "UTF-32",
@@ -42,17 +43,17 @@ def read_text(path: Path) -> str:
     text = _decoded(b"".join(_chunks(raw)) if _is_gzip(raw) else raw)
     if "\r" in text:
         text = text.replace("\r\r\n", "\n").replace("\r\n", "\n").replace("\r", "\n")
-    return text.removeprefix("\ufeff").replace("\n\ufeff", "\n")
+    return text.removeprefix("\ufeff").replace("\n\ufeff", "\n")  # concatenated files may each have a mark
 
 
 def _read_bytes(path: Path) -> bytes:
     chunks = []
     size = 0
     with path.open("rb") as file:
-        _limit_size(path.stat().st_size)
+        _check_file_size(path.stat().st_size)
         while chunk := file.read(CHUNK_BYTES):
             size += len(chunk)
-            _limit_size(size)  # a pipe does not report its size in advance
+            _check_file_size(size)  # a pipe does not report its size in advance
             chunks.append(chunk)
     return b"".join(chunks)
 
@@ -71,7 +72,7 @@ def _chunks(raw: bytes) -> Iterator[bytes]:
         raise BadInput(f"the gzip data is damaged or incomplete ({error})") from None
 
 
-def _limit_size(size: int) -> None:
+def _check_file_size(size: int) -> None:
     if size > MAX_BYTES:
         raise BadInput(f"the file has more than {MAX_BYTES:,} bytes; check a shorter history")
 
@@ -91,7 +92,7 @@ def _check_limits(chunks: Iterator[bytes]) -> None:
         size += len(chunk)
         line_count += chunk.count(b"\n") or chunk.count(b"\r")
 
-        _limit_size(size)
+        _check_file_size(size)
         if is_array:
             continue
         if line_count > MAX_EVENTS:

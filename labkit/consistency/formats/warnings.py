@@ -25,9 +25,9 @@ def hints(recording: HistoryBuilder, history: History, model: Model | None) -> I
     unwritten = _read_but_never_written(history, model)
     if hint := _changed_write_hint(recording, unwritten):
         yield hint
-    for empty in ("", 0):
-        if empty in unwritten and model.initial is None:
-            text = short_json(empty)
+    for likely_initial in ("", 0):
+        if likely_initial in unwritten and model.initial is None:
+            text = short_json(likely_initial)
             yield f"Hint: {text} was read. If keys start with it, pass --initial '{text}'."
 
 
@@ -45,10 +45,11 @@ def _read_but_never_written(history: History, model: Model) -> set[Any]:
 def _changed_write_hint(recording: HistoryBuilder, unwritten: set[Any]) -> str:
     """Return a hint if one of the `unwritten` values appears in the response to a write, or else ""."""
     for call in recording.calls:
-        if call.echo is not None and canonical(call.echo) in unwritten and not same(call.echo, call.value):
+        response = call.echo
+        if response is not None and canonical(response) in unwritten and not same(response, call.value):
             return (
                 f"Hint: the {call.f} on line {recording.lines[call.start]} was invoked with "
-                f"{short_json(call.value)} but completed with {short_json(call.echo)}. "
+                f"{short_json(call.value)} but completed with {short_json(response)}. "
                 "Only the invoked value counts."
             )
     return ""
@@ -59,7 +60,7 @@ def type_hint(history: History) -> str:
 
     Otherwise, return an empty string.
     """
-    written = {value: None for op in history for value in _scalars(op.value)}
+    written = {value: None for op in history for value in _scalars(op.value)}  # an ordered set
     by_text = {_text(value): value for value in written}
     for operation in history:
         for value in _scalars(operation.result):

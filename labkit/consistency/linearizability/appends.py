@@ -36,6 +36,8 @@ Token = Any
 """One written value, in hashable form."""
 SplitRead = tuple[list[Token], Operation]
 """A read, as (the appended tokens that it saw after its root, the operation)."""
+INITIAL_TOKEN: Token = None
+"""The root of the strings that do not start with a put."""
 
 
 def conflict_of_log(operations: Sequence[Operation], initial: tuple[Any, ...]) -> list[Operation]:
@@ -73,10 +75,10 @@ def conflict_of_strings(operations: Sequence[Operation], initial: Any) -> list[O
                 reads_by_root.setdefault(tokenizer.root(op), []).append(op)
 
         roots = {token: value for token, value in values.items() if value.writer.f in WRITES}
-        roots[None] = Value(BEFORE_ALL)  # the initial value
+        roots[INITIAL_TOKEN] = Value(BEFORE_ALL)
         for token, reads in reads_by_root.items():
             _add_chain(roots[token], tokenizer.split_all(token, reads), values)
-        check_chains([*values.values(), roots[None]])
+        check_chains([*values.values(), roots[INITIAL_TOKEN]])
     except ChainConflict as contradiction:
         return contradiction.operations
     return []
@@ -118,7 +120,7 @@ def _add_chain(root: Value, reads: list[SplitRead], values: dict[Token, Value]) 
 
 
 class _Tokenizer:
-    """Splits each string that was read into tokens. The token None stands for the initial value."""
+    """Splits each string that was read into tokens."""
 
     def __init__(self, values: dict[Token, Value], initial: Any) -> None:
         self.values = values
@@ -140,16 +142,16 @@ class _Tokenizer:
         return texts
 
     def root(self, read: Operation) -> Token:
-        """Return the token of the put that the read begins with, or None for the initial value."""
+        """Return the token of the put that the read begins with, or else `INITIAL_TOKEN`."""
         text = read.result
         if canonical(text) == canonical(self.initial):
-            return None
+            return INITIAL_TOKEN
         if not isinstance(text, str) or not text:
             raise ChainConflict(read)
         if self.initial and text.startswith(self.initial):
-            return None
+            return INITIAL_TOKEN
 
-        token = self._token_at(text, 0)
+        token = self._token_at(text, position=0)
         if not token:
             raise ChainConflict(read)
         if self.values[token].writer.f in WRITES:
@@ -158,13 +160,13 @@ class _Tokenizer:
         # The read begins with an append, which is possible only if the initial value is empty.
         if self.initial:
             raise ChainConflict(read)
-        return None
+        return INITIAL_TOKEN
 
     def split_all(self, root: Token, reads: list[Operation]) -> list[SplitRead]:
         """Return (appended tokens, read) for each read. Every read must be a prefix of the longest read."""
         longest = max(reads, key=lambda read: len(read.result or ""))
         longest_text = longest.result or ""
-        root_text = self.initial if root is None else root
+        root_text = self.initial if root is INITIAL_TOKEN else root
         start = len(root_text or "")
         tokens = self._split(longest, start)
 

@@ -1,4 +1,8 @@
-"""Run the general linearizability search in up to three passes: two approximations, then the exact one."""
+"""Run the general linearizability search in up to three passes: two approximations, then the exact one.
+
+`check_linearizable` uses this when no specialized algorithm applies. The search backtracks to find a
+*linearization*: an order of the operations that the model allows and that agrees with real time.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +46,7 @@ def find_order(operations: Sequence[Operation], model: Model, initial: Any, budg
         limit = min(budget - nodes, 2 * nodes)  # repeated writes can make the state space infinite
         relaxed = OrderSearch(steps, window, reuse_writes=True).run(limit)
         nodes += relaxed.nodes
-        if relaxed.legal is False:
+        if relaxed.legal is False:  # None would mean that the search reached its limit
             return replace(relaxed, nodes=nodes)
 
     exact = OrderSearch(steps, window).run(budget - nodes)

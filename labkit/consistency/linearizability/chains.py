@@ -40,7 +40,7 @@ from labkit.nodes.history import Operation
 READS = frozenset({"read", "get"})
 WRITES = frozenset({"write", "put"})
 # The imaginary write of the initial value, which precedes every real operation.
-BEFORE_ALL = Operation(-1, "", "", "initial", outcome="ok", invoked=-1, returned=-1)
+BEFORE_ALL = Operation(id=-1, client="", process="", f="initial", outcome="ok", invoked=-1, returned=-1)
 NEVER = float("inf")  # the return time of an operation without a response
 
 

@@ -42,15 +42,15 @@ def check_linearizable(history: Iterable[Operation], model: Model, budget: int =
     "violation" or "unknown", and the result is truthy only for "ok". The verdict is "unknown" if the
     search would need more than `budget` states for the whole history.
     """
-    subhistories = [_Object(operations, model) for operations in _by_key(history, model)]
+    subhistories = [_Subhistory(operations, model) for operations in _by_key(history, model)]
     operation_count = sum(len(subhistory.operations) for subhistory in subhistories)
 
-    undecided: list[_Object] = []
+    undecided: list[_Subhistory] = []
     for subhistory in subhistories:
         conflicting = subhistory.fast_conflict(subhistory.operations)
         if conflicting:
             return subhistory.violation(conflicting, nodes=0)
-        if conflicting is None:
+        if conflicting is None:  # no specialized algorithm applies
             undecided.append(subhistory)
 
     judgement = _search_all(undecided, operation_count, budget)
@@ -62,7 +62,7 @@ def check_linearizable(history: Iterable[Operation], model: Model, budget: int =
     return replace(judgement, witness=witness)
 
 
-def _search_all(subhistories: list[_Object], operation_count: int, budget: int) -> Judgement:
+def _search_all(subhistories: list[_Subhistory], operation_count: int, budget: int) -> Judgement:
     """Search the keys round-robin with a growing node limit, so that cheap keys are decided first."""
     nodes = 0
     limit = FIRST_LIMIT
@@ -98,8 +98,8 @@ def _by_key(history: Iterable[Operation], model: Model) -> Iterable[list[Operati
     return groups.values()
 
 
-class _Object:
-    """The subhistory of one object: the operations on one key, with the methods that check them."""
+class _Subhistory:
+    """The operations on one key, with the methods that check them."""
 
     def __init__(self, operations: list[Operation], model: Model) -> None:
         self.operations = operations

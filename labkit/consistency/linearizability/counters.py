@@ -21,6 +21,8 @@ range of slots (Glover, "Maximum matching in a convex bipartite graph", 1967).
 
 A matching may put two adds in the wrong real-time order. That is harmless: the adds have the same effect, and
 a higher slot's window never opens or closes earlier than a lower slot's, so the two can swap slots.
+
+The helpers report a violation by raising `ChainConflict` with its operations.
 """
 
 from __future__ import annotations

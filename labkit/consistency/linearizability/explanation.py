@@ -105,7 +105,7 @@ class _Shrinking:
 
     def __init__(self, operations: Sequence[Operation], model: Model, is_violation: ViolationTest) -> None:
         self.model = model
-        self.is_violation = is_violation
+        self.test_violation = is_violation
         self.budget_left = BUDGET
         self.completed = sorted((op for op in operations if op.outcome == "ok"), key=_return_position)
 
@@ -193,7 +193,8 @@ class _Shrinking:
         return outcome.stuck, {canonical(state) for state in outcome.states}
 
     def _search(self, operations: Sequence[Operation], budget: int = CULPRIT_BUDGET) -> SearchOutcome:
-        return find_order(operations, self.model, self.model.initial_for(self.completed[0].key), budget)
+        key = self.completed[0].key  # all operations are on the same object
+        return find_order(operations, self.model, self.model.initial_for(key), budget)
 
     def _try_candidate(self, core: Sequence[Operation]) -> bool:
         """Test whether `core` is a violation with all other operations weakened, and charge the budget.
@@ -205,12 +206,13 @@ class _Shrinking:
         self.budget_left -= len(core) + len(weakened)
         if not core or self.budget_left <= 0:
             return False
-        is_violation, nodes = self.is_violation([*core, *weakened])
+        is_violation, nodes = self.test_violation([*core, *weakened])
         self.budget_left -= NODE_COST * nodes
         return is_violation
 
     def _violating_window(self) -> list[Operation]:
         """Find the shortest violating prefix by bisection, and return a short violating suffix of it."""
+        # The prefix of length `high` is always a violation.
         low = 0
         high = len(self.completed)
         while low + 1 < high and self.budget_left > 0:

@@ -29,7 +29,7 @@ Checker = TypeVar("Checker", bound=Callable[..., "Judgement"])
 def shortened(value: Any) -> str:
     """Return ``repr(value)``, with the middle elided if it is long."""
     text = repr(value)
-    half = (MAX_VALUE_LENGTH - 3) // 2
+    half = (MAX_VALUE_LENGTH - len("...")) // 2
     return text if len(text) <= MAX_VALUE_LENGTH else f"{text[:half]}...{text[-half:]}"
 
 
@@ -95,6 +95,7 @@ class Contradiction:
     @property
     def shown(self) -> list[Operation]:
         """The operations to print. For a long counterexample, these are the ones that return last."""
+        # `stuck` sorts last, so that it is never cut off.
         core = sorted(self.core, key=lambda op: (op is self.stuck, op.returned or 0))
         is_long = len(core) > MAX_LISTED or len(self.possible) > MAX_LISTED
         return core[-MAX_LISTED:] if is_long else [*core, *self.possible]
@@ -165,7 +166,7 @@ def timeline(operations: Sequence[Operation], stuck: Operation | None = None) ->
 
 
 def _columns(operations: Sequence[Operation]) -> dict[int, int]:
-    """Assign a text column to each event, so that every label fits inside its operation's bar."""
+    """Map each event's position in the history to a text column, so that every label fits inside its bar."""
     invocations = {operation.invoked: operation for operation in operations}
     responses = {op.returned: op for op in operations if op.returned is not None}
     columns: dict[int, int] = {}
