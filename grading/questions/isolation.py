@@ -65,7 +65,10 @@ def _draw_schedule(draw: Draw) -> list[_KeyAccess]:
 
 
 def _edge_type(first: _KeyAccess, second: _KeyAccess) -> str | None:
-    """Return "ww", "wr" or "rw" if the second step depends directly on the first."""
+    """Return "ww", "wr" or "rw" if the second step depends directly on the first.
+
+    The letters are the steps' actions: "rw" means that `first` reads a version and `second` overwrites it.
+    """
     if first.transaction == second.transaction or first.key != second.key:
         return None
     if second.action == "write" and second.version == first.version + 1:
@@ -127,7 +130,8 @@ def isolation_anomalies(draw: Draw) -> Draft | None:
     """Ask for a schedule's dependency graph, and for its anomaly, of which it has at most one."""
     steps = _draw_schedule(draw)
     graph = _dependency_graph(steps)
-    if not 3 <= len(graph) <= 4:
+    edge_count = len(graph)
+    if not 3 <= edge_count <= 4:
         return None
 
     anomaly = list(ANOMALIES)[draw.answer_selector % len(ANOMALIES)]
@@ -195,7 +199,8 @@ def _has_anomaly(*anomalies: str) -> Callable[[Question], bool]:
     return lambda question: question.parts[1].answer in anomalies
 
 
-# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
+# The catalog's entries. A case's `losses` are the points that each misconception, in order, must cost.
+# All versions of an exam use the same case, which keeps them equally hard.
 KINDS = (
     Kind(
         lab="12",

@@ -89,7 +89,10 @@ def points_lost(question: Question, answers: Mapping[str, Any]) -> float:
 
 
 def has_half_credit(part: Part) -> bool:
-    """Whether a selection or a vector with exactly one mistake earns half of the part's points."""
+    """Whether a selection or a vector with exactly one mistake earns half of the part's points.
+
+    Only these two types of part have a tuple as their answer: the correct options, or several numbers.
+    """
     if part.type == "subset":
         return len(part.options) >= MIN_OPTIONS_FOR_PARTIAL_CREDIT
     return isinstance(part.answer, tuple) and len(part.answer) > 2

@@ -42,6 +42,7 @@ class _SwimEntry(NamedTuple):
     """A claim about a member. It overrides any entry that compares as smaller."""
 
     incarnation: int
+    """A counter that the member increments to refute a claim that it is suspect or dead."""
     severity: int = 0
     """An index into `STATUSES`."""
 
@@ -96,7 +97,7 @@ def swim_updates(draw: Draw) -> Draft | None:
     table = _SwimTable(start)
     updates = []
     for row, member in enumerate(draw.shuffled(["n1"] * 3 + ["n2"] * 4 + ["n3"] * 2), 1):
-        severity = draw.between(0, 2)
+        severity = draw.between(0, len(STATUSES) - 1)
         if member == "n1":
             # Only n1 increments its incarnation number, so no update about n1 can carry a higher number.
             update = _SwimEntry(table.incarnation - draw.pick([0, 0, 1]), severity)
@@ -110,9 +111,10 @@ def swim_updates(draw: Draw) -> Draft | None:
     if has_duplicates or not 2 <= len(table.overriding_rows) <= 4:
         return None
     n2_entry = table.entries["n2"]
+    refutations = table.incarnation - start["n1"]
     wanted_severity = draw.answer_selector % 3
     wanted_refutations = (draw.answer_selector // 3) % 3  # the division makes the two choices independent
-    if n2_entry.severity != wanted_severity or table.incarnation != start["n1"] + wanted_refutations:
+    if n2_entry.severity != wanted_severity or refutations != wanted_refutations:
         return None
 
     about_others = [str(row) for row, (member, _, _) in enumerate(updates, 1) if member != "n1"]
@@ -183,15 +185,15 @@ class ViewService:
 
     def change_view_if_needed(self) -> tuple[bool, str]:
         """Install a new view if the rules call for a view change. Return (changed, reason)."""
-        has_backup = self.backup is not None and self.backup not in self.lost
+        has_live_backup = self.backup is not None and self.backup not in self.lost
         if self.primary in self.lost:
-            if self.backup is None or not has_backup:
+            if self.backup is None or not has_live_backup:
                 return False, "the primary is dead, and no live backup has the data"
             if not self.acknowledged:
                 return False, "the primary is dead, but it never acknowledged this view"
             self.primary = self.backup
             reason = "the primary of an acknowledged view is dead"
-        elif has_backup:
+        elif has_live_backup:
             return False, "the primary and the backup are alive"
         elif self.backup is None and self.running == [self.primary]:
             return False, "no idle server can become the backup"
@@ -214,7 +216,7 @@ class _ViewHistory:
     """The primary of each successive view."""
     events: list[tuple[str, str]] = field(default_factory=list)
     """Each event as (action, server)."""
-    changes: list[str] = field(default_factory=list)
+    view_change_rows: list[str] = field(default_factory=list)
     """The numbers of the events that led to a new view."""
     notes: list[str] = field(default_factory=list)
 
@@ -246,7 +248,7 @@ def _draw_view_history(draw: Draw, service: ViewService, servers: list[str]) -> 
             idle = (server for server in servers if server in service.running and server != service.primary)
             if service.backup != next(idle, None):
                 return None
-            history.changes.append(str(row))
+            history.view_change_rows.append(str(row))
             history.primaries.append(service.primary)
 
         verb = "becomes" if changed else "stays"
@@ -256,7 +258,7 @@ def _draw_view_history(draw: Draw, service: ViewService, servers: list[str]) -> 
 
 
 def _last_backup_part(backup: str | None, history: _ViewHistory) -> Part:
-    notes = [f"The last view is installed after event {history.changes[-1]}."]
+    notes = [f"The last view is installed after event {history.view_change_rows[-1]}."]
     if backup:
         notes.append(f"At that point, the idle server with the lowest number is {backup}.")
     else:
@@ -269,9 +271,9 @@ def view_changes(draw: Draw) -> Draft | None:
     """Ask which crashes, restarts and acknowledgements lead to a new view, and for the last view."""
     servers = draw.variant_order(SERVERS)
     primary, backup = draw.sample(servers, 2)
-    service = ViewService(primary, backup, list(SERVERS))
+    service = ViewService(primary, backup, running=list(SERVERS))
     history = _draw_view_history(draw, service, servers)
-    if history is None or not 3 <= len(history.changes) <= 5 or service.primary == primary:
+    if history is None or not 3 <= len(history.view_change_rows) <= 5 or service.primary == primary:
         return None
 
     is_stuck = service.primary in service.lost
@@ -306,7 +308,7 @@ def view_changes(draw: Draw) -> Draft | None:
             subset(
                 "After which events does the service install a new view?",
                 numbers(_VIEW_EVENTS),
-                history.changes,
+                history.view_change_rows,
                 history.notes,
             ),
             choice(
@@ -346,7 +348,7 @@ def _refuting_everything(question: Question) -> dict[str, Any]:
 
 def _answers_with_wrong_waiting(question: Question, *, always_wait: bool) -> dict[str, Any]:
     """Answer as if every view change needed an acknowledgement, or else as if none did."""
-    service = ViewService(question.data["primary"], question.data["backup"], list(SERVERS))
+    service = ViewService(question.data["primary"], question.data["backup"], running=list(SERVERS))
     changes = []
     for row, event in enumerate(question.data["events"], 1):
         service.record_event(*event)
@@ -359,7 +361,8 @@ def _answers_with_wrong_waiting(question: Question, *, always_wait: bool) -> dic
     return {"a": changes, "b": service.primary, "c": service.backup or "nobody"}
 
 
-# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
+# The catalog's entries. A case's `losses` are the points that each misconception, in order, must cost.
+# All versions of an exam use the same case, which keeps them equally hard.
 KINDS = (
     Kind(
         lab="03",

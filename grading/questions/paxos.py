@@ -84,11 +84,12 @@ def paxos_proposer(draw: Draw) -> Draft | None:
         return None
 
     quorum = sorted(draw.sample(draw.variant_order(ACCEPTORS), _MAJORITY))
-    delayed = draw.pick(ballot for ballot in ballots if ballot["value"])
+    delayed = draw.pick(record for record in ballots if record["value"])
     accepting = [name for name in ACCEPTORS if states[name]["promised"] <= delayed["ballot"]]
     sees_newest_value = _proposal(states, quorum, own_value) == _proposal(states, ACCEPTORS, own_value)
     wants_newest_value = draw.answer_selector % 3 == 0
-    if sees_newest_value != wants_newest_value or not 0 < len(accepting) < len(ACCEPTORS):
+    acceptors_disagree = 0 < len(accepting) < len(ACCEPTORS)
+    if sees_newest_value != wants_newest_value or not acceptors_disagree:
         return None
 
     rows = [_table_row(name, state) for name, state in states.items()]
@@ -156,9 +157,9 @@ def _possible_values_part(states: _States, own_value: str) -> Part:
         notes.append("No acceptor reports any other value.")
     return subset(
         "Suppose instead that its promises may come from any three acceptors. Which values might it propose?",
-        VALUES,
-        quorum_for_value,
-        notes,
+        options=VALUES,
+        answer=quorum_for_value.keys(),
+        steps=notes,
     )
 
 
@@ -197,15 +198,18 @@ def _adopt_highest(question: Question, names: list[str], field: str) -> dict[str
 
 def _refusing_equal_ballots(question: Question) -> dict[str, Any]:
     states = question.data["acceptors"]
-    return {"c": [name for name in ACCEPTORS if states[name]["promised"] < question.data["late"]]}
+    delayed_ballot = question.data["late"]
+    return {"c": [name for name in ACCEPTORS if states[name]["promised"] < delayed_ballot]}
 
 
 def _ignoring_promises(question: Question) -> dict[str, Any]:
     states = question.data["acceptors"]
-    return {"c": [name for name in ACCEPTORS if states[name]["ballot"] <= question.data["late"]]}
+    delayed_ballot = question.data["late"]
+    return {"c": [name for name in ACCEPTORS if states[name]["ballot"] <= delayed_ballot]}
 
 
-# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
+# The catalog's entries. A case's `losses` are the points that each misconception, in order, must cost.
+# All versions of an exam use the same case, which keeps them equally hard.
 KINDS = (
     Kind(
         lab="08",
@@ -216,11 +220,11 @@ KINDS = (
         weight=3,
         misconceptions={
             "the proposer knows the state of every acceptor": lambda q: _adopt_highest(
-                q, ACCEPTORS, "ballot"
+                q, ACCEPTORS, field="ballot"
             ),
             "a new ballot may always propose its own value": lambda q: {"a": q.data["own_value"]},
             "the highest promise decides the value": lambda q: _adopt_highest(
-                q, q.data["quorum"], "promised"
+                q, q.data["quorum"], field="promised"
             ),
             "any accepted value may be proposed, and no other": lambda q: {
                 "b": [state["value"] for state in q.data["acceptors"].values()]

@@ -1,5 +1,8 @@
 """Questions for lab 11: quorums in PBFT (Castro and Liskov, 1999).
 
+The primary proposes a request in a *pre-prepare*, and each backup votes for it with a *Prepare*. The request
+is *prepared* at a replica that has matching votes from a quorum.
+
 For exams and practice, ``catalog.py`` calls the generator `pbft_quorums`. It draws a random scenario, and
 returns a question with parts (a), (b), ... and their worked answers. If the scenario would make a poor
 question, it returns None and is called again. A `RuleParagraph` is a paragraph that an exam may omit.
@@ -54,8 +57,10 @@ _Prepares = list[tuple[str, _PbftVote]]
 """Prepare messages as (sender, vote), in order of arrival."""
 
 
-def _prepared_after(prepares: _Prepares, expected: _PbftVote, voters: list[str]) -> tuple[int, list[str]]:
-    """Return the row of the Prepare that completes a quorum of five (0 if none), and the worked answer."""
+def _prepared_after(
+    prepares: _Prepares, expected: _PbftVote, voters: list[str]
+) -> tuple[int | None, list[str]]:
+    """Return the row of the Prepare that completes a quorum of five, if any, and the worked answer."""
     notes = [f"A quorum is 2f + 1 = 5 replicas. The count starts at 2, with {listing(voters)}."]
     for row, (sender, vote) in enumerate(prepares, 1):
         if vote.view != expected.view:
@@ -71,11 +76,11 @@ def _prepared_after(prepares: _Prepares, expected: _PbftVote, voters: list[str])
             notes.append(f"Message {row} adds {sender}, which makes {len(voters)}.")
             if len(voters) == _PREPARE_QUORUM:
                 return row, notes
-    return 0, notes
+    return None, notes
 
 
-def _accepted_after(replies: list[tuple[str, int]]) -> tuple[int, list[str]]:
-    """Return the row of the reply that lets the client accept a result (0 if none), and the worked answer."""
+def _accepted_after(replies: list[tuple[str, int]]) -> tuple[int | None, list[str]]:
+    """Return the row of the reply that lets the client accept a result, if any, and the worked answer."""
     for row, (_, result) in enumerate(replies, 1):
         senders = sorted({sender for sender, other in replies[:row] if other == result})
         if len(senders) == _REPLY_QUORUM:
@@ -83,7 +88,7 @@ def _accepted_after(replies: list[tuple[str, int]]) -> tuple[int, list[str]]:
                 "The client needs f + 1 = 3 distinct replicas with the same result, so that one is correct.",
                 f"This first holds at reply {row}, when {listing(senders)} have all returned {result}.",
             ]
-    return 0, []
+    return None, []
 
 
 def _draw_cluster(draw: Draw) -> _PbftCluster:
@@ -102,7 +107,7 @@ def _draw_cluster(draw: Draw) -> _PbftCluster:
     backup = draw.pick(name for name in replicas if name != primary)
     others = [name for name in replicas if name != backup]
     faulty = sorted(draw.sample(others, 2), key=replicas.index)
-    return _PbftCluster(replicas, primary, backup, faulty, _PbftVote(view, number, "d1"))
+    return _PbftCluster(replicas, primary, backup, faulty, _PbftVote(view, number, digest="d1"))
 
 
 def _draw_prepares(draw: Draw, cluster: _PbftCluster) -> _Prepares:
@@ -162,20 +167,20 @@ def pbft_quorums(draw: Draw) -> Draft | None:
     prepares = _draw_prepares(draw, cluster)
     if _has_equivocation(prepares, cluster.pre_prepare):
         return None  # implementations differ on whether a sender's second, conflicting Prepare counts
-    prepared_row, prepared_notes = _prepared_after(prepares, cluster.pre_prepare, [primary, backup])
+    prepared_row, prepared_notes = _prepared_after(prepares, cluster.pre_prepare, voters=[primary, backup])
     wanted_row = 5 + draw.answer_selector % 5
-    if prepared_row != wanted_row:
+    if prepared_row is None or prepared_row != wanted_row:
         return None
 
     replies = _draw_replies(draw, cluster)
     accepted_row, accepted_notes = _accepted_after(replies)
     # Reject the replies if the client never accepts a result, or if the first three already suffice.
-    if accepted_row <= _REPLY_QUORUM:
+    if accepted_row is None or accepted_row <= _REPLY_QUORUM:
         return None
 
     n = _draw_other_size(draw)
     f = (n - 1) // 3
-    quorum = (n + f) // 2 + 1
+    quorum = (n + f) // 2 + 1  # the smallest size at which two quorums share f + 1 replicas
     prepare_rows = [[sender, *vote] for sender, vote in prepares]
     senders, results = zip(*replies, strict=True)
     return Draft(
@@ -252,9 +257,9 @@ def _counting_messages(question: Question) -> dict[str, Any]:
 
 def _counting_any_prepare(question: Question) -> dict[str, Any]:
     data = question.data
-    expected = _PbftVote(data["view"], data["number"], "d1")
+    expected = _PbftVote(data["view"], data["number"], digest="d1")
     all_matching = [(sender, expected) for sender, *_ in data["prepares"]]
-    row, _ = _prepared_after(all_matching, expected, [data["primary"], data["backup"]])
+    row, _ = _prepared_after(all_matching, expected, voters=[data["primary"], data["backup"]])
     return {"a": row}
 
 
@@ -263,7 +268,8 @@ def _quorums_of_2f_plus_1(question: Question) -> dict[str, Any]:
     return {"c": (f, 2 * f + 1)}
 
 
-# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
+# The catalog's entries. A case's `losses` are the points that each misconception, in order, must cost.
+# All versions of an exam use the same case, which keeps them equally hard.
 KINDS = (
     Kind(
         lab="11",

@@ -1,4 +1,9 @@
-"""Generate the students' practice questions. Run this module in a Git clone to update the practice files."""
+"""Generate the students' practice questions. Run this module in a Git clone to update the practice files.
+
+A lab can have two files. *Questions* come from the same templates (*kinds*) as exam questions. *Puzzles*
+show a protocol with one change, and ask for a schedule of events that violates its safety, if there is one.
+A *fingerprint* is a digest that identifies a question's scenario, or a puzzle.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +23,7 @@ QUESTIONS_PER_KIND = 20
 @cache
 def _practice_set(kind: str) -> tuple[Question, ...]:
     """Generate questions of one kind (a question template), each with a different scenario."""
-    if KINDS[kind].reasoning:  # students practise these on other models: see practice_puzzles
+    if KINDS[kind].reasoning:  # it asks about a changed protocol, which students practise with puzzles
         return ()
     by_fingerprint: dict[str, Question] = {}
     seeds = count()

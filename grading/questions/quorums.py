@@ -1,5 +1,7 @@
 """Questions for lab 05: read and write quorums. A *tag* is the version number of a write.
 
+A read takes the replies of `r` replicas, and a write is *completed* once `w` replicas have received it.
+
 For exams and practice, ``catalog.py`` calls the generator `quorum_reads`. It draws a random scenario, and
 returns a question with parts (a), (b), ... and their worked answers. If the scenario would make a poor
 question, it returns None and is called again. A `RuleParagraph` is a paragraph that an exam may omit.
@@ -43,7 +45,7 @@ def _completed(writes: dict[int, list[str]], w: int) -> dict[int, list[str]]:
 
 def _readable_tags(tags: dict[str, int], r: int) -> list[int]:
     """Return the tags that can be the highest among the replies of `r` replicas."""
-    return sorted(tags.values())[r - 1 :]
+    return sorted(tags.values())[r - 1 :]  # even the `r` stalest replicas include the r-th lowest tag
 
 
 def _possible_reads_part(prompt: str, tags: dict[str, int], values: list[str], r: int, intro: str) -> Part:
@@ -79,7 +81,7 @@ def quorum_reads(draw: Draw) -> Draft | None:
     for tag in range(1, 5):
         receiver_count = draw.pick([1, 1, 2, 2, 3, 4])
         writes[tag] = sorted(draw.sample(replicas, receiver_count))
-    readers = sorted(draw.sample(replicas, r))
+    read_quorum = sorted(draw.sample(replicas, r))
 
     tags = _latest_tags(writes)
     completed_tag = max(_completed(writes, w), default=0)
@@ -88,8 +90,8 @@ def quorum_reads(draw: Draw) -> Draft | None:
     if not completed_tag or len(set(tags.values())) < 3 or len(behind) != wanted_behind:
         return None
 
-    newest = max(tags[name] for name in readers)
-    repaired = tags | dict.fromkeys(readers, newest)
+    newest = max(tags[name] for name in read_quorum)
+    repaired = tags | dict.fromkeys(read_quorum, newest)
     repair_matters = set(_readable_tags(repaired, r)) != set(_readable_tags(tags, r))
     # True for three questions in four. The division makes this choice independent of `wanted_behind`.
     repair_should_matter = (draw.answer_selector // 4) % 4 > 0
@@ -112,7 +114,7 @@ def quorum_reads(draw: Draw) -> Draft | None:
         ],
         parts=[
             _possible_reads_part(
-                "Which values can a read return?", tags, values, r, "After the four writes,"
+                "Which values can a read return?", tags, values, r, intro="After the four writes,"
             ),
             integer(
                 "In this state, what is the smallest R for which every read returns the latest completed "
@@ -126,16 +128,16 @@ def quorum_reads(draw: Draw) -> Draft | None:
                 ],
             ),
             _possible_reads_part(
-                f"A read takes the replies of {listing(readers)}, and its read repair writes the result "
+                f"A read takes the replies of {listing(read_quorum)}, and its read repair writes the result "
                 "back to these replicas only. After the repair has finished, which values can a second "
                 f"read with R = {r} return?",
                 repaired,
                 values,
                 r,
-                f"The first read returns {values[newest]}, with tag {newest}. After the repair,",
+                intro=f"The first read returns {values[newest]}, with tag {newest}. After the repair,",
             ),
         ],
-        data={"r": r, "w": w, "values": values, "stored": list(writes.values()), "readers": readers},
+        data={"r": r, "w": w, "values": values, "stored": list(writes.values()), "readers": read_quorum},
     )
 
 
@@ -163,7 +165,8 @@ def _has_stale_replica(question: Question) -> bool:
     return question.parts[1].answer != 1  # part (b) asks for the smallest sufficient R
 
 
-# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
+# The catalog's entries. A case's `losses` are the points that each misconception, in order, must cost.
+# All versions of an exam use the same case, which keeps them equally hard.
 KINDS = (
     Kind(
         lab="05",

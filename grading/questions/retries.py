@@ -87,12 +87,12 @@ def rpc_retries(draw: Draw) -> Draft | None:
         return None
     steps.insert(draw.between(1, 6), {"number": None, "amount": None, "fate": "restart"})
 
-    absent, absent_notes = _final_counter(steps, "absent")
-    volatile, volatile_notes = _final_counter(steps, "volatile")
-    durable, durable_notes = _final_counter(steps, "durable")
-    restart_matters = volatile != durable
+    absent_counter, absent_notes = _final_counter(steps, reply_table="absent")
+    volatile_counter, volatile_notes = _final_counter(steps, reply_table="volatile")
+    durable_counter, durable_notes = _final_counter(steps, reply_table="durable")
+    restart_matters = volatile_counter != durable_counter
     restart_should_matter = draw.answer_selector % 3 != 0
-    if absent == volatile or restart_matters != restart_should_matter:
+    if absent_counter == volatile_counter or restart_matters != restart_should_matter:
         return None
 
     rows = []
@@ -113,9 +113,13 @@ def rpc_retries(draw: Draw) -> Draft | None:
             ),
         ],
         parts=[
-            integer("The server has no duplicate detection.", absent, absent_notes),
-            integer("The server keeps its reply table only in memory.", volatile, volatile_notes),
-            integer("The server saves its reply table atomically with the counter.", durable, durable_notes),
+            integer("The server has no duplicate detection.", absent_counter, absent_notes),
+            integer("The server keeps its reply table only in memory.", volatile_counter, volatile_notes),
+            integer(
+                "The server saves its reply table atomically with the counter.",
+                durable_counter,
+                durable_notes,
+            ),
         ],
         data={"steps": steps},
     )
@@ -149,8 +153,8 @@ class _StaleDuplicate(NamedTuple):
 def _draw_log(draw: Draw) -> list[_LoggedCommand]:
     """Draw eight entries, three of which duplicate earlier ones."""
     log: list[_LoggedCommand] = []
-    for duplicate in [False, False, *draw.shuffled([True] * 3 + [False] * 3)]:
-        if duplicate:
+    for is_duplicate in [False, False, *draw.shuffled([True] * 3 + [False] * 3)]:
+        if is_duplicate:
             log.append(draw.pick(log))
             continue
         client = draw.pick(draw.variant_order(["c1", "c2"]))
@@ -177,7 +181,7 @@ def client_sessions(draw: Draw) -> Draft | None:
     sessions: dict[str, _ClientSession] = {}
     executed = []
     added = []
-    duplicates = []
+    stale_duplicates = []
     notes = []
     for index, entry in enumerate(log, 1):
         client = entry["client"]
@@ -193,11 +197,11 @@ def client_sessions(draw: Draw) -> Draft | None:
         else:
             notes.append(f"Entry {index} is skipped: {client}'s session is already at number {latest}.")
             if entry["number"] == latest and session.result != value:
-                duplicates.append(_StaleDuplicate(index, session, value))
-    if not duplicates or len(sessions) < 2:
+                stale_duplicates.append(_StaleDuplicate(index, session, value))
+    if not stale_duplicates or len(sessions) < 2:
         return None
 
-    asked = draw.pick(duplicates)
+    asked = draw.pick(stale_duplicates)
     rows = [_log_row(entry) for entry in log]
     return Draft(
         body=[
@@ -238,6 +242,11 @@ def client_sessions(draw: Draw) -> Draft | None:
 # a question. A result such as {"b": 7} means that the student answers 7 in part (b), and the rest correctly.
 
 
+def _reply_table_is_always_durable(question: Question) -> dict[str, Any]:
+    durable_table_part = question.parts[2]
+    return {"b": durable_table_part.answer}
+
+
 def _sum_of_requests(question: Question, *fates: str) -> int:
     """Return the counter if each request with one of these outcomes is executed once."""
     # Each request has a different amount, so the set drops exactly the retries.
@@ -255,7 +264,8 @@ def _answers_with_filter(
     return {"a": executed, "c": question.data["start"] + sum(entry["amount"] for entry in executed.values())}
 
 
-# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
+# The catalog's entries. A case's `losses` are the points that each misconception, in order, must cost.
+# All versions of an exam use the same case, which keeps them equally hard.
 KINDS = (
     Kind(
         lab="01",
@@ -265,7 +275,7 @@ KINDS = (
         points=3,
         also_for=("24",),
         misconceptions={
-            "a reply table in memory survives a restart": lambda q: {"b": q.parts[2].answer},
+            "a reply table in memory survives a restart": _reply_table_is_always_durable,
             "a request without a reply was not executed": lambda q: {"c": _sum_of_requests(q, "answered")},
             "retries guarantee that a request is executed": lambda q: {
                 "c": _sum_of_requests(q, "request lost", "reply lost", "answered")

@@ -23,7 +23,7 @@ _RING_SIZE = 100
 _PARTICIPANTS = ["P1", "P2", "P3"]
 
 _Tokens = dict[int, str]
-"""A ring: the server that has a token at each position."""
+"""A ring, as {token: server}. A *token* is a position whose server owns the keys since the previous token."""
 _Logs = dict[str, dict[str, str]]
 """The state of two-phase commit: {transaction: {participant: its latest log record}}."""
 
@@ -196,7 +196,7 @@ def _draw_logs(draw: Draw, decisions: dict[str, str]) -> _Logs:
 
 def two_phase_commit(draw: Draw) -> Draft | None:
     """Ask which transactions block at a restarted participant, and which may have been committed."""
-    decisions = {f"T{i}": draw.pick(RECORDS) for i in draw.variant_order(range(1, 7))}
+    decisions = {f"T{i}": draw.pick(RECORDS.keys()) for i in draw.variant_order(range(1, 7))}
     logs = _draw_logs(draw, decisions)
     crashed, peer = draw.sample(draw.variant_order(_PARTICIPANTS), 2)
 
@@ -206,6 +206,7 @@ def two_phase_commit(draw: Draw) -> Draft | None:
     distinct_rows = {tuple(records.values()) for records in logs.values()}
     if len(distinct_rows) < len(logs) or not 2 <= len(maybe_committed) <= 4:
         return None
+    # Some transactions must block even with the peer's help, some only without it, and some never.
     if not 0 < len(blocked_with_peer) < len(blocked_alone) < len(logs):
         return None
 
@@ -300,7 +301,8 @@ def _commit_needs_no_abort(question: Question) -> dict[str, Any]:
     return {"c": [name for name, log in question.data["logs"].items() if "aborted" not in log.values()]}
 
 
-# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
+# The catalog's entries. A case's `losses` are the points that each misconception, in order, must cost.
+# All versions of an exam use the same case, which keeps them equally hard.
 KINDS = (
     Kind(
         lab="12",

@@ -1,5 +1,8 @@
 """Questions for lab 27: fencing tokens, cache leases, and record append in GFS.
 
+A *fencing token* is a number that grows with each holder of a lock, so that a server can reject earlier
+holders. A *lease* lets a client read from its cache for a fixed time.
+
 See Gray and Cheriton (1989) for leases, and Ghemawat, Gobioff and Leung (2003) for GFS.
 
 For exams and practice, ``catalog.py`` calls the generators `fencing_tokens`, `cache_leases` and
@@ -44,21 +47,24 @@ def fencing_tokens(draw: Draw) -> Draft | None:
     tokens = dict(sorted(zip(clients, sequence, strict=True)))
     requests = _draw_requests(draw, clients)
 
-    highest = 0
+    highest_token = 0
     value = 0
     rejected = []
     notes = []
     for row, (client, written) in enumerate(requests, 1):
-        if tokens[client] < highest:
+        if tokens[client] < highest_token:
             rejected.append(str(row))
-            notes.append(f"Request {row} carries token {tokens[client]}, but the server has seen {highest}.")
+            notes.append(
+                f"Request {row} carries token {tokens[client]}, but the server has seen {highest_token}."
+            )
         else:
-            highest = tokens[client]
+            highest_token = tokens[client]
             if written != _READ:
                 value = written
 
     active_clients = {client for client, _ in requests}
-    if not 2 <= len(rejected) <= 4 or value == 0 or active_clients != set(clients):
+    served_no_write = value == 0
+    if not 2 <= len(rejected) <= 4 or served_no_write or active_clients != set(clients):
         return None
 
     rows = [(client, "read" if written == _READ else f"write {written}") for client, written in requests]
@@ -105,7 +111,7 @@ def _draw_requests(draw: Draw, clients: list[str]) -> list[tuple[str, int]]:
 
 def cache_leases(draw: Draw) -> Draft | None:
     """Ask which reads hit a leased cache, and how long a write must wait for unreachable clients."""
-    term = draw.between(8, 14)  # the duration of a lease, in seconds
+    lease_seconds = draw.between(8, 14)
     clients = draw.variant_order("ABC")
     shift = draw.variant_offset(30)
     reads = [(time + shift, draw.pick(clients)) for time in sorted(draw.sample(range(1, 30), 8))]
@@ -120,7 +126,7 @@ def cache_leases(draw: Draw) -> Draft | None:
             hits.append(str(row))
             notes.append(f"Read {row} is a hit, because {client}'s lease lasts until {expiry[client]} s.")
         else:
-            expiry[client] = time + term
+            expiry[client] = time + lease_seconds
             notes.append(f"Read {row} is a miss, and {client} gets a lease until {expiry[client]} s.")
     if len(expiry) < len(clients) or not 2 <= len(hits) <= 4:
         return None
@@ -136,8 +142,9 @@ def cache_leases(draw: Draw) -> Draft | None:
     return Draft(
         body=[
             "Clients A, B and C cache one key, and their caches start empty. A client contacts the server "
-            f"only when it must, and then gets the value and a new lease of {term} s. Clocks are exact, and "
-            "messages take no time. A lease is no longer valid at the moment at which it ends.",
+            f"only when it must, and then gets the value and a new lease of {lease_seconds} s. "
+            "Clocks are exact, and messages take no time. "
+            "A lease is no longer valid at the moment at which it ends.",
             RuleParagraph(
                 "A client with an unexpired lease reads from its cache, without contacting the server."
             ),
@@ -159,7 +166,7 @@ def cache_leases(draw: Draw) -> Draft | None:
             ),
         ],
         data={
-            "term": term,
+            "term": lease_seconds,
             "reads": [list(read) for read in reads],
             "arrival": arrival,
             "unreachable": unreachable,
@@ -220,9 +227,9 @@ def record_append(draw: Draw) -> Draft | None:
     """Ask for the offsets of retried appends, and for the duplicates that they leave on one replica."""
     secondaries = draw.variant_order(["S1", "S2"])
     scale = 1 + draw.variant_offset(4)
-    chunk = CHUNK_SIZE * scale
+    chunk_size = CHUNK_SIZE * scale
     attempts = _draw_attempts(draw, secondaries, scale)
-    layout = _lay_out(attempts, chunk)
+    layout = _lay_out(attempts, chunk_size)
     if not 6 <= len(attempts) <= 8 or layout.padding == 0:
         return None
 
@@ -230,7 +237,7 @@ def record_append(draw: Draw) -> Draft | None:
     stored = [attempt.record for attempt in attempts if attempt.missed_by != replica]
     return Draft(
         body=[
-            f"A client appends four records to an empty GFS file whose chunks hold {chunk} bytes. Every "
+            f"A client appends four records to an empty GFS file whose chunks hold {chunk_size} bytes. Every "
             "chunk has a primary and the secondaries S1 and S2. If a secondary misses a write, the attempt "
             "fails and the client retries. Moving on to a new chunk does not count as an attempt. File "
             "offsets start at 0, and records have no headers.",
@@ -262,7 +269,7 @@ def record_append(draw: Draw) -> Draft | None:
                 points=1,
             ),
         ],
-        data={"attempts": [[attempt.size, attempt.missed_by] for attempt in attempts], "chunk": chunk},
+        data={"attempts": [[attempt.size, attempt.missed_by] for attempt in attempts], "chunk": chunk_size},
     )
 
 
@@ -340,7 +347,8 @@ def _every_retry_is_a_duplicate(question: Question) -> dict[str, Any]:
     return {"b": sorted(retried)}
 
 
-# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
+# The catalog's entries. A case's `losses` are the points that each misconception, in order, must cost.
+# All versions of an exam use the same case, which keeps them equally hard.
 KINDS = (
     Kind(
         lab="27",

@@ -1,5 +1,8 @@
 """Questions for lab 13: Kafka's high watermark, and event-time windows (Akidau et al., 2015).
 
+The two watermarks are unrelated. Kafka's *high watermark* is the number of committed records. A stream
+processor's *watermark* is the event time up to which it assumes that all events have arrived.
+
 For exams and practice, ``catalog.py`` calls the generators `high_watermark` and `event_time_windows`. Each
 draws a random scenario, and returns a question with parts (a), (b), ... and their worked answers. If the
 scenario would make a poor question, it returns None and is called again. A `RuleParagraph` is a paragraph
@@ -55,10 +58,10 @@ def high_watermark(draw: Draw) -> Draft | None:
     shift = draw.variant_offset(20)
     end = draw.between(12, 16) + shift
     initial_offsets = draw.sample(range(2 + shift, 9 + shift), len(followers))
-    start = dict(sorted(zip(followers, initial_offsets, strict=True)))
+    start_offsets = dict(sorted(zip(followers, initial_offsets, strict=True)))
     min_isr = draw.between(2, 3)
 
-    offsets = dict(start)
+    offsets = dict(start_offsets)
     isr = list(followers)
     events = []
     watermarks = []
@@ -91,7 +94,7 @@ def high_watermark(draw: Draw) -> Draft | None:
             f"All four brokers are in the in-sync replica set (ISR), whose minimum size is {min_isr}. A "
             "fetch from offset k tells the leader that the follower has the first k records. The table "
             "shows each follower's latest fetch.",
-            table(["follower", *start], [["fetched from offset", *start.values()]]),
+            table(["follower", *start_offsets], [["fetched from offset", *start_offsets.values()]]),
             "The high watermark is the number of committed records. The leader learns of the numbered "
             "events in order, and no broker joins the ISR.",
             RuleParagraph("A record is committed once the leader knows that every broker in the ISR has it."),
@@ -113,7 +116,7 @@ def high_watermark(draw: Draw) -> Draft | None:
         ],
         data={
             "log_end": end,
-            "offsets": start,
+            "offsets": start_offsets,
             "min_isr": min_isr,
             "events": [list(event) for event in events],
             "successor": successor,
@@ -135,8 +138,8 @@ class _WindowRun:
     on_time_amounts: list[int] = field(default_factory=list)
     late_amounts: list[int] = field(default_factory=list)
     """The amounts that are added after the window was first published."""
-    closing_row: int = 0
-    """The event after which the window is first published, or 0 if it never is."""
+    closing_row: int | None = None
+    """The event after which the window is first published, or None if it never is."""
 
 
 def _window_end(time: int) -> int:
@@ -181,7 +184,7 @@ def _process(events: list[_StreamEvent], bound: int, lateness: int, asked_end: i
             amounts.append(event.amount)
 
         watermark = max(watermark, event.time - bound)
-        if watermark >= asked_end and not run.closing_row:
+        if watermark >= asked_end and run.closing_row is None:
             run.closing_row = row
     return run
 
@@ -204,7 +207,7 @@ def event_time_windows(draw: Draw) -> Draft | None:
     end = draw.pick([10, 20])
 
     run = _process(events, bound, lateness, end)
-    if run is None or not run.closing_row:
+    if run is None or run.closing_row is None:
         return None
     if not 1 <= len(run.dropped_rows) <= 3 or len(run.on_time_amounts) < 2:
         return None
@@ -269,14 +272,14 @@ def event_time_windows(draw: Draw) -> Draft | None:
 # a question. A result such as {"b": 7} means that the student answers 7 in part (b), and the rest correctly.
 
 
-def _answers_with_commit_quorum(question: Question, copies: int) -> dict[str, Any]:
-    """Answer as if a record were committed once `copies` followers have it, whether in the ISR or not."""
+def _answers_with_commit_quorum(question: Question, follower_count: int) -> dict[str, Any]:
+    """Answer as if a record were committed once `follower_count` followers have it, in the ISR or not."""
     offsets = dict(question.data["offsets"])
     watermarks = []
     for action, follower, offset in question.data["events"]:
         if action == "fetch":
             offsets[follower] = offset
-        watermarks.append(sorted(offsets.values())[-copies])
+        watermarks.append(sorted(offsets.values())[-follower_count])
     return {"a": watermarks}
 
 
@@ -302,7 +305,13 @@ def _answers_with_deadline(question: Question, deadline: Callable[[int], int]) -
     return {"a": dropped, "c": total}
 
 
-# The catalog's entries. ``kind.py`` explains how cases keep the versions of an exam equally hard.
+def _published_sum_changes(question: Question) -> bool:
+    _dropped, first_sum, last_sum = question.parts
+    return first_sum.answer != last_sum.answer
+
+
+# The catalog's entries. A case's `losses` are the points that each misconception, in order, must cost.
+# All versions of an exam use the same case, which keeps them equally hard.
 KINDS = (
     Kind(
         lab="13",
@@ -311,9 +320,9 @@ KINDS = (
         minutes=4,
         points=3,
         misconceptions={
-            "a majority commits a record": lambda q: _answers_with_commit_quorum(q, copies=2),
+            "a majority commits a record": lambda q: _answers_with_commit_quorum(q, follower_count=2),
             "a follower that left the ISR still counts": lambda q: _answers_with_commit_quorum(
-                q, copies=len(FOLLOWERS)
+                q, follower_count=len(FOLLOWERS)
             ),
             "a new leader keeps only committed records": _new_leader_truncates,
         },
@@ -344,7 +353,7 @@ KINDS = (
             QuestionCase(
                 "only one late event is counted, and it changes the published sum",
                 losses=(2, 2),
-                fits=lambda q: q.parts[1].answer != q.parts[2].answer,
+                fits=_published_sum_changes,
                 hard=True,
             ),
             QuestionCase("the late events leave the published sum unchanged", losses=(2, 0)),

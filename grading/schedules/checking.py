@@ -32,7 +32,7 @@ STATES_IF_UNSAFE = 5_000
 """Once a model is known to be unsafe, the search for violations of its other properties ends at this size."""
 
 Schedules = dict[str, tuple[ScheduleStep, ...]]
-"""A schedule for each property that it violates."""
+"""Maps the name of each violated property to a schedule that violates it."""
 
 
 class _PropertySearch(Search):
@@ -62,8 +62,8 @@ class _PropertySearch(Search):
         return self.schedules
 
     def _can_stop(self) -> bool:
-        is_large = bool(self.schedules) and len(self.states) >= STATES_IF_UNSAFE
-        return is_large or self._wanted <= self.schedules.keys()
+        is_unsafe_and_large = bool(self.schedules) and len(self.states) >= STATES_IF_UNSAFE
+        return is_unsafe_and_large or self._wanted <= self.schedules.keys()
 
     def _add_successor(self, index: int, edge: Edge, state: Global, goal: Goal | None) -> bool:
         """Visit a state, and record the properties that it violates. Return True to end the search."""
@@ -129,10 +129,10 @@ def shortest_violations(model: ProtocolModel) -> Schedules:
     """
     experiment = model.experiment()
     properties = [name for name, *_ in model.properties]
-    violations = _PropertySearch(Space(experiment), model, properties).find_violations()
+    violations = _PropertySearch(Space(experiment), model, wanted=properties).find_violations()
     if not violations:
         return {}
-    return _ShortestSearch(_ExactSpace(experiment), model, violations).find_violations()
+    return _ShortestSearch(_ExactSpace(experiment), model, wanted=violations.keys()).find_violations()
 
 
 @cache
@@ -143,7 +143,8 @@ def solutions(protocol: str, name: str) -> dict[str, list[Move]]:
     """
     change = load(protocol).changes[name]
     violations = shortest_violations(change.model)
-    if change.is_harmless == bool(violations):
+    is_safe = not violations
+    if change.is_harmless != is_safe:
         raise ValueError(f"The model checker contradicts the verdict on {name!r} in {protocol}.toml.")
     return {violated: _moves(change.model, steps) for violated, steps in violations.items()}
 

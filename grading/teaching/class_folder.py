@@ -17,6 +17,7 @@ from grading.content.course import GRADING, sources_of
 from labkit.notebook.course.lab import PACKED, CourseError
 
 SECRET_LINE = re.compile(r"(?m)^([ \t]*(?:grading\.)?secret[ \t]*=).*$")
+"""Matches a line such as ``secret = "../old-secret"``, and captures it up to the equals sign."""
 
 
 def initialise_here(root: Path, *, new_secret: bool = False) -> Iterator[str]:
@@ -38,15 +39,16 @@ def initialise_here(root: Path, *, new_secret: bool = False) -> Iterator[str]:
     if not file.exists():
         file.write_text(_with_own_secret(clone_file), encoding="utf-8")
         yield f"Created {file}. Add the due dates and your late policy there."
-        has_only_defaults = clone_settings == Settings(clone_settings.secret)
+        has_only_defaults = clone_settings == Settings(secret=clone_settings.secret)
         if not has_only_defaults:
             yield (
                 f"It has the settings of {clone_file}, which applied here until now. "
                 "Check that they still fit."
             )
 
-    copies_secret = clone_settings.is_secret and not new_secret
-    yield from initialise(root, file, clone_settings.secret_file if copies_secret else None)
+    clone_has_secret = clone_settings.is_secret
+    copies_secret = clone_has_secret and not new_secret
+    yield from initialise(root, file, earlier_secret=clone_settings.secret_file if copies_secret else None)
 
 
 def initialise(root: Path, file: Path, earlier_secret: Path | None = None) -> Iterator[str]:

@@ -2,6 +2,8 @@
 
 ``add_to`` declares them, and each runs the function of its name: ``labkit-grader init`` runs ``_init``, which
 returns the exit status. The main parser supplies ``arguments.root``, the folder of the complete course.
+
+An *item* is a part of a lab, such as a design document, that a person (a *marker*) grades by hand.
 """
 
 from __future__ import annotations
@@ -166,15 +168,15 @@ def _marks(arguments: argparse.Namespace) -> int:
 
     if not arguments.marker_column:
         markers = arguments.markers or ["marks"]  # by default, a single folder with this name
-        assigned = {}
+        assigned_markers = {}
     elif roster:
         markers = arguments.markers
-        assigned = markers_in(roster, arguments.marker_column, records)
+        assigned_markers = markers_in(roster, arguments.marker_column, records)
     else:
         raise CourseError("--marker-column needs a roster. Pass --roster, or set roster in course.toml.")
 
     names = feedback.display_names(records, roster)
-    for line in add_sheets(settings, items, records, names, markers, assigned):
+    for line in add_sheets(settings, items, records, names, markers, assigned_markers):
         print(printable(line))
 
     rubric_file = lab.own / "rubric.md"
@@ -192,7 +194,7 @@ def _marks(arguments: argparse.Namespace) -> int:
 
 def _items_to_mark(settings: Settings, lab_id: str, name: str) -> list[Item]:
     """Return the lab's hand-marked item with this name, or all of them if `name` is empty."""
-    items = [item for item in settings.items(lab_id) if name in ("", item.name)]
+    items = [item for item in settings.items(lab_id) if not name or item.name == name]
     if items:
         return items
     description = repr(name) if name else "to mark"
@@ -232,7 +234,8 @@ def _warn_of_unused_marks(records: Sequence[Record], details: RunDetails) -> Non
     if not item_ids:
         return
     for item_id, message in details.unused_marks:
-        if not item_id or item_id in item_ids:
+        is_item_unknown = not item_id
+        if is_item_unknown or item_id in item_ids:
             print(printable(f"! Mark left out: {message}"))
 
 
@@ -265,6 +268,7 @@ def _sample(arguments: argparse.Namespace) -> int:
             students=arguments.students, folder=shlex.quote(str(arguments.folder)), lab=lab.id
         )
     )
-    if project_beside(lab):
+    sample_has_project = project_beside(lab) is not None
+    if sample_has_project:
         print(PROJECT_STEPS)
     return 0

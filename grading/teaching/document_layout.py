@@ -18,9 +18,9 @@ TABLE = re.compile(
     CODE_BLOCK
     + r"""
     | ^(?P<table>
-        (?=.*\|)(?=.*\w).++\n                       # the header
-        (?=[ \t:|]*+-)(?=[ \t:-]*+\|)[ \t\r:|-]++$  # the rule below it
-        (?:\n(?=.*\|).++)*
+        (?=.*\|)(?=.*\w).++\n                       # the header:    | fault | result |
+        (?=[ \t:|]*+-)(?=[ \t:-]*+\|)[ \t\r:|-]++$  # the rule:      |:------|--------|
+        (?:\n(?=.*\|).++)*                          # the body rows: | crash | safe   |
     )
     """,
     re.VERBOSE | re.MULTILINE,
@@ -32,6 +32,7 @@ TABLE_CELL = re.compile(r"(?!$)((?:\\.|[^|])*)\|?")
 """Captures the text up to the next pipe that is not escaped."""
 
 Content = list[str | DocumentFigure]
+"""The text and figures of a passage or a table cell, in reading order."""
 
 
 class Block(NamedTuple):
@@ -43,8 +44,8 @@ class Block(NamedTuple):
 
 def blocks_of(record: Record) -> Iterator[Block]:
     """Yield the blocks of a record's document, in order."""
-    for number, text in enumerate(record.get("prose", ())):
-        figures = [figure for figure in record.get("figures", ()) if figure["cell"] == number]
+    for cell_number, text in enumerate(record.get("prose", ())):
+        figures = [figure for figure in record.get("figures", ()) if figure["cell"] == cell_number]
         start = 0
         for match in TABLE.finditer(text):
             if not match["table"]:  # a code block

@@ -40,7 +40,7 @@ STEPS_MAX = 60
 class Failure:
     """A check that did not pass, as shown on the feedback page.
 
-    The fields without a description are unused, and remain for compatibility with earlier releases.
+    Only `check`, `file` and `views` are filled in. The rest remain for compatibility with earlier releases.
     """
 
     check: CheckResult
@@ -165,7 +165,7 @@ def _question(question_id: str, record: Record) -> Question:
     override = record.get("overrides", {}).get(question_id, {})
     checks = graded["checks"] if graded else []
     failed = [check for check in checks if check["status"] not in ("passed", "unwritten", "waits")]
-    # Definite failures come before inconclusive results.
+    # Definite failures come before inconclusive results. Within each group, a lower rank is more specific.
     failed.sort(key=lambda check: (check["status"] != "failed", check.get("rank", 0)))
 
     checks_result = _result_text(checks, failed)

@@ -24,7 +24,7 @@ from grading.content.course import CourseLab, all_labs, open_lab
 from grading.teaching import handout_kit, handout_needs, handout_settings, withheld_hints
 from grading.teaching.handout_changes import find_changes, lab_ids
 from grading.teaching.handout_files import files_for, find_strays
-from grading.teaching.handout_pages import PARTIAL_TEXT as PARTIAL_TEXT  # released here
+from grading.teaching.handout_pages import PARTIAL_TEXT as PARTIAL_TEXT  # also public under this module
 from grading.teaching.handout_pages import adapt_pages, link_warnings
 from grading.teaching.handout_solutions import release_solutions as release_solutions
 from grading.teaching.handout_solutions import solutions_to_release, write_solutions
@@ -82,14 +82,15 @@ def hand_out(
     _require_handout_or_unused(folder)
     hints = hints or HintPolicy()
     if not hints.course:  # without a setting for the whole course, the previous policy fills the gaps
-        hints = hints.over(withheld_hints.stored_policy(folder))
+        hints = hints.over(earlier=withheld_hints.stored_policy(folder))
 
-    known_ids = all_labs(root)
-    released_ids = lab_ids(folder).intersection(known_ids)
-    wanted_ids = released_ids.union(selected_labs(labs, known_ids))
+    course_lab_ids = all_labs(root)
+    released_ids = lab_ids(folder).intersection(course_lab_ids)
+    wanted_ids = released_ids.union(selected_labs(labs, course_lab_ids))
     if not wanted_ids:
-        wanted_ids = set(known_ids)
-    chosen_labs = _with_prerequisites(root, wanted_ids | {FIRST_LAB}.intersection(known_ids))
+        wanted_ids = set(course_lab_ids)
+    mandatory_ids = {FIRST_LAB}.intersection(course_lab_ids)
+    chosen_labs = _with_prerequisites(root, wanted_ids | mandatory_ids)
     solved = solutions_to_release(root, folder, chosen_labs, solutions)
 
     if adaptation is None:
@@ -220,7 +221,8 @@ def _publish(
     yield from handout_kit.report(stage, folder)
     withheld_hints.store_policy(folder, hints)
     store_source(folder, source)
-    if lab_folders(folder):
+    is_existing_handout = bool(lab_folders(folder))
+    if is_existing_handout:
         handout_kit.store(stage, folder)
         yield from handout_settings.store(stage, folder)
 
@@ -236,7 +238,8 @@ def _warnings_about_answers(labs: Mapping[str, CourseLab], folder: Path) -> Iter
     for lab in labs.values():
         for path in notebook_files(folder / "labs" / lab.name):
             with suppress(ValueError):
-                if read(lab, path).content.written:
+                answers = read(lab, path).content.written
+                if answers:
                     yield f"Warning: {path} contains answers. Delete it, then run this command again."
 
 

@@ -70,11 +70,12 @@ def find_changes(stage: Path, folder: Path) -> Iterator[FileChange]:
             continue
         old = folder / name
         if not old.is_file():
-            is_new_note = lab_of_notes(name) and name not in record.known
+            is_note = bool(lab_of_notes(name))  # reading material in labs/notes/
+            is_new_note = is_note and name not in record.known
             if name in staged and not is_new_note:
                 yield FileChange(name, "added")
         elif name not in staged:
-            yield FileChange(name, "removed", _is_edited(name, old.read_bytes(), record))
+            yield FileChange(name, "removed", is_edited=_is_edited(name, old.read_bytes(), record))
         elif change := _change(name, old.read_bytes(), staged[name].read_bytes(), record):
             yield change
 
@@ -140,7 +141,8 @@ def _change(name: str, old: bytes, new: bytes, record: UpdateRecord) -> FileChan
 def _changed_exercises(old_notebook: bytes, new_notebook: bytes) -> list[str]:
     """Return the exercises that were added, changed or removed, with 1.9 before 1.10."""
     changed_cells = released_cells(old_notebook).items() ^ released_cells(new_notebook).items()
-    exercises = {exercise_of(cell_id) or cell_id for cell_id, _ in changed_cells if kind_of(cell_id) == "ex"}
+    exercise_cell_ids = [cell_id for cell_id, _ in changed_cells if kind_of(cell_id) == "ex"]
+    exercises = {exercise_of(cell_id) or cell_id for cell_id in exercise_cell_ids}
     return sorted(exercises, key=lambda exercise: (len(exercise), exercise))
 
 
@@ -161,7 +163,8 @@ def _have_same_hints(old: bytes, new: bytes) -> bool:
         exercises = (before.keys() | after.keys()) - {WITHHELD_KEY}
         for exercise in exercises:
             for old_hint, new_hint in zip(before[exercise], after[exercise], strict=True):
-                if old_hint != new_hint and PLACEHOLDER not in (old_hint, new_hint):
+                is_withheld = PLACEHOLDER in (old_hint, new_hint)
+                if old_hint != new_hint and not is_withheld:
                     return False
     except DAMAGED_JSON:
         return False

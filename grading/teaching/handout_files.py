@@ -28,13 +28,14 @@ def files_for(root: Path, labs: Collection[CourseLab]) -> dict[str, Path]:
 
 def _withheld_paths(root: Path, labs: Collection[CourseLab]) -> tuple[str, ...]:
     """Return the paths that a handout of `labs` omits: other labs, and notes that no notebook links to."""
-    others = {path.name for path in lab_folders(root)} - {lab.name for lab in labs}
-    if not others:
+    unreleased_labs = {path.name for path in lab_folders(root)} - {lab.name for lab in labs}
+    if not unreleased_labs:
         return ()
     notes = {name for name in learners_files(root) if lab_of_notes(name)}
-    cells = [text for lab in labs for text in lab.released.values()]
-    unlinked = notes - notes_for(cells, notes)
-    return (*(f"labs/{name}/" for name in others), *unlinked)
+    cell_texts = [text for lab in labs for text in lab.released.values()]
+    linked = notes_for(cell_texts, notes)
+    unlinked = notes - linked
+    return (*(f"labs/{name}/" for name in unreleased_labs), *unlinked)
 
 
 def _notebook_names(labs: Mapping[str, CourseLab]) -> set[str]:
@@ -63,7 +64,8 @@ def find_strays(root: Path, names: Collection[str], labs: Mapping[str, CourseLab
         if ".ipynb" in name.lower():  # also matches backups such as 01_rpc.ipynb.bak
             strays[name] = "it is not one of the course's notebooks"
         elif tracked is not None and name not in tracked:
-            if root / name in code_files or lab_of_notes(name):
+            is_code_or_note = root / name in code_files or bool(lab_of_notes(name))
+            if is_code_or_note:
                 raise CourseError(
                     f"{name} looks like part of a lab, but Git does not track it. Nothing was changed. "
                     "Add it with git add, or move it out of labs/."

@@ -22,9 +22,9 @@ def declare(stage: Path, folder: Path) -> None:
         minimum = minimum_kit(stage)
     except ValueError as error:
         raise CourseError(f"The course's {DECLARATION} is damaged. Restore it from Git.") from error
-    keeps_other_labs = not lab_ids(folder) <= lab_ids(stage)
+    keeps_other_labs = bool(lab_ids(folder) - lab_ids(stage))
     if keeps_other_labs:
-        minimum = max(minimum, _declared_version(folder))
+        minimum = max(minimum, _declared_version(folder))  # fixed-width versions sort correctly as text
     if minimum:
         (stage / DECLARATION).write_text(f'{ALL_LABS} = "{minimum}"\n', encoding="utf-8")
 
@@ -42,7 +42,8 @@ def report(stage: Path, folder: Path) -> Iterator[str]:
         return
     previous = _declared_version(folder) or read_record(folder).version
     may_have_risen = not previous or is_newer(minimum, previous)
-    if lab_ids(folder) and may_have_risen:
+    is_existing_handout = bool(lab_ids(folder))
+    if is_existing_handout and may_have_risen:
         yield (
             f"Warning: students must upgrade to labkit {minimum} or newer before they use this handout. "
             "Tell them, and give them the Git URL or labkit wheel of this version: an older kit may copy the "
@@ -53,6 +54,7 @@ def report(stage: Path, folder: Path) -> Iterator[str]:
 
 
 def _declared_version(folder: Path) -> str:
+    """Return the handout's minimum version, or "" if its declaration is missing or damaged."""
     try:
         return minimum_kit(folder)
     except ValueError:

@@ -31,7 +31,8 @@ def missing_prerequisite_notices(labs: Mapping[str, CourseLab], released: Collec
     The labs in `released` were handed out earlier, and get no further notice.
     """
     for lab_id in sorted(labs.keys() - released):
-        for alternatives in read_listing(labs[lab_id].lab.folder).choices:
+        prerequisites = read_listing(labs[lab_id].lab.folder).choices
+        for alternatives in prerequisites:  # any one of these labs is enough
             if labs.keys().isdisjoint(alternatives):
                 yield (
                     f"Lab {lab_id} assumes the ideas of lab {' or '.join(alternatives)}, "
@@ -57,8 +58,9 @@ def require_solvable(
         "Change optional in course.toml, or give students these solutions, with the same course.toml:",
         f"  {shlex.join(command)}",
     ]
-    error = HandoutConflict if lab_folders(folder) else CourseError
-    raise error("\n".join(lines))
+    is_existing_handout = bool(lab_folders(folder))
+    error_class = HandoutConflict if is_existing_handout else CourseError
+    raise error_class("\n".join(lines))
 
 
 def unmet_needs(
@@ -68,17 +70,17 @@ def unmet_needs(
 
     Exercises whose solutions are `released` do not count.
     """
-    optional: dict[str, list[str]] = {}
+    optional_questions: dict[str, list[str]] = {}
     for lab_id, lab in labs.items():
-        optional |= {name: questions_in(lab, name) for name in adaptation.weights(lab_id).optional}
-    if not optional:
+        optional_questions |= {name: questions_in(lab, name) for name in adaptation.weights(lab_id).optional}
+    if not optional_questions:
         return {}
 
     unmet: dict[str, list[str]] = {}
     for lab in labs.values():
-        for required in sorted(lab.cells_by_notebook.keys() - optional.keys()):
+        for required in sorted(lab.cells_by_notebook.keys() - optional_questions.keys()):
             missing = set(needed_exercises(lab, required, labs)).difference(released)
-            for name, questions in optional.items():
+            for name, questions in optional_questions.items():
                 if missing.intersection(questions):
                     unmet.setdefault(short_name(name), []).append(short_name(required))
     return dict(sorted(unmet.items()))
@@ -97,9 +99,9 @@ def needed_exercises(lab: CourseLab, notebook: str, labs: Mapping[str, CourseLab
     needs = tomllib.loads(path.read_text(encoding="utf-8")) if path.exists() else {}
     declared = needs.get(short_name(notebook))
     for earlier in _labs_built_on(lab, labs):
-        for name, part in zip(earlier.cells_by_notebook, earlier.parts, strict=True):
+        for name, earlier_notebook in zip(earlier.cells_by_notebook, earlier.parts, strict=True):
             if declared is None or short_name(name) in declared:
-                yield from part.exercises
+                yield from earlier_notebook.exercises
 
 
 def _labs_built_on(lab: CourseLab, labs: Mapping[str, CourseLab]) -> Iterator[CourseLab]:

@@ -30,12 +30,15 @@ PASSAGE = re.compile(
 )
 """Text that is shown only if the handout has all the listed labs."""
 LINK_TO_LAB = re.compile(r"\[(?P<label>[^\]]*)\]\((?P<path>(?:notes/)?\d\d_[^)#]*)[^)]*\)")
+"""A link to a lab or its notes, such as ``[Raft](09_raft/)`` or ``[terms](notes/09_raft.md#terms)``."""
 ITEM = re.compile(r" *(?:\d+\.|[-*|]) ")
 """The start of a list item or a table row."""
 LAB_COLUMN = re.compile(r"\| (?P<lab>\d\d)[a-z]? \|")
-"""The start of a table row about one lab or notebook."""
+"""The start of a table row about one lab or notebook, such as ``| 09a |``."""
 LINK_FROM_NOTEBOOK = re.compile(r"\]\(\.\./(\d\d_\w+)/")
+"""Captures the lab's folder in a link such as ``[Raft](../09_raft/given.py)``."""
 MARKUP = re.compile(r"[\\`*_<>\[\]&~#]")
+"""A character with a special meaning in Markdown or HTML."""
 ORIGIN = re.compile(
     r"(?P<text>.*)\n<!-- Adapted from (?P<fingerprint>\w+) to (?P<digest>\w+)\. -->\n", re.DOTALL
 )
@@ -105,10 +108,10 @@ def _without_absent_labs(page: Path, labs: Collection[str]) -> str:
 
     lines = PASSAGE.sub(keep_or_drop, page.read_text(encoding="utf-8")).split("\n")
     if page.name == GLOSSARY:
-        lines = list(_glossary(lines, page, labs))
+        lines = list(_pruned_glossary(lines, page, labs))
     elif page.name == MAP:
         lines = [line for line in lines if not _offers_absent_lab(line, page)]
-        lines.insert(1, f"\n{NOTICE}")
+        lines.insert(1, f"\n{NOTICE}")  # below the heading
     return LINK_TO_LAB.sub(unlink_if_dead, "\n".join(lines))
 
 
@@ -120,7 +123,7 @@ def _offers_absent_lab(line: str, page: Path) -> bool:
     return bool(ITEM.match(line)) and any(_is_dead(link, page) for link in LINK_TO_LAB.finditer(line))
 
 
-def _glossary(lines: list[str], page: Path, labs: Collection[str]) -> Iterator[str]:
+def _pruned_glossary(lines: list[str], page: Path, labs: Collection[str]) -> Iterator[str]:
     """Drop the table rows that start with an absent lab's number, and the dead links in the last column.
 
     A row of the form ``| term | definition | links |`` always stays, because other labs use the term too.
@@ -129,11 +132,11 @@ def _glossary(lines: list[str], page: Path, labs: Collection[str]) -> Iterator[s
         first_column = LAB_COLUMN.match(line)
         if first_column and first_column["lab"] not in labs:
             continue
-        definition, _, last_column = line.rpartition(" | ")
+        other_columns, _, last_column = line.rpartition(" | ")
         links = list(LINK_TO_LAB.finditer(last_column))
-        if definition and links:
+        if other_columns and links:
             present = ", ".join(link.group() for link in links if not _is_dead(link, page))
-            yield f"{definition} | {present} |"
+            yield f"{other_columns} | {present} |"
         else:
             yield line
 

@@ -141,7 +141,8 @@ def _notebooks(lab: CourseLab, weights: Weights, scale: float) -> Iterator[tuple
         cells = list(notebook.cells)
         cell_ids = dict(lab.ids)
         for note in notes:
-            cell = SourceCell("markdown", "", f"# {NOTE_PREFIX}{note.text}", note.next_cell.line)
+            comment = f"# {NOTE_PREFIX}{note.text}"  # a source cell holds Markdown as Python comments
+            cell = SourceCell(kind="markdown", name="", text=comment, line=note.next_cell.line)
             cells.insert(cells.index(note.next_cell), cell)
             cell_ids[cell] = f"text-{lab.id}{NOTE_ID}{note.id_suffix}"
         yield name, notebook_text(replace(notebook, cells=tuple(cells)), cell_ids, points)
@@ -155,7 +156,7 @@ def _points_notes(lab: CourseLab, notebook: Part, weights: Weights, scale: float
         text = f"{question} is worth {_points_text(weights.points[question] * scale)}"
         if lab.project:
             text += f", and the project {weights.maximum(lab, scale):g}. This replaces the points in the text"
-        elif question in notebook.exercises and not weights.points[question]:
+        elif question in notebook.exercises and weights.points[question] == 0:
             text += ", but later checks may still need your answer"
         next_cell = check_cell if lab.project else notebook.exercises.get(question, check_cell)
         _lab_number, _, question_number = question.partition(".")
