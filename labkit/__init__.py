@@ -175,7 +175,7 @@ _NEED_CELL_HISTORY = ("exercise", "check", "use_answers", "check_project", "load
 
 __all__ = sorted(_HOME)
 
-released_paths.install()
+released_paths.install()  # keeps the import paths of earlier releases working
 
 
 class _Package(ModuleType):
@@ -185,7 +185,8 @@ class _Package(ModuleType):
     """
 
     def __setattr__(self, name: str, value: Any) -> None:
-        if not (name in _HOME and isinstance(value, ModuleType)):
+        would_hide_public_name = name in _HOME and isinstance(value, ModuleType)
+        if not would_hide_public_name:
             super().__setattr__(name, value)
 
 

@@ -20,10 +20,10 @@ DELEGATED_COMMANDS = {
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run a subcommand. Return 0 on success, 1 if a check failed, 2 for a usage error or a bad notebook."""
-    return until_interrupted(lambda: _with_error_messages(sys.argv[1:] if argv is None else argv))
+    return until_interrupted(lambda: _dispatch_and_print_errors(sys.argv[1:] if argv is None else argv))
 
 
-def _with_error_messages(argv: Sequence[str]) -> int:
+def _dispatch_and_print_errors(argv: Sequence[str]) -> int:
     # The kit is imported inside functions, so that Ctrl-C is already handled while it loads.
     from labkit.notebook.course.lab import CourseError
     from labkit.notebook.display.console import print_anything, until_pipe_closes
@@ -45,6 +45,7 @@ def _dispatch(argv: Sequence[str]) -> int:
 
 
 def _run(arguments: argparse.Namespace) -> int:
+    """Run a subcommand that has no parser of its own: hand-in, progress, doctor or demo."""
     if arguments.command == "hand-in":
         from labkit.command.hand_in import write_and_check
 
@@ -53,7 +54,8 @@ def _run(arguments: argparse.Namespace) -> int:
         from labkit.notebook.course.lab import course_around, renamed_course
         from labkit.notebook.study.help import progress
 
-        if course_around(Path.cwd()) is None:
+        nearby_course = course_around(Path.cwd())
+        if nearby_course is None:
             renamed_course(Path.cwd())  # raises if this folder holds several copies of the course
         print(progress())
         return 0

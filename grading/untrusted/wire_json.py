@@ -1,5 +1,7 @@
 """The JSON form of client operations, and of *effects*, the actions that a node's handler takes.
 
+The grader runs untrusted nodes in separate processes: it sends operations to them, and gets effects back.
+
 >>> write_effect(("save", {"term": 3}))
 ['save', [['term', 3]]]
 
@@ -27,7 +29,8 @@ def write_effect(effect: Effect) -> list[Any]:
             return ["set_timer", encode(name), min_delay_us, max_delay_us]
         case "ok", operation_id, result:
             return ["ok", operation_id, encode(result)]
-        case "fail" | "info" | "print" | "error" | "unwritten", _:  # an operation's id, or a text
+        case "fail" | "info" | "print" | "error" | "unwritten", _:
+            # The argument is already JSON: an operation's id for "fail" and "info", or else a string.
             return list(effect)
     kind, *arguments = effect
     return [kind, *map(encode, arguments)]

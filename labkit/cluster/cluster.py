@@ -154,8 +154,9 @@ class Cluster:
         """Whether every client has finished its workload, not counting operations added by ``invoke``."""
         self._watch.poll()
         for client in self.system.client_ids:
-            completed = sum(row[KIND] in ENDS for row in self._fleet.members[client].rows)
-            if completed < len(self.system.calls(client)):
+            log_rows = self._fleet.members[client].rows
+            completed_operations = sum(row[KIND] in ENDS for row in log_rows)
+            if completed_operations < len(self.system.calls(client)):
                 return False
         return True
 
@@ -277,7 +278,8 @@ class Cluster:
     def crash(self, id: NodeId) -> None:
         """Kill the node with SIGKILL. It loses its attributes and timers, and keeps its storage."""
         if self._use_fleet().members[id].up:
-            self._watch.add_rows(self._fleet.kill(id))
+            unread_rows = self._fleet.kill(id)
+            self._watch.add_rows(unread_rows)
 
     def crash_within(self, id: NodeId, effects: int | None) -> None:
         """Crash the node after `effects` effects (sends, saves) of its next handler. Pass None to cancel."""
@@ -289,7 +291,8 @@ class Cluster:
         self._watch.poll()
         if not self._use_fleet().members[id].up:
             self.faults["restart"] += 1
-            self._watch.add_rows(self._fleet.restart(id))
+            unread_rows = self._fleet.restart(id)
+            self._watch.add_rows(unread_rows)
 
     def pause(self, id: NodeId) -> None:
         """Pause the node with SIGSTOP. Its messages and timers wait until ``resume``."""
@@ -327,7 +330,7 @@ class Cluster:
     def heal(self, *ids: NodeId) -> None:
         """Undo cuts, partitions and ``slow`` for `ids` (default: all nodes). ``set_link`` is not undone."""
         for node_id in ids or (None,):  # None stands for all nodes
-            self._change_links(network_change.heal_link(node_id, None), "heal", node_id)
+            self._change_links(network_change.heal_link(node_id, destination=None), "heal", node_id)
 
     def set_link(
         self, source: NodeId | None = None, destination: NodeId | None = None, **changes: Any
@@ -347,7 +350,7 @@ class Cluster:
         self.faults["clock"] += 1
 
     def invoke(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> None:
-        """Queue an operation for a client, to run after its earlier operations."""
+        """Queue the operation `f`, such as "read", for a client, to run after its earlier operations."""
         self._use_fleet().call(client, "invoke", pack((f, key, value)))
 
     # -- shutdown -------------------------------------------------------------------------------
@@ -360,8 +363,9 @@ class Cluster:
     def close(self) -> None:
         """Stop all processes. The trace, the history and the last observed states remain available."""
         if not self._watch.is_closed:
-            self._fleet.observe(self._fleet.members)
-            self._watch.close(self._fleet.close())
+            self._fleet.observe(self._fleet.members)  # caches each member's final state
+            unread_rows = self._fleet.close()
+            self._watch.close(unread_rows)
 
     def __enter__(self) -> Cluster:
         return self

@@ -91,7 +91,7 @@ class Fleet:
 
         self._processes: dict[NodeId, Process] = {}  # the processes that still need to be cleaned up
 
-        release_launcher = hold(self._launcher)
+        release_launcher = hold(self._launcher)  # keeps Ray from shutting down as idle
         self._finalizer = weakref.finalize(
             self, _clean_up, self._processes, self._launcher, self._folder, release_launcher
         )
@@ -214,7 +214,8 @@ class Fleet:
 
     def restart(self, member_id: NodeId) -> list[Row]:
         """Start a new process on the member's existing storage. Return the old process's unread rows."""
-        rows = self.kill(member_id) if member_id in self._processes else []
+        has_old_process = member_id in self._processes
+        rows = self.kill(member_id) if has_old_process else []
         self._boot([self.members[member_id]])
         return rows
 
@@ -237,7 +238,8 @@ class Fleet:
         for member in self.members.values():
             # Check this before reading, so that the log of a dead process is known to be complete.
             is_dead = member.id in self._processes and member.process.dead.is_set()
-            if member.incarnation > 0:
+            was_ever_started = member.incarnation > 0
+            if was_ever_started:
                 rows += member.read()
             if is_dead:
                 if member.up:  # killed by the OS or by an error: its log has no crash row
@@ -255,6 +257,7 @@ class Fleet:
         return not Path(self._folder).is_dir()
 
     def _reap(self, member: LiveMember) -> list[Row]:
+        """Clean up a member's dead process, and return its unread log rows."""
         self._processes.pop(member.id, None)
         return member.reap(self.clock.now_us())
 
@@ -265,7 +268,8 @@ class Fleet:
 
         rows: list[Row] = []
         for member in self.members.values():
-            if member.incarnation > 0:
+            was_ever_started = member.incarnation > 0
+            if was_ever_started:
                 rows += member.read()
 
         self._finalizer()
@@ -284,7 +288,8 @@ class Fleet:
 
         at_us = self.clock.now_us() + LINK_CHANGE_LEAD_US
         running = [member_id for member_id, member in self.members.items() if member.up]
-        responses = self._broadcast(running, "change_links", len(self.changes), change, at_us)
+        sequence_number = len(self.changes)
+        responses = self._broadcast(running, "change_links", sequence_number, change, at_us)
         for applied_us in responses.values():
             self.late_us = max(self.late_us, applied_us - at_us)
         return at_us

@@ -113,6 +113,7 @@ class ForkedHost:
     def wait(self, timeout: float) -> None:
         """Wait until the host has exited. Raises TimeoutExpired after `timeout` seconds."""
         deadline = time.monotonic() + timeout
+        # ``start_time`` is "" for a process that has exited, and differs for one that reuses the pid.
         while self._started_at and start_time(self.pid) == self._started_at:
             if time.monotonic() > deadline:
                 raise subprocess.TimeoutExpired(f"host {self.pid}", timeout)

@@ -1,4 +1,4 @@
-"""A timer that releases a resource once nothing has used it for a while."""
+"""Idle timeouts for clusters: ``when_idle`` stops an unused demo, and ``IdleTimer`` an unused Ray."""
 
 from __future__ import annotations
 

@@ -27,7 +27,7 @@ from labkit.cluster.host.machine import remove
 from labkit.cluster.interrupts import uninterrupted
 from labkit.cluster.leftovers import users_of
 from labkit.cluster.limits import cores
-from labkit.cluster.process import LOOPBACK, Spares, Unreachable
+from labkit.cluster.process import LOCAL_PLACE, LOOPBACK, Spares, Unreachable
 from labkit.cluster.ray_actors import ACTOR_OPTIONS, RayProcess, RemoteMachine, live_nodes
 from labkit.cluster.ray_patches import silence_expected_errors, without_services
 from labkit.cluster.ray_refusals import (
@@ -85,11 +85,12 @@ RETRY_FOLDER = "s"
 class RayLauncher:
     """Implements ``process.Launcher`` with actors in a local Ray, or in the Ray cluster at `address`.
 
-    A *place* identifies a machine. It is "" for a local Ray, or else "0", "1", ... in order of discovery.
+    A *place* identifies a machine. It is ``LOCAL_PLACE`` for a local Ray, or else "0", "1", ... in order of
+    discovery. Each machine of an existing cluster gets an *agent*, an actor that manages files and signals.
     """
 
     def __init__(self, session: ClusterSession, address: str | None) -> None:
-        run_preflight_checks(address)  # preflight checks
+        run_preflight_checks(address)
         self.is_borrowed = "ray" in sys.modules and sys.modules["ray"].is_initialized()
         """Whether other code had already connected this process to Ray."""
 
@@ -112,7 +113,7 @@ class RayLauncher:
     def places(self) -> list[str]:
         """Return the reachable machines in the Ray cluster, with the head node first."""
         if self._is_local:
-            return [""]
+            return [LOCAL_PLACE]
 
         places = [self._place_of(node_id, address) for node_id, address in live_nodes().items()]
         reachable = [place for place in places if self._machines[place].is_reachable()]
@@ -131,19 +132,19 @@ class RayLauncher:
         return new_place
 
     def address_of(self, place: str) -> str:
-        return self._machines[place].address if place else LOOPBACK
+        return LOOPBACK if place == LOCAL_PLACE else self._machines[place].address
 
     def folder_on(self, place: str, folder: str) -> str:
-        if not place:
+        if place == LOCAL_PLACE:
             return folder
         remote_session_folder = self._machines[place].start()
         return f"{remote_session_folder}/{Path(folder).name}"
 
     def register_process(self, place: str, pid: int, started_at: str) -> None:
-        if place:
-            self._machines[place].request("adopt", pid, started_at)
-        else:
+        if place == LOCAL_PLACE:
             self._session.register_process(pid, started_at)
+        else:
+            self._machines[place].request("adopt", pid, started_at)
 
     def preload(self, bundle: Mapping[str, Any]) -> None:
         """Do nothing: each Ray worker is a fresh interpreter, and cannot inherit a loaded program."""

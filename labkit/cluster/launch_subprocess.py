@@ -22,7 +22,7 @@ from labkit.cluster import forking
 from labkit.cluster.host import windows
 from labkit.cluster.host.machine import remove, send_signal, start_time
 from labkit.cluster.host.record import read
-from labkit.cluster.process import KILLED, LOOPBACK, HostError, ProcessDied, Spares
+from labkit.cluster.process import KILLED, LOCAL_PLACE, LOOPBACK, HostError, ProcessDied, Spares
 from labkit.cluster.session import ClusterSession
 
 EXIT_TIMEOUT_S = 5
@@ -61,7 +61,7 @@ class Piped:
     completes the future with the same number. If `server` is given, the child is forked from that process.
     """
 
-    place = ""  # the local machine
+    place = LOCAL_PLACE
 
     def __init__(self, session: ClusterSession, server: forking.ForkServer | None = None) -> None:
         import msgpack
@@ -152,7 +152,7 @@ class Piped:
             future.set_exception(ProcessDied(self._explain_exit()))
 
     def _explain_exit(self) -> str:
-        stderr = read(str(self._stderr_path), 0).decode(errors="replace")
+        stderr = read(str(self._stderr_path), offset=0).decode(errors="replace")
         last_lines = stderr.splitlines()[-STDERR_LINES_SHOWN:]
         if not last_lines:
             return KILLED
@@ -183,7 +183,7 @@ class SubprocessLauncher:
             self._fork_server.close()
 
     def places(self) -> list[str]:
-        return [""]
+        return [LOCAL_PLACE]
 
     def address_of(self, place: str) -> str:
         return LOOPBACK

@@ -23,6 +23,9 @@ _running: dict[tuple[str, str | None], Launcher] = {}
 def launcher_for(name: str, address: str | None) -> Launcher:
     """Return the launcher called `name`, starting it if necessary.
 
+    `name` is "ray", "subprocess" or "either". "either" means Ray if there is an `address`, or else the
+    launcher that LABKIT_CLUSTER names. Without that setting, it tries Ray and falls back to subprocesses.
+
     For Ray, an `address` of None defaults to LABKIT_RAY_ADDRESS. A local Ray is used if there is no such
     default, or if `address` is "". Ray normally runs until this process exits. If callers use ``hold``,
     releasing the last hold starts the idle timeout.
@@ -88,13 +91,14 @@ def _ray_or_subprocesses() -> Launcher:
     Once subprocesses are in use, Ray is not tried again, because a failed start can take a minute.
     """
     is_ray_expected = not windows.IS_WINDOWS or default_address()
-    if is_ray_expected and ("subprocess", None) not in _running:
+    are_subprocesses_in_use = ("subprocess", None) in _running
+    if is_ray_expected and not are_subprocesses_in_use:
         session()  # create the temporary folder first: if that fails, subprocesses cannot run either
         try:
-            return launcher_for("ray", None)
+            return launcher_for("ray", address=None)
         except ClusterError as error:
             print(f"{error.problem} Using plain processes instead of Ray.")
-    return launcher_for("subprocess", None)
+    return launcher_for("subprocess", address=None)
 
 
 def _refuse_a_second_ray() -> None:

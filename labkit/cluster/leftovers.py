@@ -19,7 +19,12 @@ PROGRAMS = re.compile(
     r"/ray/core/src/ray/(gcs/gcs_server|raylet/raylet) --"
     r"|(^|/)[Pp]ython[^/ ]*( -\w+)* (.*/ray/\S+\.py --|-m labkit\.cluster\.host\.(piped|fork_server) )"
 )
-"""Matches the command lines of Ray's servers, workers and agents, and of labkit's node processes."""
+"""Matches the command lines of Ray's servers, workers and agents, and of labkit's node processes::
+
+    .../ray/core/src/ray/raylet/raylet --node_id=...
+    /usr/bin/python3 -u .../ray/dashboard/agent.py --node-ip-address=...
+    /usr/bin/python3 -P -m labkit.cluster.host.piped FOLDER
+"""
 RAY_TITLE_PREFIX = "ray::"
 """The prefix of the process title that replaces the command line of a running Ray worker or agent."""
 
@@ -28,8 +33,8 @@ def users_of(folder: Path) -> Iterator[tuple[int, str]]:
     """Yield the pid and start time of this user's Ray and node processes that use `folder`.
 
     A renamed process is recognised by its open log files. This matters for ``ray::DashboardAgent`` and
-    ``ray::RuntimeEnvAgent``, which outlive a killed raylet. Each agent detects the raylet's death by waiting
-    for a pipe to close, but the other agent keeps that pipe open.
+    ``ray::RuntimeEnvAgent``, which outlive a killed raylet (Ray's daemon). Each agent detects that death by
+    waiting for a pipe to close, but the other agent keeps that pipe open.
     """
     # Ray is not used on Windows, and the session already has the pids of all node processes.
     if windows.IS_WINDOWS:

@@ -122,9 +122,10 @@ class LiveMember:
         last_us = self.rows[-1][TIME] if self.rows else 0  # there may be no rows if the machine was lost
         time_us = max(now_us, last_us + 1)
 
-        if effects_applied is None:
-            return [time_us, "crash", self.id, None, pack(None), 0]
-        return [time_us, "crash", self.id, None, pack("within"), effects_applied]
+        peer = None
+        data = None if effects_applied is None else "within"
+        event_id = effects_applied or 0
+        return [time_us, "crash", self.id, peer, pack(data), event_id]
 
     def _effects_of_interrupted_handler(self) -> int | None:
         """Count the sends, saves and other effects that the last handler applied before the process died.

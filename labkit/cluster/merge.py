@@ -154,7 +154,7 @@ def lag_ms(trace: Iterable[Event]) -> float:
         if event.kind in ("pause", "resume"):
             recently_paused.add(event.node)
         elif event.kind == "note" and event.node in recently_paused:
-            recently_paused.discard(event.node)
+            recently_paused.discard(event.node)  # the first delay after a pause is that pause itself
         elif event.kind == "note":
             worst_us = max(worst_us, event.id)
     return worst_us / 1000

@@ -3,7 +3,7 @@
 - The *controller* is the process that owns the ``Cluster``, usually a notebook kernel.
 - A *launcher* creates processes for the controller.
 - Each new process contains a *host* (``host.Host``), an RPC server that runs one node or client.
-- A *place* is a launcher's id for a machine. It is "" if the launcher uses only the local machine.
+- A *place* is a launcher's id for a machine. It is ``LOCAL_PLACE`` if the launcher uses only this machine.
 
 The controller sends a process signals and commands (RPCs), and each command returns a future. It reads the
 process's files directly from disk, so they are available even when the process is paused, busy or dead.
@@ -16,6 +16,7 @@ from collections.abc import Callable, Mapping
 from concurrent.futures import Future, wait
 from typing import Any, NamedTuple, Protocol
 
+LOCAL_PLACE = ""
 LOOPBACK = "127.0.0.1"
 KILLED = "the process exited or was killed, perhaps because memory or disk space ran out"
 """The explanation for a process that died without reporting an error."""
@@ -193,7 +194,7 @@ def clock_offset(process: Process, now_us: Callable[[], int]) -> tuple[int, int]
     This is Cristian's algorithm, using the fastest of several round trips.
     """
     fastest = min(_sample_clock(process, now_us) for _ in range(CLOCK_SAMPLES))
-    error_bound_us = fastest.round_trip_us // 2 + 1
+    error_bound_us = fastest.round_trip_us // 2 + 1  # the 1 makes up for rounding down
     return fastest.offset_us, error_bound_us
 
 

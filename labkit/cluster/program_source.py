@@ -6,9 +6,7 @@ import inspect
 import sys
 from collections.abc import Mapping
 
-from labkit.cluster.process import (
-    ClusterError,
-)
+from labkit.cluster.process import ClusterError
 from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.node import Node
 from labkit.nodes.program import LocalProgram, ProgramError
@@ -22,12 +20,14 @@ def program_of(program: Bundle | type[Node], system: System) -> tuple[Bundle, Ma
     local_program = LocalProgram(loaded.namespace)
     for member_id, class_name in system.members:
         try:
-            local_program.handle(class_name, member_id, (), (), "")  # only to check that the class exists
+            # Create a throwaway node, only to check that its class exists.
+            local_program.handle(class_name, member_id, peers=(), system=(), seed="")
         except ProgramError as error:
             raise ProgramError("; ".join([str(error), *loaded.problems])) from None
 
     if isinstance(program, Bundle):
         return bundle, local_program.classes
+    # Loading the bundle created copies of the classes. Return the originals, which the caller has.
     return bundle, LocalProgram.of(program).classes
 
 

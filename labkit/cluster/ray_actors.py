@@ -128,7 +128,8 @@ class RemoteMachine:
         future = self._ask(command, *args)
         timed_out = not wait([future], AGENT_TIMEOUT_S).done
         if timed_out:
-            if self._overdue_request is None:
+            is_new_outage = self._overdue_request is None
+            if is_new_outage:
                 print(f"Host {self.address} is not responding. Its nodes are shown as last seen.")
             self._overdue_request = future
             raise self._unreachable_error()

@@ -18,6 +18,8 @@ MEGABYTE = 1024 * 1024
 MEMORY_BYTES_MIN = 700 * MEGABYTE
 PORT_MAX = 65535
 CONNECT_TIMEOUT_S = 5
+DETAIL_CHARS_MAX = 120
+UNKNOWN_ERROR_CHARS_MAX = 200
 WITHOUT = 'To run without Ray, pass launcher="subprocess".'
 """The advice that ends an error message if Ray cannot start."""
 
@@ -84,6 +86,7 @@ def _require_reachable(address: str) -> None:
     if address == "auto" or re.fullmatch(r"ray://[\w.-]+", address):  # Ray resolves these addresses
         return
 
+    # For example "head:6379", "ray://head:10001" or "[::1]:6379".
     match = re.fullmatch(r"(?:ray://)?\[?(?P<host>[\w.:%-]+?)\]?:(?P<port>\d{1,5})", address, re.ASCII)
     if not match or int(match["port"]) > PORT_MAX:
         raise ClusterError(
@@ -132,7 +135,8 @@ def _refuse_foreign_ray() -> None:
             alternative=WITHOUT,
         )
     constants = sys.modules.get("ray._private.ray_constants")
-    if getattr(constants, "ENABLE_RAY_CLUSTER", False):
+    would_listen_publicly = getattr(constants, "ENABLE_RAY_CLUSTER", False)
+    if would_listen_publicly:
         raise ClusterError(
             "ray was imported before labkit configured it, so it would listen on all network interfaces. "
             "Restart the kernel and start the cluster before you import ray.",
@@ -147,7 +151,8 @@ def explain_start_failures() -> Iterator[None]:
         yield
     except BaseException as error:
         shut_down_ray()
-        if not isinstance(error, Exception) or isinstance(error, ClusterError):
+        is_interrupt_or_exit = not isinstance(error, Exception)
+        if is_interrupt_or_exit or isinstance(error, ClusterError):
             raise
         raise ClusterError(f"Ray {_explain_failure(error)}", alternative=WITHOUT) from None
 
@@ -158,9 +163,9 @@ def _explain_failure(error: Exception) -> str:
     for pattern, explanation in _KNOWN_FAILURES:
         match = re.search(pattern, text)
         if match:
-            detail = match[1].strip() if match.groups() and match[1] else text[:120]
+            detail = match[1].strip() if match.groups() and match[1] else text[:DETAIL_CHARS_MAX]
             return explanation.format(detail)
-    return f"could not start ({type(error).__name__}: {text[:200]})."
+    return f"could not start ({type(error).__name__}: {text[:UNKNOWN_ERROR_CHARS_MAX]})."
 
 
 def shut_down_ray() -> None:

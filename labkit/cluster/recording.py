@@ -104,7 +104,8 @@ def load_recording(path: str | Path, classes: Mapping[str, type] | None = None) 
 
     member_ids = [member_id for member_id, _ in system.members]
     trace = Trace.from_encoded(member_ids, document["trace"], classes)
-    for index, fields in document.get("network_changes", ()):  # older recordings have only the text
+    # The encoded trace has only the text of each network change. Newer recordings also list its fields.
+    for index, fields in document.get("network_changes", ()):
         trace.rows[index] = trace[index]._replace(data=NetworkChange(*fields))
 
     client_events = [_decode_client_event(event, classes) for event in document["said"]]

@@ -225,10 +225,11 @@ def _ensure_private_folder(root: Path) -> bool:
     try:
         root.mkdir(mode=0o700, exist_ok=True)
         status = root.lstat()
+        others_have_access = status.st_mode & (stat.S_IRWXG | stat.S_IRWXO)
         return (
             stat.S_ISDIR(status.st_mode)
             and status.st_uid == os.getuid()
-            and not status.st_mode & (stat.S_IRWXG | stat.S_IRWXO)
+            and not others_have_access
             and os.access(root, os.W_OK)
         )
     except OSError:

@@ -33,6 +33,7 @@ GC_ALLOCATIONS = 20_000
 """The number of allocations between two garbage collections."""
 
 LINK_METHODS = ("cut", "partition", "heal", "set_link", "slow")
+"""The ``Network`` methods that the controller may call. Each such call is a *link change*."""
 
 
 class Host:
@@ -69,7 +70,8 @@ class Host:
     def _on_unhandled_error(self, failure: asyncio.Future[None], context: dict[str, Any]) -> None:
         """Halt the node after an unhandled exception in a callback, for example because the disk is full."""
         error = context.get("exception")
-        if error is None or "socket" in context or failure.done():  # asyncio retries socket errors itself
+        is_socket_error = "socket" in context  # asyncio retries these itself
+        if error is None or is_socket_error or failure.done():
             asyncio.get_running_loop().default_exception_handler(context)
             return
         failure.set_exception(error)
@@ -82,13 +84,14 @@ class Host:
         now_us = monotonic_ns() // 1000
         return {"pid": pid, "started": start_time(pid), "machine": machine_name(), "now_us": now_us}
 
-    async def _prepare(self, config: PrepareRequest) -> tuple[str, int]:
+    async def _prepare(self, request: PrepareRequest) -> tuple[str, int]:
         """Load the member without starting it, and return the address at which it listens."""
-        program = LocalProgram(Bundle.from_encoded(config["bundle"]).load().namespace)
-        system = System.from_encoded(config["system"], program.classes)
-        settings = IncarnationConfig(**config["incarnation"])
-        link = Link(**_restore_tuples(config["link"]))
-        network = Network(f"{settings.seed}/{settings.id}/{settings.number}", link, fifo=system.fifo)
+        program = LocalProgram(Bundle.from_encoded(request["bundle"]).load().namespace)
+        system = System.from_encoded(request["system"], program.classes)
+        settings = IncarnationConfig(**request["incarnation"])
+        link = Link(**_restore_tuples(request["link"]))
+        network_seed = f"{settings.seed}/{settings.id}/{settings.number}"
+        network = Network(network_seed, link, fifo=system.fifo)
 
         Path(settings.folder).mkdir(mode=0o700, parents=True, exist_ok=True)
         self._incarnation = Incarnation(program, system, settings, network)
@@ -98,7 +101,7 @@ class Host:
         gc.freeze()
         gc.set_threshold(GC_ALLOCATIONS)
 
-        for change in config["changes"]:  # replay the link changes from before this start
+        for change in request["changes"]:  # replay the link changes from before this start
             self._apply_in_order(self._changes_applied + 1, change)
 
         server = await asyncio.get_running_loop().create_server(

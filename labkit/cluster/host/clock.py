@@ -34,9 +34,9 @@ class Clock:
         For the arrival of a message, pass the sender's timestamp as `sent_us`. If this machine's clock reads
         100 and the message was sent at 105, the result is at least 106, so the arrival sorts after the send.
         """
-        # This runs for every row, so it avoids calling ``now_us`` and ``max``.
+        # The result is max(now_us(), _last_us + 1, sent_us + 1). This runs for every event, so it is inlined.
         now_us = monotonic_ns() // 1000 - self.epoch_us
         self.physical_us = now_us
-        last_us = self._last_us if self._last_us > sent_us else sent_us
-        self._last_us = now_us if now_us > last_us else last_us + 1
+        predecessor_us = self._last_us if self._last_us > sent_us else sent_us
+        self._last_us = now_us if now_us > predecessor_us else predecessor_us + 1
         return self._last_us

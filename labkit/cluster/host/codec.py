@@ -18,7 +18,7 @@ from typing import Any
 from labkit.nodes.classes import name_of
 from labkit.nodes.message import decode, encode, is_message
 
-SURROGATES = "surrogatepass"
+UNICODE_ERROR_HANDLER = "surrogatepass"
 """The error handler that lets strings with lone surrogates through."""
 
 
@@ -27,7 +27,8 @@ def pack(value: Any) -> bytes:
     if isinstance(value, dict):
         plain_keys = map(str.__str__, value)  # a key may be an instance of a subclass of str
         value = tuple(sorted(zip(plain_keys, value.values(), strict=True)))
-    packed: bytes = _packer(get_ident())(value)
+    pack_in_this_thread = _packer(get_ident())
+    packed: bytes = pack_in_this_thread(value)
     return packed
 
 
@@ -41,7 +42,7 @@ def unpack(data: bytes, classes: Mapping[str, type]) -> Any:
     try:
         hook = partial(_from_msgpack, classes)
         return msgpack.unpackb(
-            data, use_list=False, object_hook=hook, max_ext_len=0, unicode_errors=SURROGATES
+            data, use_list=False, object_hook=hook, max_ext_len=0, unicode_errors=UNICODE_ERROR_HANDLER
         )
     except (ValueError, TypeError, LookupError) as error:
         raise ValueError(f"not packed plain data: {error}") from error
@@ -64,7 +65,7 @@ def _packer(_thread_id: int) -> Any:
     """Return this thread's pack function. Sharing one is unsafe: threads can switch in ``_to_msgpack``."""
     import msgpack
 
-    return msgpack.Packer(strict_types=True, default=_to_msgpack, unicode_errors=SURROGATES).pack
+    return msgpack.Packer(strict_types=True, default=_to_msgpack, unicode_errors=UNICODE_ERROR_HANDLER).pack
 
 
 def _to_msgpack(value: Any) -> Any:
@@ -96,7 +97,8 @@ def _from_msgpack(classes: Mapping[str, type], tagged: dict[str, Any]) -> Any:
 
     class_name = body[0]
     cls: Any = classes[class_name]
-    if not hasattr(cls, "__message_checks__"):
+    is_message_class = hasattr(cls, "__message_checks__")
+    if not is_message_class:
         raise ValueError(f"{class_name} is not a message class")
     field_values = body[1:]
     return cls.__message_restore__(*field_values)  # every message class has this constructor

@@ -61,8 +61,8 @@ def _run_host(streams: list[int]) -> NoReturn:
     try:
         os.setsid()
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-        for number, descriptor in enumerate(streams):
-            os.dup2(descriptor, number)
+        for standard_fd, descriptor in enumerate(streams):
+            os.dup2(descriptor, standard_fd)
             os.close(descriptor)
         gc.freeze()  # garbage collection of inherited objects would trigger copy-on-write
         gc.enable()
@@ -74,7 +74,7 @@ def _run_host(streams: list[int]) -> NoReturn:
 
 
 if __name__ == "__main__":
-    gc.disable()
+    gc.disable()  # each host enables it again, in ``_run_host``
     importlib.import_module("msgpack")  # every host needs it
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # the operating system reaps hosts that exit
     _serve(socket.socket(fileno=0))

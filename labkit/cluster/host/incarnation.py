@@ -9,7 +9,8 @@ handler does no I/O itself, but produces a list of *effects*, such as::
 before the message leaves, and messages leave before the next save is written. SIGKILL between any two effects
 therefore leaves the same state as a crash at that point in the simulator.
 
-A row of the log is a plain tuple, for speed. It starts with ``(time_us, kind, node, peer, data, id)``.
+A row of the log is a plain tuple, for speed. It starts with ``(time_us, kind, node, peer, data, id)``. The
+``id`` depends on the kind: it numbers the incarnation, the message or the client's operation.
 """
 
 from __future__ import annotations
@@ -62,7 +63,7 @@ class Incarnation:
 
         class_names = dict(system.members)
         self.handle = program.handle(
-            class_names[self.id], self.id, system.node_ids, list(class_names), settings.seed
+            class_names[self.id], self.id, peers=system.node_ids, system=list(class_names), seed=settings.seed
         )
         """Wraps the student's node: it runs the handler for an event, and returns the effects."""
 
@@ -97,7 +98,7 @@ class Incarnation:
         self._early_arrivals.clear()
         self._flush()
 
-        self._schedule_next_call(0)
+        self._schedule_next_call(delay_s=0)
         self._watch_lag(self._loop.time())
 
     def add_call(self, call: Call) -> None:
@@ -105,7 +106,7 @@ class Incarnation:
         was_idle = self._calls.is_idle
         self._calls.add(call)
         if was_idle:
-            self._schedule_next_call(0)
+            self._schedule_next_call(delay_s=0)
 
     def knows(self, peer: Any) -> bool:
         """Whether `peer` is another member of the cluster."""
@@ -223,9 +224,9 @@ class Incarnation:
             self._events.add("error", f"{self.id}: {error}")
         self._schedule_next_call(self._system.gap_ms * self._settings.time_scale / 1000)
 
-    def _schedule_next_call(self, seconds: float) -> None:
+    def _schedule_next_call(self, delay_s: float) -> None:
         if self._calls.has_next:
-            self._loop.call_later(seconds, self._calls.begin, self._invoke)
+            self._loop.call_later(delay_s, self._calls.begin, self._invoke)
 
     # -- logging --------------------------------------------------------------------------------
 
@@ -263,7 +264,8 @@ class Incarnation:
 
 def _workload_of(system: System, settings: IncarnationConfig) -> Calls:
     """Return the operations to invoke. Only a client has any, and it does not repeat them after a restart."""
-    calls = system.calls(settings.id) if settings.number == 1 else ()
+    is_first_incarnation = settings.number == 1
+    calls = system.calls(settings.id) if is_first_incarnation else ()
     members = [member for member, _ in system.members]  # the nodes, and then the clients
     client_index = members.index(settings.id) - len(system.nodes)
     return Calls(settings.id, calls, first=client_index, step=max(1, len(system.clients)))

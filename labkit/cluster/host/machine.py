@@ -87,7 +87,7 @@ def _start_time_from_ps(pid: int) -> str:
     if not fields:
         return ""
 
-    state, *date = fields
+    state, *date = fields  # from a line such as "Ss Mon Jan 5 09:30:00 2026"
     return "" if state[0] in EXITED_STATES else "-".join(date)
 
 
@@ -140,8 +140,9 @@ class TaggedOutput(io.TextIOBase):
     def write(self, text: str) -> int:
         *lines, self._partial_line = (self._partial_line + text).split("\n")
         for line in lines:
-            if running.node is not None:
-                running.node._effects.append(("print", line))
+            node_in_handler = running.node
+            if node_in_handler is not None:
+                node_in_handler._effects.append(("print", line))
             else:
                 self._outside(line)
         return len(text)

@@ -44,8 +44,9 @@ class NodeTime:
             self._timers[name].cancel()
 
         local_delay_us = self._rng.between(min_delay_us, max_delay_us)
-        after_us = local_delay_us * MILLION // (MILLION + self.drift_ppm)
-        self._timers[name] = self._loop.call_later(after_us * self._time_scale / 1e6, self._fire, name)
+        drift_adjusted_us = local_delay_us * MILLION // (MILLION + self.drift_ppm)
+        real_delay_s = drift_adjusted_us * self._time_scale / 1e6
+        self._timers[name] = self._loop.call_later(real_delay_s, self._fire, name)
 
     def cancel_timer(self, name: Any) -> None:
         if name in self._timers:

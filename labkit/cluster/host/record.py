@@ -92,9 +92,9 @@ class IncarnationLog:
 
     def recover(self, classes: Mapping[str, type]) -> dict[str, Any]:
         """Return the storage saved by earlier incarnations, and truncate any partly written last row."""
-        rows, end = parse(self.path.read_bytes())
-        os.ftruncate(self._file, end)
-        self._file_size = end
+        rows, complete_bytes = parse(self.path.read_bytes())
+        os.ftruncate(self._file, complete_bytes)
+        self._file_size = complete_bytes
         saved: dict[str, Any] = {}
         for row in rows:
             if row[KIND] == "save":
@@ -125,7 +125,8 @@ class EventLogger:
         self.clock = clock
 
     def add(self, kind: str, data: Any, event_id: int = 0, machine_ns: int | None = None) -> None:
-        row: Row = (self.clock.tick(), kind, self._node_id, None, pack(data), event_id)
+        peer = None
+        row: Row = (self.clock.tick(), kind, self._node_id, peer, pack(data), event_id)
         if machine_ns is not None:
             row = (*row, None, machine_ns)  # None fills the place of the effect count
         self.log.add(row)

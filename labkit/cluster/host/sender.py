@@ -108,7 +108,8 @@ class MessageSender:
 
     def _transmit_after(self, peer: NodeId, frame: Frame, delay_s: float) -> None:
         """Transmit a frame after a delay. A message to this node itself always waits for the event loop."""
-        if self._is_fifo and (delay_s or self._fifo_queues[peer] or peer == self._id):
+        must_wait_in_order = self._is_fifo and (delay_s or self._fifo_queues[peer] or peer == self._id)
+        if must_wait_in_order:
             self._fifo_queues[peer].append(frame)
             self._loop.call_later(delay_s, self._release_oldest, peer, self._fifo_queues[peer])
         elif peer == self._id:
@@ -139,5 +140,6 @@ class MessageSender:
         self._flush()
 
     def _log_drops(self, peer: NodeId, frames: list[Frame]) -> None:
+        """Log lost messages. A drop is an event of the receiver, so `peer` is the row's node."""
         for _, number, body in frames:
             self._events.log.add((self._events.clock.tick(), "drop", peer, self._id, body, number))

@@ -20,6 +20,7 @@ IS_WINDOWS = sys.platform == "win32"
 ACTIONS = {"SIGKILL": "kill", "SIGSTOP": "suspend", "SIGCONT": "resume"}
 """The method of ``psutil.Process`` that replaces each signal."""
 EXIT_TIMEOUT_S = 1
+STDIN_FD = 0
 PIPE_BYTES = 64 * 1024
 """The pipe buffer size, as on Linux. A paused node would soon fill the default 4 KB and block the writer."""
 
@@ -66,6 +67,7 @@ def start_python(arguments: Sequence[str], env: Mapping[str, str], **options: An
 
 
 def _pipe() -> tuple[IO[bytes], IO[bytes]]:
+    """Return the (read, write) ends of a new pipe. On Windows, its buffer holds ``PIPE_BYTES``."""
     if sys.platform == "win32":
         import _winapi
         import msvcrt
@@ -84,9 +86,9 @@ def forward_input(on_data: Callable[[bytes], None]) -> None:
     Otherwise the pending read would block any other use of standard input, such as while loading a DLL.
     """
     loop = asyncio.get_running_loop()
-    pipe = os.dup(0)
+    pipe = os.dup(STDIN_FD)
     with open(os.devnull, "rb") as null_device:
-        os.dup2(null_device.fileno(), 0)
+        os.dup2(null_device.fileno(), STDIN_FD)
 
     def forward() -> None:
         with suppress(OSError):

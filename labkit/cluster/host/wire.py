@@ -35,6 +35,10 @@ HANDSHAKE_TIMEOUT_S = 5
 RETRY_DELAY_S = 0.1
 NONCE_BYTES = 32
 PROOF_BYTES = 32
+GREETING_LABEL_PREFIX = b"to "
+"""The proof in step 2 is labelled with this prefix and the listening end's id, as in ``b"to n2"``."""
+RESPONSE_LABEL = b"back"
+"""The label of the proof in step 3."""
 
 Frame = tuple[int, int, bytes]
 """A message in transit, as (send time in microseconds, message number, packed message)."""
@@ -78,7 +82,8 @@ class Incoming(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         try:
             frames = _feed(self._unpacker, data)
-            if frames and not self._source:
+            awaits_greeting = not self._source
+            if frames and awaits_greeting:
                 self._accept_greeting(frames.pop(0))
             if frames:
                 _validate_frames(frames)
@@ -91,14 +96,16 @@ class Incoming(asyncio.Protocol):
     def _accept_greeting(self, greeting: Any) -> None:
         """Authenticate the peer and send our own proof. Raises ValueError if authentication fails."""
         source, peer_nonce, peer_proof = greeting
-        expected = proof(self._receiver.secret, b"to " + self._receiver.id.encode(), self._nonce, peer_nonce)
+        expected = proof(
+            self._receiver.secret, GREETING_LABEL_PREFIX + self._receiver.id.encode(), self._nonce, peer_nonce
+        )
         if not hmac.compare_digest(peer_proof, expected) or not self._receiver.knows(source):
             raise ValueError("the peer failed authentication")
 
         self._source = source
         self._unpacker = _new_unpacker(FRAME_BYTES_MAX)
         self._handshake_timer.cancel()
-        self._transport.write(proof(self._receiver.secret, b"back", peer_nonce, self._nonce))
+        self._transport.write(proof(self._receiver.secret, RESPONSE_LABEL, peer_nonce, self._nonce))
 
 
 class Outgoing(asyncio.Protocol):
@@ -216,10 +223,12 @@ class Outgoing(asyncio.Protocol):
         peer_proof = self._received[NONCE_BYTES:]
 
         if len(self._received) == NONCE_BYTES:
-            our_proof = proof(self._sender.secret, b"to " + self._peer.encode(), peer_nonce, self._nonce)
+            our_proof = proof(
+                self._sender.secret, GREETING_LABEL_PREFIX + self._peer.encode(), peer_nonce, self._nonce
+            )
             self._transport.write(msgpack.packb([self._sender.id, self._nonce, our_proof]))
         elif len(self._received) >= NONCE_BYTES + PROOF_BYTES and not self._authenticated.done():
-            expected = proof(self._sender.secret, b"back", self._nonce, peer_nonce)
+            expected = proof(self._sender.secret, RESPONSE_LABEL, self._nonce, peer_nonce)
             self._authenticated.set_result(hmac.compare_digest(peer_proof, expected))
 
     def connection_lost(self, error: Exception | None) -> None:
