@@ -1,4 +1,4 @@
-"""Translate recorded events for a ``Stepper`` that replays them, possibly on edited code.
+"""Translate recorded events so that the debugger can replay them, possibly on edited code.
 
 Messages are numbered in the order in which they are sent. If the edited code sends one more message early
 on, the recorded "deliver #7" must become "deliver #8". Message #8 is then the *counterpart* of #7.
@@ -52,7 +52,10 @@ class EventTranslator:
         return event._replace(id=counterpart.id, data=message)
 
     def convert(self, value: Any) -> Any:
-        """Rebuild `value` with this program's message classes, which are new objects after an edit."""
+        """Rebuild `value` with this program's message classes, which are new objects after an edit.
+
+        A value that does not fit those classes is returned unchanged.
+        """
         try:
             return value if type(value) is str else decode(encode(value), self._program.classes)
         except (ValueError, TypeError):

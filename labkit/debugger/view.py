@@ -62,7 +62,7 @@ class ViewState:
             case "open":
                 self.debugger = self._open_debugger().copy()
                 self._is_open = True
-            case "link" if serial == self._serial:  # a callback's id is valid only for its own page
+            case "link" if serial == self._serial:  # a numbered callback, valid only for its own page
                 self._callbacks[value]()
 
             # Display settings
@@ -101,8 +101,8 @@ class ViewState:
 
     def _move_to_match(self, direction: int) -> None:
         """Go to the next (1) or previous (-1) step that matches the filter."""
-        target = "match" if self._filter.name == SEARCH else self.debugger.name_of(self._filter.name)
-        self.debugger.move(self._filter.positions(self.debugger), direction, target)
+        target_name = "match" if self._filter.name == SEARCH else self.debugger.name_of(self._filter.name)
+        self.debugger.move(self._filter.positions(self.debugger), direction, target_name)
 
     def _move_to_fault(self, direction: int) -> None:
         if direction > 0:

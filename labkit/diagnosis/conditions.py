@@ -67,5 +67,5 @@ class _TracedHandle:
         self._program = program
 
     def __getattr__(self, name: str) -> Any:
-        member = getattr(self._handle, name)
-        return partial(self._program.step, member) if name in HANDLER_METHODS else member
+        attribute = getattr(self._handle, name)
+        return partial(self._program.step, attribute) if name in HANDLER_METHODS else attribute

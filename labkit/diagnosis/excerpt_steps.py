@@ -54,14 +54,15 @@ def described(
     If there are too many effects to show, those for which `is_wanted` is true are preferred.
     """
     effects = own_effects(step.input, step.effects)
-    application = BRIEF.effect(step.input) if step.input.kind == "apply" else ""
+    # The step's use of a supplied log, if any: it applies entries, or stores a snapshot.
+    log_action = BRIEF.effect(step.input) if step.input.kind == "apply" else ""
     if step.is_background and step.snapshot:
         effects = [step.snapshot]
-        application = STORES_SNAPSHOT
+        log_action = STORES_SNAPSHOT
     lines = effect_lines(effects, Describer(attributes=step.after), is_wanted=is_wanted)
     formatted = FormattedStep.of(step.call, shortened(lines, EFFECTS_SHOWN), state, step.message_id)
     assert formatted.results
-    results = replace(formatted.results, application=application, background=step.hidden_effects)
+    results = replace(formatted.results, application=log_action, background=step.hidden_effects)
     return replace(formatted, results=results, at_ms=step.at_ms, number=step.number)
 
 
@@ -70,8 +71,10 @@ def _has_priority(step: RunStep, excerpt: Excerpt, line: EffectLine) -> bool:
     if line.kind == "apply":  # prefer the entries that changed the state
         return any(line.text == BRIEF.application([applied.entry]) for applied in step.main_entries)
     if line.kind == "set_timer":  # a timer may explain a lack of progress
-        postpones_timeout = step.input.kind == "deliver" and not step.timeouts
-        return not excerpt.is_unsafe and (step.is_restart or postpones_timeout)
+        is_liveness_failure = not excerpt.is_unsafe
+        timers_never_fired = not step.timeouts
+        postpones_timeout = step.input.kind == "deliver" and timers_never_fired
+        return is_liveness_failure and (step.is_restart or postpones_timeout)
     is_reply = step.event.peer in line.peers
     is_delivered_in_excerpt = any(shown.message_id in line.ids for shown in excerpt.steps)
     return is_reply or is_delivered_in_excerpt
@@ -89,21 +92,24 @@ def _changes(step: RunStep, excerpt: Excerpt) -> StateChanges | None:
     def is_private_to_client(change: diff.StateChange) -> bool:
         return step.node not in excerpt.servers and str(change.path[0]).startswith("_")
 
-    def relevance(change: Change) -> tuple[bool, bool]:
+    def most_relevant_first(change: Change) -> tuple[bool, bool]:
         path, _, _ = change
-        return attribute_of(path) not in subject_attributes, path in excerpt.tick_counters
+        is_unrelated = attribute_of(path) not in subject_attributes
+        is_counter = path in excerpt.tick_counters
+        return is_unrelated, is_counter
 
-    state = state_changes(
+    changes = state_changes(
         step.state_before, step.state, subjects.values, is_private_to_client, received=step.call.message
     )
     # A change is (path, old text, new text). A value that the node lost is announced in the same form.
     gone = [
         (brief(value), "", f"is gone from {step.node}") for value in excerpt.failure.moves.dropped_by(step)
     ]
-    return state._replace(listed=(*gone, *sorted(state.listed, key=relevance)))
+    return changes._replace(listed=(*gone, *sorted(changes.listed, key=most_relevant_first)))
 
 
 def _notes(step: RunStep, excerpt: Excerpt) -> Iterator[str]:
+    """Yield a step's place in an endless cycle of messages, its message faults, and what a crash cost it."""
     if step in excerpt.cycle:
         yield f"CYCLE {excerpt.cycle.index(step) + 1} of {len(excerpt.cycle)}"
     yield from timing_notes(step)

@@ -50,9 +50,9 @@ class FailureSite:
     def conflicting_steps(self) -> list[RunStep]:
         """Return the step that violated an invariant, and the steps that set the conflicting values."""
         violation = self.run.violation
-        rows = [violation.at, violation.earlier] if violation else []
-        rows += self.subjects.marked_rows
-        return [step_at_row(self.steps, row) for row in rows if row is not None]
+        trace_rows = [violation.at, violation.earlier] if violation else []
+        trace_rows += self.subjects.marked_rows
+        return [step_at_row(self.steps, row) for row in trace_rows if row is not None]
 
     @cached_property
     def operations(self) -> list[Operation]:
@@ -93,13 +93,16 @@ class FailureSite:
         return candidates[-1]
 
     def has_stalled(self) -> bool:
-        """Whether the failure is about an operation without a result, or the servers stopped changing."""
+        """Whether the failure is about an operation without a result, or the servers stopped changing.
+
+        They have stopped if, in the last quarter of the run, only periodic timers (*ticks*) updated counters.
+        """
         if self.is_unsafe:
             return False
         if self.operations:
             return any(operation.outcome != "ok" for operation in self.operations)
 
-        changes = (step for step in self.steps if not (step.keeps_state or step.is_tick))
+        changes = (step for step in self.steps if not step.keeps_state and not step.is_tick)
         last_change_us = max((step.time_us for step in changes if step.node in self.servers), default=0)
         last_quarter_us = self.run.now_us * 3 // 4
         return last_change_us < last_quarter_us

@@ -36,6 +36,7 @@ AFFECTED_MAX = 50
 
 UNGROUPED_KINDS = (*MESSAGE_FAULTS, INTERCEPTION, "clock")
 """Simultaneous faults of these kinds get separate lines, unless they affect the same event."""
+# The wording for what a crash did to the node's storage.
 DAMAGE = {"wiped": " with disk loss", "lost": " with loss of unsynced saves", "torn": " with a torn write"}
 NO_FAULTS = "no crash, partition or lost message"
 FATES = {"loss": "lost", "duplication": "duplicated", "late": "delayed", "corruption": "corrupted"}
@@ -50,7 +51,7 @@ def fault_lines(run: ScriptedSimulation, excerpt: Excerpt) -> list[str]:
     direct_cuts = dict(_direct_cuts(run))
     groups = _grouped(run.injected_of(FAULTS)) + [[fault] for fault in direct_cuts]
     groups = _nearest_first(groups, run, excerpt, direct_cuts)
-    listed_count = LINES_MAX if len(groups) <= LINES_MAX else LINES_MAX - 1
+    listed_count = LINES_MAX if len(groups) <= LINES_MAX else LINES_MAX - 1  # one line counts the rest
 
     lines = []
     for group in sorted(groups[:listed_count], key=lambda group: group[0].row):
@@ -151,6 +152,7 @@ def _node_fault(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
 
 
 def _network_fault(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
+    """Describe a change to links, message rules or clocks. The trace has its text as the event's data."""
     kind = group[0].kind
     row = group[0].row
     text = truncate(", ".join(run.trace[fault.row].data for fault in group), NETWORK_CHANGE_MAX)
@@ -172,11 +174,11 @@ def _intercepted_messages(rule: Rule) -> str:
 
 def _direct_cuts(run: ScriptedSimulation) -> Iterator[tuple[Injected, frozenset[Ends]]]:
     """Yield each partition that was made through ``run.network``, with the links that it newly cut."""
-    before = frozenset[Ends]()
-    for time_us, cuts in run.cuts_at.items():
-        if time_us in run.direct_cuts and cuts - before:
-            yield run.direct_cuts[time_us], cuts - before
-        before = cuts
+    already_cut = frozenset[Ends]()
+    for time_us, cut_links in run.cuts_at.items():
+        if time_us in run.direct_cuts and (newly_cut := cut_links - already_cut):
+            yield run.direct_cuts[time_us], newly_cut
+        already_cut = cut_links
 
 
 def _describe_direct_cut(run: ScriptedSimulation, fault: Injected, links: frozenset[Ends]) -> str:
@@ -212,9 +214,12 @@ def _network_changes(run: ScriptedSimulation, first_row: int) -> Iterator[tuple[
 
 def _lift_time(run: ScriptedSimulation, row: int) -> int | None:
     """Return the time at which the message rule that was added at `row` is lifted, or None."""
-    rule = run.trace[row].data
-    changes = (event for _, event in _network_changes(run, row))
-    return next((change.time_us for change in changes if change.data.rule == rule), None)
+    rule_text = run.trace[row].data
+    for _, event in _network_changes(run, row):
+        lifted_rule = event.data.rule
+        if lifted_rule == rule_text:
+            return event.time_us
+    return None
 
 
 def _heal_time(run: ScriptedSimulation, group: Sequence[Injected]) -> int | None:

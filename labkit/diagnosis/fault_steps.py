@@ -1,6 +1,7 @@
 """Find the steps (handler calls) that the faults of a failed run affected directly.
 
-Only those matter that involve a *subject value*: a value that the failure is about, such as a lost write.
+For a crash, these are the node's last change of state and its restart. A failure report shows such steps if
+they are *relevant*: they involve a *subject value*, one that the failure is about, such as a lost write.
 """
 
 from __future__ import annotations

@@ -37,6 +37,7 @@ def hide_given_log(steps: Sequence[RunStep], background: Background) -> None:
 
 
 def _hide_background(step: RunStep, background: Background) -> None:
+    """Strip the log's own events and state from `step`. If nothing remains, mark it as background."""
     step.input, step.effects, step.hidden_effects = background.foreground(step.event, step.effects)
     step.skipped = background.foreground(step.input, step.skipped).effects
     step.lost = [drop for drop in step.lost if not background.owns(drop)]
@@ -82,9 +83,8 @@ class _Entries:
             self._submitters[group, index, entry] = step
 
         applications = [effect for effect in step.effects if effect.kind == "apply"]
-        for application, keeps_state in zip(
-            applications, self._whether_entries_keep_state(step), strict=False
-        ):
+        keeps_state_flags = self._whether_entries_keep_state(step)
+        for application, keeps_state in zip(applications, keeps_state_flags, strict=False):
             self._link_application(step, group, application, keeps_state)
 
     def _whether_entries_keep_state(self, step: RunStep) -> Iterator[bool]:
@@ -104,7 +104,8 @@ class _Entries:
         if not keeps_state:  # the retry of a rejected entry is no repetition
             self._first_applied.setdefault((group, entry), (index, step))
         first_index, first_step = self._first_applied.get((group, entry), (index, step))
-        earlier = first_step if first_index < index else None
+        is_repetition = first_index < index  # at the same index, it is only another replica's application
+        earlier = first_step if is_repetition else None
 
         submitter = self._submitters.get((group, index, entry))
         step.applied.append(Applied(entry, submitter, earlier, keeps_state))
@@ -117,7 +118,7 @@ class _Entries:
 
 def _without_log(value: Any, background: Background, depth: int) -> Any:
     """Return a snapshot of an object, without the fields that hold the log."""
-    if not (depth and isinstance(value, Instance)):
+    if depth == 0 or not isinstance(value, Instance):
         return value
     fields = {
         name: _without_log(part, background, depth - 1)

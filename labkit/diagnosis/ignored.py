@@ -71,13 +71,13 @@ class Ignored:
         for condition in reversed(_conditions(self.last, evaluated)):
             latest.setdefault((condition.file, condition.line), condition)
         newest_first = list(latest.values())
-        last = newest_first[:1]
+        final = newest_first[:1]
         second_to_last = newest_first[1:2]
 
         when_accepted = _conditions(self.accepted, evaluated) if self.accepted else []
         opposite = [condition for condition in newest_first if _negated(condition) in when_accepted]
-        other = opposite[:1] or second_to_last
-        return list(dict.fromkeys(other + last))
+        deciding = opposite[:1] or second_to_last
+        return list(dict.fromkeys(deciding + final))
 
     def lines(self, evaluated: Evaluated, *, is_backup: bool) -> list[str]:
         """Describe the input, and below it the last conditions."""
@@ -109,7 +109,8 @@ def _last_accepted(steps: Sequence[RunStep], ignoring: RunStep) -> RunStep | Non
     for step in reversed(steps):
         if step.input.kind == ignoring.input.kind and step.trigger == ignoring.trigger:
             sends_more = not set(_sent_classes(step)) <= set(_sent_classes(ignoring))
-            if len(step.applied) <= 1 and (sends_more or not changes_nothing(step)):
+            has_single_input = len(step.applied) <= 1  # a step may apply a batch of log entries
+            if has_single_input and (sends_more or not changes_nothing(step)):
                 return step
     return None
 
@@ -130,7 +131,8 @@ def _sent_classes(step: RunStep) -> list[str]:
 
 def changes_nothing(step: RunStep) -> bool:
     """Whether a step handles one input, and at most sends messages, sets timers or counts timeouts."""
-    if step.is_background or step.crashes:
+    is_internal_to_supplied_log = step.is_background
+    if is_internal_to_supplied_log or step.crashes:
         return False
     if step.input.kind == "start" or len(step.applied) > 1:
         return False

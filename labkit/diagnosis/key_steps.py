@@ -14,7 +14,7 @@ from labkit.state.diff import StateChange, differences
 from labkit.state.values import MISSING, Path, lookup
 
 KEY_STEPS_MAX = 5
-SHARED_MIN = 3
+SHARED_PREFIX_MIN = 3
 """A string that keeps this many of its first characters is a version of the old one, not a new value."""
 
 
@@ -36,15 +36,16 @@ def key_steps(symptom: RunStep | None, suspicion: Suspicion, others: Sequence[Ru
 
     suspicious = suspicion.ranked(chosen)
     if symptom:
-        # Alternate between the signs of three particular bugs and the general ranking.
+        # Alternate between the general ranking and the signs of three particular bugs: a lost append,
+        # a faulty state transfer, and state that was not persisted.
         first_lost_append = islice(filter(_loses_appended_text, suspicion.steps), 1)
-        add(first_lost_append, 1)
-        add(suspicious, 1)
-        add(_creator(symptom), 1)
-        add(suspicious, 1)
-        add(_last_lossy_restart(suspicion.steps), 1)
-    add(suspicious, KEY_STEPS_MAX)
-    add(others, KEY_STEPS_MAX)
+        add(first_lost_append, count=1)
+        add(suspicious, count=1)
+        add(_origin_of_changed_value(symptom), count=1)
+        add(suspicious, count=1)
+        add(_last_lossy_restart(suspicion.steps), count=1)
+    add(suspicious, count=KEY_STEPS_MAX)
+    add(others, count=KEY_STEPS_MAX)
     return [step if step is symptom else _at_leader(step) for step in chosen]
 
 
@@ -59,11 +60,11 @@ def _is_reverted(change: StateChange) -> bool:
     """True for "a;b;c;" to "a;b;" or to "a;b;d;". False for an append, or for an unrelated string."""
     if type(change.old) is not str or type(change.new) is not str:
         return False
-    begins_alike = change.new.startswith(change.old[:SHARED_MIN])
+    begins_alike = change.new.startswith(change.old[:SHARED_PREFIX_MIN])
     return begins_alike and not change.new.startswith(change.old)
 
 
-def _creator(step: RunStep) -> Iterator[RunStep]:
+def _origin_of_changed_value(step: RunStep) -> Iterator[RunStep]:
     """Yield the node's latest step that created a value that `step` changes, as a state transfer does."""
     paths = [change.path for change in differences(step.state_before, step.state)]
     earlier = step.previous
@@ -85,5 +86,6 @@ def _last_lossy_restart(steps: Sequence[RunStep]) -> list[RunStep]:
 
 def _at_leader(step: RunStep) -> RunStep:
     """Prefer the leader's application of an entry, which has the reply, to a backup's later one."""
-    alternatives = step.cause.deliveries if step.cause else []
-    return next(filter(step.is_replica_of, alternatives), step)
+    submission = step.cause  # the step in which the leader submitted the entry to the replicated log
+    consequences = submission.deliveries if submission else []
+    return next(filter(step.is_replica_of, consequences), step)

@@ -117,9 +117,9 @@ class _Tables:
         after = {}
         node_class = getattr(step.after, "class_name", "")
         for entry in _object_entries(step.after, table=(node_class,), prefix=""):
-            held = before.get(entry.identity) or Leftover(entry, step, step)
+            held = before.get(entry.identity) or Leftover(entry, added=step, changed=step)
             is_same = is_unchanged(held.entry.value, entry.value)
-            after[entry.identity] = held if is_same else Leftover(entry, held.added, step)
+            after[entry.identity] = held if is_same else Leftover(entry, added=held.added, changed=step)
         self._held[step.node] = after
         if step.is_restart:  # a crash removed what is missing now
             return
@@ -138,7 +138,8 @@ class _Tables:
             if self._is_stale(held, end_us) and not self._is_initial(held):
                 table = held.entry.table
                 removed_count = len(self._lifetimes_us[table])
-                is_often_removed = 2 * removed_count >= remaining_counts[table]
+                total_count = removed_count + remaining_counts[table]
+                is_often_removed = 3 * removed_count >= total_count
                 yield held._replace(is_unusual=table in self._emptied and is_often_removed)
 
     def _is_stale(self, held: Leftover, end_us: int) -> bool:
@@ -160,7 +161,7 @@ def _object_entries(fields: Mapping[str, Any], table: Table, prefix: str) -> Ite
         path = (*table, field)
         is_container = isinstance(value, dict | set | list) and not isinstance(value, Instance)
         if not is_container and _is_in_use(value):
-            yield StateEntry(path, prefix + field, MISSING, value)
+            yield StateEntry(path, prefix + field, key=MISSING, value=value)
         yield from _nested_entries(value, path, prefix + field)
 
 
@@ -172,7 +173,8 @@ def _is_in_use(value: Any) -> bool:
 
 def _nested_entries(value: Any, table: Table, name: str) -> Iterator[StateEntry]:
     """Yield the entries of a container or an object, and of those that are nested in it."""
-    if len(table) > DEPTH_MAX or not isinstance(value, dict | set | list) or len(value) > ENTRIES_MAX:
+    depth = len(table)
+    if depth > DEPTH_MAX or not isinstance(value, dict | set | list) or len(value) > ENTRIES_MAX:
         return
     if isinstance(value, Instance):  # the snapshot of an object, which is a dict of its fields
         is_supplied_by_lab = bool(value.private)
@@ -189,4 +191,4 @@ def _direct_entries(value: Any, table: Table, name: str) -> list[StateEntry]:
     if isinstance(value, dict):
         return [StateEntry(table, name, key, item) for key, item in value.items()]
     members = ordered(value) if isinstance(value, set) else value
-    return [StateEntry(table, name, Text(readable(member, SHOWN_MAX)), MISSING) for member in members]
+    return [StateEntry(table, name, Text(readable(member, SHOWN_MAX)), value=MISSING) for member in members]

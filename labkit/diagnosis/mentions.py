@@ -29,7 +29,8 @@ class Mentions:
 
         longest_first = sorted(self._words, key=lambda word: (-len(word), word))
         any_word = "|".join(map(re.escape, longest_first)) or NEVER_MATCHES
-        # Match whole words only. Anything may follow a word that ends in a separator, such as "a;".
+        # Match whole words only: "x" in "x=1", but not in "xy". Anything may follow a word that ends in a
+        # separator, so "a;" matches in "a;b;".
         self._pattern = re.compile(rf"(?<!\w)({any_word})(?:(?<=\W)|(?!\w))")
         self._cache: SearchCache = {}
 
@@ -49,8 +50,9 @@ class Mentions:
             stored = {(key, readable(value[key], STORED_MAX)) for key in self._words if key in value}
             return NO_VALUES.union(stored, *map(self.within, value), *map(self.within, value.values()))
         if is_message(value):
-            value = [getattr(value, name) for name in value.__message_fields__]
-        elif self._is_key_and_value(value):
+            fields = [getattr(value, name) for name in value.__message_fields__]
+            return NO_VALUES.union(*map(self.within, fields))
+        if self._is_key_and_value(value):
             key, item = value
             return frozenset([(key, readable(item, STORED_MAX))])
         return NO_VALUES.union(*map(self.within, value))

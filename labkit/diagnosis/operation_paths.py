@@ -1,4 +1,7 @@
-"""Find the *path* of a client operation: the steps (handler calls) of a run that belong to it."""
+"""Find the *path* of a client operation: the steps (handler calls) of a run that belong to it.
+
+A failure report uses the path to show how the servers handled an operation that hung or gave a wrong result.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,7 @@ def operation_path(operation: Operation, steps: Sequence[RunStep]) -> list[RunSt
     if invocation is None:
         return []
 
-    later_steps = steps[invocation.number - 1 :]
+    later_steps = steps[invocation.number - 1 :]  # step numbers count from 1
     response = next((step for step in later_steps if ends_operation(step, [operation.id])), None)
     if response is None or operation.outcome != "ok":
         return in_order(_consequences(invocation))

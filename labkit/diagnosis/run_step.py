@@ -136,7 +136,8 @@ class RunStep:
         """The handler call, as a step of a counterexample."""
         event = self.event
         is_first_boot = event.kind == "start" and not self.is_restart
-        return ScheduleStep(event.kind, event.node, event.peer, () if is_first_boot else event.data, self.cut)
+        data = () if is_first_boot else event.data
+        return ScheduleStep(event.kind, event.node, event.peer, data, self.cut)
 
     @property
     def message_id(self) -> int:
@@ -291,7 +292,7 @@ def shape_of(value: Any) -> str:
 
 
 def _tag(value: Any) -> str:
-    """Return a timer's name or a tuple's first item, without numbers."""
+    """Return a timer's name or a tuple's first item, without numbers: ("retry3", 7) gives "retry"."""
     first = value[0] if type(value) is tuple and value else value
     return re.sub(r"[0-9]+", "", first) if type(first) is str else type(first).__name__
 

@@ -7,6 +7,9 @@ For a server that never releases a lock, ``judging/timed_report.py`` gets rows s
                   locks.py, line 18: `request.key not in self.locks` was false
     no timer    is set at n1
 
+A *leftover* is an entry that has stayed in a server's state for long. An *ignored* input is a message, timer
+or log entry that keeps arriving and changes nothing. A *backup* is a follower of a log that the lab supplies.
+
 A correct program also keeps some entries and ignores some inputs. So this module filters and scores the
 candidates, by how closely they relate to the *stuck* operations, which did not succeed. A server counts as
 *blocked* if it has an *unusual* leftover, of a kind that the program usually removes. A *suspect* is a server
@@ -82,11 +85,11 @@ class Stall:
 
     def _best_ignored(self, candidates: Sequence[Ignored]) -> list[Ignored]:
         """Return one input of each kind. Each server's timer counts as a kind of its own."""
-        best: dict[tuple[str, str], Ignored] = {}
+        best: dict[tuple[str | None, str], Ignored] = {}
         for ignored in sorted(filter(self._may_matter, candidates), key=self._score_ignored, reverse=True):
             step = ignored.last
-            owner = step.node if step.input.kind == "timer" else ""
-            best.setdefault((owner, step.trigger), ignored)
+            timer_owner = step.node if step.input.kind == "timer" else None
+            best.setdefault((timer_owner, step.trigger), ignored)
         return list(best.values())[:IGNORED_SHOWN]
 
     def _may_matter(self, ignored: Ignored) -> bool:
@@ -135,14 +138,12 @@ class Stall:
 
         `tested_names` has the words in the quoted conditions, such as "locks" in the module's example.
         """
-
         candidates = [
             leftover for leftover in self._context.leftovers if self._is_worth_showing(leftover, tested_names)
         ]
+        candidates.sort(key=lambda leftover: -self._score_leftover(leftover, tested_names))
         best: dict[str, Leftover] = {}
-        for leftover in sorted(
-            candidates, key=lambda leftover: -self._score_leftover(leftover, tested_names)
-        ):
+        for leftover in candidates:
             if not any(leftover.entry.overlaps(shown.entry) for shown in best.values()):
                 best.setdefault(leftover.entry.attribute, leftover)
         return list(best.values())[:LEFTOVERS_SHOWN]

@@ -28,7 +28,7 @@ DIAGRAM_NODES_MAX = 7
 BEFORE_CYCLE_MAX = 6
 """The maximum number of steps that are chosen besides the cycle of a message storm."""
 SIMILAR_MOVES_MAX = 3
-"""See ``_varied_moves``."""
+"""The limit on similar steps in which a node gains or loses a value that the failure is about."""
 
 
 class StepRanking:
@@ -130,7 +130,9 @@ class StepRanking:
 
         def traits(step: RunStep) -> tuple[object, ...]:
             is_server = step.node in self._failure.servers
-            return step.trigger, is_server, bool(step.lost), step.cut
+            loses_messages = bool(step.lost)
+            effects_before_crash = step.cut
+            return step.trigger, is_server, loses_messages, effects_before_crash
 
         for move in self._failure.moves.by_relevance(self._failure.faults.at_last):
             chosen_traits = [traits(step) for step in self.ranked]
@@ -174,16 +176,16 @@ def _changes_about_peer(delivery: RunStep) -> Iterator[RunStep]:
     message, the step that sent the message follows.
     """
     sender = delivery.event.peer
-    seen_values = set[object]()
+    seen_paths = set[object]()
     step = delivery.previous
     while step and not step.is_first_boot:
         changes = differences(step.state_before, step.state)
-        changed_values = {change.path for change in changes if sender in change.path}
-        if changed_values - seen_values:
+        changed_paths = {change.path for change in changes if sender in change.path}
+        if changed_paths - seen_paths:
             yield step
             if step.event.kind == "deliver" and step.cause:
                 yield step.cause
-        seen_values |= changed_values
+        seen_paths |= changed_paths
         step = step.previous
 
 

@@ -85,6 +85,7 @@ class _Recorder:
         return self._record(self._handle.invoke, operation, now_us)
 
     def close(self) -> None:
+        """Record the node's final state, unless every call has recorded it already."""
         if self._has_started and not self._watched.with_states:
             self._watched.final[self._node] = snapshot_of(self._handle)
         self._handle.close()
@@ -92,7 +93,7 @@ class _Recorder:
     def __getattr__(self, name: str) -> Any:
         return getattr(self._handle, name)  # methods that only inspect the node are not recorded
 
-    def _record_entry(self, report: object) -> None:
+    def _record_entry_state(self, report: object) -> None:
         """Take a snapshot inside a handler, when a given log reports that it has applied an entry."""
         watched = self._watched
         if not watched.with_states:
@@ -104,7 +105,7 @@ class _Recorder:
             watched.entry_states.setdefault(current_call, []).append(state)
 
     def _record(self, handler: Callable[..., list[Effect]], *arguments: Any) -> list[Effect]:
-        token = report_observer.set(self._record_entry)
+        token = report_observer.set(self._record_entry_state)
         try:
             effects = handler(*arguments)
         finally:
@@ -194,7 +195,8 @@ def annotate(steps: list[RunStep], trace: Trace) -> None:
 
 
 def _mark_late(steps: list[RunStep]) -> None:
-    delays = {step: step.time_us - step.cause.time_us for step in steps if step.message_id and step.cause}
+    deliveries = (step for step in steps if step.message_id)
+    delays = {step: step.time_us - step.cause.time_us for step in deliveries if step.cause}
     limit_us = LATE_FACTOR * median(delays.values() or [0])
     for step, delay_us in delays.items():
         step.is_late = delay_us > limit_us

@@ -15,7 +15,10 @@ from labkit.state.text import VALUE_MAX, readable
 
 
 def missing_timer_lines(run: ScriptedSimulation, stall: StallContext) -> Iterator[str]:
-    """Name the timers that stopped at one server but still run at another, then the suspects with none."""
+    """Name the timers that stopped at one server but still run at another, then the suspects with none.
+
+    A *suspect* is a server that holds unfinished work, or that the failure names.
+    """
     pending = {node: run.timers(node) for node in stall.active_servers}
     running_somewhere = set(chain.from_iterable(pending.values()))
     for step in _last_timeouts(stall.steps):

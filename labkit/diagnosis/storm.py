@@ -110,8 +110,10 @@ def _first_round(chain: Sequence[RunStep]) -> Sequence[RunStep]:
     Fields that still differ between the last two rounds, such as a request id, are ignored.
     """
     size = _round_size(chain)
+    second_to_last_round = chain[-2 * size : -size]
+    last_round = chain[-size:]
     ignored_fields = set()
-    for step, repetition in zip(chain[-2 * size : -size], chain[-size:], strict=False):
+    for step, repetition in zip(second_to_last_round, last_round, strict=False):
         ignored_fields |= _differing_fields(step, repetition)
 
     def is_repeated(step: RunStep, repetition: RunStep) -> bool:

@@ -54,7 +54,8 @@ class SubjectMoves:
 
     def _moved_by(self, step: RunStep, has_states: bool) -> frozenset[object]:
         """Return the values that `step` moves. If no states were recorded, messages count instead."""
-        if step.node not in self._servers or not has_states:
+        is_client = step.node not in self._servers
+        if is_client or not has_states:
             kinds = CLIENT_EVENTS if has_states else CLIENT_EVENTS + MESSAGE_EVENTS
             return self.carried_by(event for event in (step.event, *step.effects) if event.kind in kinds)
         if step.keeps_state:
@@ -101,9 +102,9 @@ class SubjectMoves:
         if not moves:
             return
         server_moves = [step for step in moves if step.node in self._servers]
-        drops = list(filter(self.dropped_by, server_moves))
+        removals = list(filter(self.dropped_by, server_moves))
 
-        yield from drops[-1:]  # where a value last disappeared from a server
+        yield from removals[-1:]  # where a value last disappeared from a server
         yield from server_moves[:1]  # where one first reached a server
         yield from self._crashes_among(server_moves)
         yield from self._losses()[-1:]  # where the network last lost one
@@ -116,7 +117,7 @@ class SubjectMoves:
             yield last_move.cause  # the step that gave the value to a client
 
         # All other moves, from both ends of the run.
-        yield from interleaved([reversed(server_moves), server_moves, drops])
+        yield from interleaved([reversed(server_moves), server_moves, removals])
         yield from reversed(moves)
 
     def _other_receipts(self, server_moves: Sequence[RunStep]) -> Iterator[RunStep]:

@@ -178,7 +178,10 @@ def quoted_values(message: str) -> list[Any]:
 
 
 def _request_counters(run: Runtime) -> frozenset[str]:
-    """Guess the fields that hold request numbers, so that request 39 is not mistaken for the key 39."""
+    """Guess the fields that hold request numbers, so that request 39 is not mistaken for the key 39.
+
+    The guess is every integer field in a client's messages, except ``key`` and ``value``.
+    """
     clients = set(run.system.client_ids)
     names = set[str]()
     for _, kind, node, _, data, _ in run.trace.rows[:SAMPLED_ROWS]:

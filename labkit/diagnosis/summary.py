@@ -36,7 +36,8 @@ STORM_STATE_COLUMNS = 100
 
 def whereabouts(run: ScriptedSimulation, excerpt: Excerpt, states: dict[str, Snapshot]) -> str:
     """Say which servers hold the subject values at the end of the run, or "" if no step had one."""
-    if not excerpt.failure.moves.steps:
+    steps_with_subject_values = excerpt.failure.moves.steps
+    if not steps_with_subject_values:
         return ""
     subjects = excerpt.subjects
     servers = [node for node in run.trace.nodes if node in excerpt.servers and node in states]

@@ -42,7 +42,7 @@ SAME_TRIGGER = 0.4
 INHERITED = 0.5
 """The share by which a step catches up with the score of its cause, or of a step that it caused."""
 GAIN_MIN = 0.0
-"""A step with a lower score is routine, or repeats the steps already chosen."""
+"""A step's *gain* is its score minus the SAME_... penalties. Below this, it is routine or repetitive."""
 CANDIDATES_MAX = 400
 CANDIDATES_PER_FORM = 3
 
@@ -105,7 +105,9 @@ class Suspicion:
         This includes the timers that stopped firing before that.
         """
         start_us = self._horizon.time_us * 3 // 4
-        final_steps = [step for step in self.steps if step.time_us >= start_us and self._closeness(step) > 0]
+        final_steps = [
+            step for step in self.steps if step.time_us >= start_us and self._suspect_weight(step) > 0
+        ]
         timeouts = [
             step for step in final_steps if step.input.kind == "timer" and step.node in self._suspects
         ]
@@ -119,9 +121,11 @@ class Suspicion:
         A form that first appeared late comes first, because one that began early is probably routine.
         """
         counts = Counter(self._forms[step] for step in final_steps)
-        first_seen = {self._forms[step]: step.number for step in reversed(self.steps)}
+        first_seen: dict[Form, int] = {}
+        for step in self.steps:
+            first_seen.setdefault(self._forms[step], step.number)
         # For each form, keep the latest of the steps that are closest to a suspect.
-        examples = {self._forms[step]: step for step in sorted(final_steps, key=self._closeness)}
+        examples = {self._forms[step]: step for step in sorted(final_steps, key=self._suspect_weight)}
         newest_first = sorted(examples, key=lambda form: -first_seen[form])
         return [examples[form] for form in newest_first if counts[form] > 1]
 
@@ -131,7 +135,9 @@ class Suspicion:
             self._node_and_trigger(step): step for step in self.steps if step.input.kind == "timer"
         }
         idle = [step for step in last_firings.values() if not step.effects and step.time_us < before_us]
-        closest_by_timer = {self._forms[step].trigger: step for step in sorted(idle, key=self._closeness)}
+        closest_by_timer = {
+            self._forms[step].trigger: step for step in sorted(idle, key=self._suspect_weight)
+        }
         return list(closest_by_timer.values())
 
     def _latest_by_frequency(self, steps: Sequence[RunStep]) -> list[RunStep]:
@@ -165,10 +171,10 @@ class Suspicion:
             (NOT_IDEMPOTENT, _is_duplicate(step) and bool(form.changed)),
             (INTERRUPTED, step.crashes or step.is_restart),
         ]
-        score = self._closeness(step) + sum(weight for weight, applies in signs if applies)
+        score = self._suspect_weight(step) + sum(weight for weight, applies in signs if applies)
         return score + RECENT * self._recency[step] - math.log(self._form_counts[form])
 
-    def _closeness(self, step: RunStep) -> float:
+    def _suspect_weight(self, step: RunStep) -> float:
         """Return the weight for how directly the step involves a suspect."""
         if step.node in self._suspects:
             return ON_SUSPECT
@@ -223,7 +229,7 @@ class Suspicion:
 
 def _may_be_cause(step: RunStep) -> bool:
     """Rule out a node's first boot, and the steps that only drive a replicated log that the lab supplies."""
-    return not (step.is_first_boot or step.is_background or step.only_submits)
+    return not step.is_first_boot and not step.is_background and not step.only_submits
 
 
 def _spread_along_messages(scores: dict[RunStep, float]) -> dict[RunStep, float]:
@@ -240,10 +246,10 @@ def _spread_along_messages(scores: dict[RunStep, float]) -> dict[RunStep, float]
 
 def _form(step: RunStep) -> Form:
     return Form(
-        step.trigger,
-        step.changed,
-        frozenset(kind_of(effect) for effect in step.effects if effect.kind != "apply"),
-        bool(step.lost),
+        trigger=step.trigger,
+        changed=step.changed,
+        effects=frozenset(kind_of(effect) for effect in step.effects if effect.kind != "apply"),
+        has_losses=bool(step.lost),
     )
 
 

@@ -43,6 +43,7 @@ def themed_image(svg: str, alt: str) -> str:
 
 def themed(svg: str) -> str:
     """Add the dark theme's colours to `svg`. An image uses them if its ``color-scheme`` is dark."""
+    # Each attribute such as fill="#1A2B3C" gets a CSS rule that overrides it.
     used_colours = sorted(set(re.findall(r' (fill|stroke)="(#[0-9A-F]{6})"', svg)))
     rules = "".join(f'[{name}="{colour}"]{{{name}:{on_dark(colour)}}}' for name, colour in used_colours)
     return f"{svg.removesuffix('</svg>')}<style>@media (prefers-color-scheme:dark){{{rules}}}</style></svg>"

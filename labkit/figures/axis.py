@@ -46,12 +46,15 @@ class Axis:
         """Choose an axis for the scene, based on its unit and its number of distinct times."""
         first, last = scene.ends
         if scene.unit == "step":
-            return cls("step", [(first - 0.6, 0.0), (last + 0.4, 1.0)], is_even=False)
+            left_margin = 0.6
+            right_margin = 0.4
+            return cls("step", [(first - left_margin, 0.0), (last + right_margin, 1.0)], is_even=False)
 
         event_times = [moment.at for moment in scene.moments]
         send_times = [arrow.sent for arrow in scene.arrows]
         times = sorted({last, *event_times, *send_times})
-        if not 2 < len(times) < LINEAR_FROM:
+        has_gaps_to_balance = len(times) > 2
+        if not has_gaps_to_balance or len(times) >= LINEAR_FROM:
             margin = max(last - first, 1.0) * 0.01
             return cls("ms", [(first - margin, 0.0), (last + margin, 1.0)], is_even=False)
         return cls("ms", _clamped_knots(times), is_even=True)

@@ -157,9 +157,12 @@ class Bars:
         return parts
 
     def _legend_entry(self, kind: str, kind_index: int) -> str:
-        x, y = 8.0 + 90 * kind_index, self.bottom + 18
-        box = rect(x, y, 15, 11, _colour(kind_index), fill_opacity=BAR_OPACITY)
-        return box + _stripe(kind_index, x, y + 11, 15) + text_at(x + 20, y + 10, clip(kind, 10))
+        x = 8.0 + 90 * kind_index
+        y = self.bottom + 18
+        width = 15
+        height = 11
+        box = rect(x, y, width, height, _colour(kind_index), fill_opacity=BAR_OPACITY)
+        return box + _stripe(kind_index, x, y + height, width) + text_at(x + 20, y + 10, clip(kind, 10))
 
     def _bar(self, op: Operation) -> str:
         """Draw an operation. It is *marked* in red if it is part of the violation, or has a note."""
@@ -184,7 +187,8 @@ class Bars:
             label,
             _text_above(self._remarks(op, has_label=bool(label)), start, end, y - 4),
         ]
-        is_faded = bool(self.figure.core) and not is_marked
+        has_violation = bool(self.figure.core)
+        is_faded = has_violation and not is_marked
         return tag("g", parts, opacity=DIM if is_faded else None)
 
     def _remarks(self, op: Operation, *, has_label: bool) -> str:
@@ -230,8 +234,9 @@ class Bars:
         rank, position = self.figure.points[op.id]
         x = self._x(position)
         bottom = y + BAR_HEIGHT
-        marker = line(x, y - 3, x, bottom, FAINT) + circle(x, bottom, 3)
-        if width > 11 * len(str(rank)):
+        marker = line(x, y - 3, x, bottom, FAINT) + circle(x, bottom, radius=3)
+        rank_width = 11 * len(str(rank))
+        if width > rank_width:
             marker += text_at(x, y - 4, rank, "middle")
         return marker
 
@@ -253,7 +258,7 @@ def _stripe(kind_index: int, x: float, bottom: float, width: float) -> str:
     """Draw the operation type's dash pattern along the bottom of a bar."""
     dashes = STRIPES[kind_index % len(STRIPES)]
     y = bottom - 2.5
-    return line(x, y, x + width, y, _colour(kind_index), 3, stroke_dasharray=dashes)
+    return line(x, y, x + width, y, _colour(kind_index), width=3, stroke_dasharray=dashes)
 
 
 def _outline(x: float, y: float, width: float, outcome: str, **style: Any) -> str:

@@ -191,11 +191,12 @@ def quorum_grid(records: Any, value: str, *, title: str) -> Any:
 def pacelc(records: Any, *, theory: Any = (), title: str = "Latency and availability") -> Any:
     """Plot each ``store`` as a point by ``latency_ms`` and ``availability``, coloured by ``consistency``.
 
+    This is the PACELC trade-off: consistency costs availability during a partition, and latency otherwise.
     Each record in `theory` adds a vertical reference line at ``latency_ms``, labelled with its ``line``.
     """
     alt = enable()
     rows = _rows(records)
-    lines = _rows(theory)
+    theory_rows = _rows(theory)
     x = alt.X("latency_ms:Q", title="median latency without faults (ms)")
     y = alt.Y("availability:Q", title="availability during a partition", scale=alt.Scale(domain=[0, 1]))
     base = chart_of(rows).encode(x=x, y=y)
@@ -205,14 +206,14 @@ def pacelc(records: Any, *, theory: Any = (), title: str = "Latency and availabi
     # Label each point on its side towards the middle. `base` shares these rows, so it sees the new field.
     for rank, row in enumerate(sorted(rows, key=lambda row: row["latency_ms"])):
         row["below"] = _label_offset(row["availability"], rank)
-    middle = max((row["latency_ms"] for row in [*rows, *lines]), default=0) / 2
+    middle = max((row["latency_ms"] for row in [*rows, *theory_rows]), default=0) / 2
     align = alt.expr(f"datum.latency_ms > {middle} ? 'right' : 'left'")
     style = {"align": align, "dy": alt.expr("datum.below"), "fontSize": 12}
     names = base.encode(text="store:N")
     halos = names.mark_text(**style, stroke="white", strokeWidth=5)  # these hide the lines behind labels
     labels = names.mark_text(**style, color=INK)
 
-    return finished(alt.layer(*_reference_lines(lines), points, halos, labels), rows, title)
+    return finished(alt.layer(*_reference_lines(theory_rows), points, halos, labels), rows, title)
 
 
 def _label_offset(availability: float, rank: int) -> int:
@@ -351,7 +352,8 @@ def _colour_by_term(name: str, terms: set[str]) -> Any:
     known = sorted(terms - {""}, key=lambda term: (len(term), term))  # "9" before "10"
     if not known:
         return alt.Color(f"{name}:N", legend=None)
-    return alt.condition(f"datum.{name}", alt.Color(f"{name}:N", scale={"domain": known}), alt.value(BAND))
+    has_term = f"datum.{name}"  # a Vega expression, false for ""
+    return alt.condition(has_term, alt.Color(f"{name}:N", scale={"domain": known}), alt.value(BAND))
 
 
 def _outline_if(flag: str) -> Any:

@@ -61,7 +61,10 @@ class ClientForm:
         return call
 
     def lines(self, operations: Sequence[Operation]) -> list[str]:
-        """Describe the latest operations of the history. The user's own come last, and stay under load."""
+        """Describe the latest operations of the history.
+
+        The user's requests come last, so that a busy workload does not push them off the list.
+        """
         user_lines = []
         claimed: set[int] = set()
         for request in self._requests:

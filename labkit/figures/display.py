@@ -100,11 +100,11 @@ def embedded(
     scripts: tuple[str, ...], data: Mapping[str, Any], still: str, styles: tuple[str, ...] = ()
 ) -> str:
     """Return deterministic HTML that shows `still`, or the interactive view of `data` if scripts run."""
-    name = hashlib.sha256(script_text(data).encode()).hexdigest()[:12]
+    figure_id = hashlib.sha256(script_text(data).encode()).hexdigest()[:12]
     css = stylesheet() + "".join(map(stylesheet, styles))
-    arguments = f"{script_text(name)}, {script_text(data)}, {script_text(css)}"
+    arguments = f"{script_text(figure_id)}, {script_text(data)}, {script_text(css)}"
     return (
-        f'<div class="lk-figure {NO_MATH}" data-lk="{name}">{still}</div>\n'
+        f'<div class="lk-figure {NO_MATH}" data-lk="{figure_id}">{still}</div>\n'
         f'<script type="module">\n{module(scripts)}\nmount({arguments}, render);\n</script>'
     )
 

@@ -32,7 +32,10 @@ INPUTS_SHOWN = 3
 
 
 def failure_html(example: Counterexample, last: int | None, *, show_steps: bool = False) -> str:
-    """Return the views of `example`. The diagram has `last` steps. `show_steps` unfolds the list of steps."""
+    """Return the views of `example`. `show_steps` unfolds the list of steps.
+
+    `last` limits the number of steps in the diagram. With None, it has them all.
+    """
     views = (
         _single_node_views(example, show_steps)
         if example.is_unit_test
@@ -51,8 +54,9 @@ def _single_node_views(example: Counterexample, show_steps: bool) -> Iterator[st
     """Yield the views of a test of one node: its inputs, then its state."""
     rows = _step_rows(example.numbered())
     shown = len(rows) if show_steps else INPUTS_SHOWN
-    if omitted := max(0, example.events - len(rows)):
-        yield f'<div class="lk-caption">Not shown: {omitted:,} of the {example.events:,} inputs</div>'
+    input_count = example.events
+    if omitted := max(0, input_count - len(rows)):
+        yield f'<div class="lk-caption">Not shown: {omitted:,} of the {input_count:,} inputs</div>'
     if earlier := rows[:-shown]:
         yield folded(counted(len(earlier), "earlier input"), _table(earlier))
     yield _table(rows[-shown:])

@@ -59,9 +59,9 @@ class Graph(Figure):
         parts = [heading(self.title, WIDTH), *self._legend(legend_y)]
 
         cycle_last = sorted(self.edges, key=lambda edge: edge in self.ring)  # so that it is drawn on top
-        parts += [self._arrow(edge, is_thick=edge in self.ring) for edge in cycle_last]
+        parts += [self._arrow(edge, is_in_cycle=edge in self.ring) for edge in cycle_last]
         parts += [self._node(node) for node in self.nodes]
-        for row, edge in enumerate(self.ring, 2):
+        for row, edge in enumerate(self.ring, start=2):  # leave a blank line below the legend
             parts.append(text_at(8, legend_y + LINE_HEIGHT * row, clip(str(edge), 92)))
 
         height = legend_y + LINE_HEIGHT * len(self.ring) + 26
@@ -71,7 +71,8 @@ class Graph(Figure):
         """Return the position of `node`. Nodes are placed clockwise from the top, cycle members first."""
         angle = 2 * math.pi * self.nodes.index(node) / len(self.nodes)
         centre_y = 44 + NODE_RADIUS + ELLIPSE_RADIUS
-        return WIDTH / 2 + 1.6 * ELLIPSE_RADIUS * math.sin(angle), centre_y - ELLIPSE_RADIUS * math.cos(angle)
+        horizontal_radius = 1.6 * ELLIPSE_RADIUS
+        return WIDTH / 2 + horizontal_radius * math.sin(angle), centre_y - ELLIPSE_RADIUS * math.cos(angle)
 
     def _node(self, node: Any) -> str:
         x, y = self._centre(node)
@@ -80,7 +81,7 @@ class Graph(Figure):
         disc = circle(x, y, NODE_RADIUS, PAPER, stroke=rim, stroke_width=2)
         return disc + text_at(x, y + 4, cut(name, 6), "middle")
 
-    def _arrow(self, edge: Sequence[Any], is_thick: bool) -> str:
+    def _arrow(self, edge: Sequence[Any], is_in_cycle: bool) -> str:
         """Draw an edge as a curved arrow, so that edges in opposite directions do not overlap."""
         source, target, kind, *_ = edge
         start = self._centre(source)
@@ -92,9 +93,9 @@ class Graph(Figure):
 
         colour, dashes = EDGE_STYLES.get(kind, OTHER_EDGE_STYLE)
         curve = f"M{_coordinates(tail)}Q{_coordinates(control)} {_coordinates(tip)}"
-        shaft = path(curve, 3 if is_thick else 1.2, stroke=colour, stroke_dasharray=dashes)
-        head = path(arrow_head(*control, *tip), 0, fill=colour)
-        if not is_thick:
+        shaft = path(curve, width=3 if is_in_cycle else 1.2, stroke=colour, stroke_dasharray=dashes)
+        head = path(arrow_head(*control, *tip), width=0, fill=colour)
+        if not is_in_cycle:
             return shaft + head
 
         x, y = _beside_midpoint(start, end, bend / 2 + 14)  # just outside the curve's apex
@@ -104,7 +105,7 @@ class Graph(Figure):
         for index, kind in enumerate(self.kinds):
             colour, dashes = EDGE_STYLES.get(kind, OTHER_EDGE_STYLE)
             x = 8 + 90 * index
-            yield line(x, y - 4, x + 30, y - 4, colour, 2, stroke_dasharray=dashes)
+            yield line(x, y - 4, x + 30, y - 4, colour, width=2, stroke_dasharray=dashes)
             yield text_at(x + 36, y, kind)
 
 
