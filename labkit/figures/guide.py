@@ -47,7 +47,7 @@ class Guide:
         self._shows_flaw = shows_flaw
         self.titles = titles
         self.shown = introduction
-        self.steps: list[Narration] = []
+        self.steps: list[Narration] = []  # the finished steps
         self.is_running = self.is_abandoned = False
 
     @property
@@ -145,6 +145,7 @@ def duration(ms: float) -> str:
     >>> duration(2.34), duration(234.5), duration(2345)
     ('2.3 ms', '234 ms', '2.3 s')
     """
+    # The thresholds are the values that round up to 1000 ms and to 10.0 ms.
     if ms >= 999.5:
         return f"{ms / 1000:.1f} s"
     if ms >= 9.95:

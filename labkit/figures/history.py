@@ -12,6 +12,9 @@ the right). Faults are shaded. A consistency checker's result, the *judgement*, 
   operation is the one that the checker could not order.
 - A valid order: each bar gets a numbered linearization point.
 
+A *process* is a sequence of one client's operations that do not overlap; a client may have several. A
+*position* is a coordinate on the horizontal axis, which ``Places`` computes.
+
 This module decides what to show. bars.py draws it as SVG, and js/history.js draws the interactive view.
 """
 
@@ -68,7 +71,7 @@ def history_figure(
         history.operations, faults_of(source), judgement, title,
         to_scale=to_scale, highlight=highlight, names=names,
     )  # fmt: skip
-    figure.nothing = nothing_yet(source)
+    figure.nothing = nothing_yet(source)  # replaces the figure if an unwritten exercise stopped the run
     return figure
 
 
@@ -101,7 +104,9 @@ class HistoryFigure(Figure):
 
         # The checkers' results differ in type, so each of their attributes is optional.
         violation = getattr(judgement, "violation", None)
-        core = [*getattr(violation, "core", ()), *getattr(violation, "possible", ())]
+        contradicting = getattr(violation, "core", ())
+        writes_they_observed = getattr(violation, "possible", ())
+        core = [*contradicting, *writes_they_observed]
         stuck = getattr(violation, "stuck", None)
         self.core = {operation.id for operation in core}
         self.stuck = getattr(stuck, "id", None)
@@ -126,7 +131,7 @@ class HistoryFigure(Figure):
         """Map each operation's id to its 1-based rank in `order`, and the position where it takes effect."""
         points = {}
         event_index = 0.0  # fractional: 3.4 lies between the history's events 3 and 4
-        for rank, operation in enumerate(order, 1):
+        for rank, operation in enumerate(order, start=1):
             # Just after both the previous point and the operation's invocation.
             event_index = max(event_index + 0.01, operation.invoked + 0.4)
             points[operation.id] = (rank, self.places.of_event_number(round(event_index, 2)))
@@ -174,7 +179,7 @@ class HistoryFigure(Figure):
         return " "
 
     def _interval_text(self, operation: Operation) -> str:
-        if operation.invoked_us is None:
+        if operation.invoked_us is None:  # no timestamps, so show the numbers of its two events
             return f"{operation.invoked}-{operation.returned or ''}"
         return _interval(operation.invoked_us, operation.returned_us)
 

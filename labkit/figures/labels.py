@@ -6,6 +6,7 @@ nothing. js/labels.js does the same for the interactive diagram.
 
 Three things are labelled: a message's arrow, a *step* (an event, or ``SceneEvent``, in a diagram whose events
 are numbered instead of timed), and an event to which a lab's author has attached a *note*.
+The code calls an event a *moment*. A label of several lines has two *versions*: all long forms, or all short.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ LEFT = UP = -1
 RIGHT = DOWN = 1
 
 LINE_HEIGHT = 12
-OFFSET = 9.0
+ARROW_GAP = 9.0
 """The distance in pixels from an arrow to the centre line of its label."""
 POSITIONS = (0.5, 0.35, 0.65, 0.2, 0.8)
 """The candidate positions for a label's centre, as fractions of the arrow's length."""
@@ -124,7 +125,8 @@ def place_note(
     another note. That is why `only_notes` tracks the notes separately.
     """
     candidates = [
-        label_beside(text, x, y + outward * row, side) for row, side in product(NOTE_ROWS, (RIGHT, LEFT))
+        label_beside(text, x, y + outward * distance, side)
+        for distance, side in product(NOTE_ROWS, (RIGHT, LEFT))
     ]
     preferred = [candidate for candidate in candidates if layout.is_free(candidate)]
     if not only_notes.add_first(preferred + candidates):
@@ -156,12 +158,15 @@ def _long_and_short_form(change: Change) -> list[str]:
     long_form = as_words(change)
     if name == "→":
         return [long_form, long_form.partition("(")[0]]
-    return [long_form, f"{name} = {after}"] if before else [long_form]
+    if not before:
+        return [long_form]
+    return [long_form, f"{name} = {after}"]
 
 
 def message_labels(arrow: Arrow) -> list[str]:
     """Return an arrow's labels, longest first: the message, its values if it has few fields, and its type."""
     has_few_fields = arrow.text.count("=") <= POSITIONAL_MAX
+    # "Vote(term=3)" becomes "Vote(3)".
     values = re.sub(r"\b\w+=", "", arrow.text) if has_few_fields else arrow.text
     return [form for form in dict.fromkeys((arrow.text, values, arrow.type)) if "…" not in form]
 
@@ -179,7 +184,7 @@ def candidates_along_arrow(forms: Iterable[str], ends: Sequence[float]) -> Itera
         for position in POSITIONS:
             middle = min(max(position, half_width), 1 - half_width)
             start = middle - half_width
-            for sideways in (OFFSET / length, -OFFSET / length):
+            for sideways in (ARROW_GAP / length, -ARROW_GAP / length):
                 # (dx, dy) points along the arrow, and (dy, -dx) is at a right angle to it.
                 x1 = x + dx * start + dy * sideways
                 y1 = y + dy * start - dx * sideways

@@ -1,7 +1,7 @@
 """The text form of a space-time diagram: one column per node, with time running downwards.
 
-A node's column is its *lane*. Each row has a time, a drawing across the lanes, and a description. scene.py
-defines moments (events), arrows (messages) and spans (faults).
+A node's column is its *lane*. Each row has a time, a drawing across the lanes, and a description. A row
+shows a *moment* (an event at one node) or an *arrow* (a message). A *span* is the interval of a fault.
 """
 
 from __future__ import annotations
@@ -13,6 +13,8 @@ from labkit.figures.theme import clip
 from labkit.nodes.formatting import as_words, cut
 
 ROWS_MAX = 80
+ALL_LANES_WIDTH = 92
+"""The number of characters that the lanes share."""
 SIGNS = {
     MarkerCode.CRASH: "✗",
     MarkerCode.RESTART: "▲",
@@ -31,7 +33,7 @@ SIGNS = {
 
 def as_text(scene: Scene) -> str:
     """Render the scene as a title, a summary, and one line per message or notable event."""
-    lane_width = max(9, min(20, 92 // max(1, len(scene.nodes))))
+    lane_width = max(9, min(20, ALL_LANES_WIDTH // max(1, len(scene.nodes))))
     names = "".join(cut(name, lane_width - 1).center(lane_width) for name in scene.nodes)
     rows = _rows(scene, lane_width)
     shown = rows[:ROWS_MAX]
@@ -42,14 +44,14 @@ def as_text(scene: Scene) -> str:
     return "\n".join([scene.title, f"({scene.summary()})", header, *shown])
 
 
-def _rows(scene: Scene, width: int) -> list[str]:
+def _rows(scene: Scene, lane_width: int) -> list[str]:
     """Return, in time order, a row per message sent and per event that has markers or state changes."""
     rows_by_moment: defaultdict[int, list[str]] = defaultdict(list)
     for index, moment in enumerate(scene.moments):
         if moment.marks or moment.changes or moment.sent or moment.note:
-            rows_by_moment[index].append(_moment_row(scene, moment, width))
+            rows_by_moment[index].append(_moment_row(scene, moment, lane_width))
     for arrow in scene.arrows:  # a message follows the event that sent it
-        rows_by_moment[arrow.start].append(_arrow_row(scene, arrow, width))
+        rows_by_moment[arrow.start].append(_arrow_row(scene, arrow, lane_width))
 
     rows = []
     for index in sorted(rows_by_moment):
@@ -57,11 +59,11 @@ def _rows(scene: Scene, width: int) -> list[str]:
     return rows
 
 
-def _arrow_row(scene: Scene, arrow: Arrow, width: int) -> str:
-    lanes = "".join(sign.center(width) for sign in _lane_signs(scene, arrow.sent))
+def _arrow_row(scene: Scene, arrow: Arrow, lane_width: int) -> str:
+    lanes = "".join(sign.center(lane_width) for sign in _lane_signs(scene, arrow.sent))
     left_lane, right_lane = sorted((arrow.source, arrow.destination))
-    start = left_lane * width + width // 2
-    shaft = _shaft(arrow, length=max(1, (right_lane - left_lane) * width))
+    start = left_lane * lane_width + lane_width // 2
+    shaft = _shaft(arrow, length=max(1, (right_lane - left_lane) * lane_width))
     drawing = lanes[:start] + shaft + lanes[start + len(shaft) :]
     description = clip(arrow.text, 60) + _ending(scene, arrow)
     return f"{_when(scene, arrow.sent)}  {drawing.rstrip()}   {description}"
@@ -73,9 +75,9 @@ def _shaft(arrow: Arrow, length: int) -> str:
     if arrow.source == arrow.destination:
         return "↺"
     inner = name.center(length - 1, "─") if length > 4 else "─" * (length - 1)
-    is_right = arrow.source < arrow.destination
-    end = {"lost": "✗", "open": "┄"}.get(arrow.fate, "▶" if is_right else "◀")
-    return f"●{inner}{end}" if is_right else f"{end}{inner}●"
+    points_right = arrow.source < arrow.destination
+    end = {"lost": "✗", "open": "┄"}.get(arrow.fate, "▶" if points_right else "◀")
+    return f"●{inner}{end}" if points_right else f"{end}{inner}●"
 
 
 def _ending(scene: Scene, arrow: Arrow) -> str:
@@ -89,13 +91,13 @@ def _ending(scene: Scene, arrow: Arrow) -> str:
     return f"  arrives at {arrival}"
 
 
-def _moment_row(scene: Scene, moment: SceneEvent, width: int) -> str:
+def _moment_row(scene: Scene, moment: SceneEvent, lane_width: int) -> str:
     cells = _lane_signs(scene, moment.at)
     if moment.node != NETWORK:
         cells[moment.node] = "".join(SIGNS.get(mark, "") for mark in dict.fromkeys(moment.marks)) or "·"
     changed = ", ".join(map(as_words, moment.changes))
     description = "; ".join(part for part in (moment.note, moment.text, changed, *moment.effects) if part)
-    drawing = "".join(cell.center(width) for cell in cells)
+    drawing = "".join(cell.center(lane_width) for cell in cells)
     return f"{_when(scene, moment.at)}  {drawing.rstrip()}   {clip(description, 110)}"
 
 

@@ -46,7 +46,8 @@ def _close_replaced(info: Any) -> None:
 
 
 def _close(widget: Widget) -> None:
-    for part in reversed(list(_parts(widget))):
+    parents_first = reversed(list(_parts(widget)))
+    for part in parents_first:
         part.close()
         vars(part).pop("_repr_mimebundle_", None)  # ``close`` hides this method
 
@@ -64,7 +65,8 @@ def _parts(value: Any) -> Iterator[Widget]:
 def _receive_on_this_loop(widget: Widget) -> None:
     """Handle the widget's messages in the thread that runs cells, since the watchdog works only there.
 
-    By default, JupyterLab sends them to a subshell, which is another thread.
+    The watchdog interrupts a learner's code that runs for too long. By default, JupyterLab sends the messages
+    to a subshell, which is another thread.
     """
     if loop := _running_loop():
         widget.comm.on_msg(partial(_receive, loop, widget))

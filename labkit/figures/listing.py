@@ -40,6 +40,6 @@ class HighlightedCode(Code):
 
 
 def _row(html: str) -> str:
-    text = re.sub(r"<[^>]*>", "", html)
+    text = re.sub(r"<[^>]*>", "", html)  # removes tags such as <span class="k">
     indent = len(text) - len(text.lstrip()) + HANG
     return f'<span style="display: block; padding-left: {indent}ch; text-indent: -{indent}ch">{html}\n</span>'

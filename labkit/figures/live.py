@@ -52,7 +52,7 @@ class Drawable(Protocol):
 
 
 class _WidgetModel(Protocol):
-    """The kernel's side of a widget: it reports its state, and applies the commands from the browser."""
+    """The kernel's side of a widget: ``look`` returns its state, and ``apply`` runs a browser's command."""
 
     def look(self) -> dict[str, Any]: ...
     def apply(self, command: dict[str, Any], /) -> None: ...
@@ -108,7 +108,8 @@ class View(Linked):
     def _repr_mimebundle_(self, **options: Any) -> Any:
         picture = self.picture
         beside = {"image/svg+xml": picture.svg(), "text/plain": picture.text()}
-        still = picture.html() if picture.scripts else picture.still()
+        is_interactive = bool(picture.scripts)
+        still = picture.html() if is_interactive else picture.still()
         return placed(super()._repr_mimebundle_(**options), still, beside)
 
 
@@ -236,12 +237,12 @@ def question_view(asked: Any) -> dict[str, Any]:
         question=asked.question, options=[str(option) for option in asked.options], guess=saved_guess
     )
 
-    def keep(_view: Any, content: dict[str, Any], _buffers: Any) -> None:
+    def save_guess(_view: Any, content: dict[str, Any], _buffers: Any) -> None:
         guess = asked.options[content["option"]] if "option" in content else content["text"]
         asked.keep(guess)
         view.guess = str(guess)
 
-    view.on_msg(keep)
+    view.on_msg(save_guess)
     guess_line = f"your guess: {saved_guess}" if saved_guess else "Run this cell to see your guess."
     lines = [f"<b>{clean(asked.question)}</b>", clean(", ".join(view.options)), clean(guess_line)]
     bundle, _metadata = view.bundle("<br>".join(lines), {"text/plain": repr(asked)})

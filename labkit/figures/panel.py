@@ -44,8 +44,9 @@ NEWS_MAX = 100
 class Panel(Refreshing):
     """The panel's state and commands. The panel displays as a widget, with a static image as a fallback.
 
-    It draws the members in `shown`, by default all nodes. `example` fills in the client form. A
-    simulation's handlers run within ``guard()``, which may stop them with a ProgramError.
+    It draws the servers and clients in `shown`, by default all servers. `example` fills in the form for
+    client requests. A simulation advances by `speed` simulated seconds per second, and its handlers run
+    within ``guard()``, which may stop them with a ProgramError.
     """
 
     def __init__(
@@ -122,7 +123,7 @@ class Panel(Refreshing):
         pid_of = getattr(self.cluster, "pid_of", lambda _name: None)
         nodes = [node_summary(name, replica) | {"pid": pid_of(name)} for name, replica in replicas.items()]
         size, places = ring_layout(len(nodes))
-        flights = self._activity.take_flights()
+        messages_to_animate = self._activity.take_flights()
         violation = self.poll_violation()
         state: PanelState = {
             "now": self.cluster.now_ms,
@@ -140,8 +141,8 @@ class Panel(Refreshing):
             "cuts": sorted(self.cuts),
             "link": self.link,
             "actions": self.actions,
-            "flights": flights,
-            "isBusy": not self.is_simulation and len(flights) == FLIGHTS_MAX,
+            "flights": messages_to_animate,
+            "isBusy": not self.is_simulation and len(messages_to_animate) == FLIGHTS_MAX,
             "lines": self._activity.lines,
             "answers": self._form.lines(self.cluster.history.operations) if self.clients else [],
             "violation": violation.what if violation else self._program_error,
@@ -188,7 +189,8 @@ class Panel(Refreshing):
 
     def _take_new_events(self) -> list[Event]:
         """Return the events since the last call. For a busy cluster, return only the most recent ones."""
-        if hasattr(self.cluster, "since"):
+        is_real_cluster = hasattr(self.cluster, "since")
+        if is_real_cluster:
             events, self._read = self.cluster.since(self._read, NEWS_MAX)
             return list(events)
         trace = self.cluster.trace
@@ -219,9 +221,10 @@ class Panel(Refreshing):
 
     def step(self) -> dict[str, Any]:
         """Advance a playing simulation by one tick, then return the panel's state."""
-        if self.is_simulation and self.playing and not (self._program_error or self.cluster.violation):
+        if self.is_simulation and self.playing and not self._program_error and not self.cluster.violation:
             with self._running_handlers():
-                self.cluster.run(self.cluster.now_ms + self.tick_s * 1000 * self.speed)
+                simulated_ms_per_tick = self.tick_s * 1000 * self.speed
+                self.cluster.run(self.cluster.now_ms + simulated_ms_per_tick)
         return self.look()
 
     @contextmanager

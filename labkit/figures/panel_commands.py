@@ -18,8 +18,9 @@ from labkit.figures.presets import cuts_of_ring, groups_of
 class Commands:
     """Applies commands to `cluster`, and appends each to `actions` as a line of Python.
 
-    The presets partition `nodes`, and isolate ``leader()``. The lines call the cluster `default_name` if no
-    variable of the notebook holds it. `link` has the values of the sliders.
+    A line refers to the cluster by its variable in the notebook, or by `default_name` if it has none.
+    A *preset* is a ready-made partition of `nodes`, such as one that isolates ``leader()``. `link` has the
+    values of the sliders that set the delay and loss rate of all links.
     """
 
     cluster: Any
@@ -56,13 +57,13 @@ class Commands:
         self._set_cuts((self.cuts - both) | next_state)
 
     def _do_heal(self) -> None:
-        self._set_cuts(())
+        self._set_cuts(wanted=())
 
     def _do_preset(self, name: str) -> None:
         if name == "ring":
             self._set_cuts(cuts_of_ring(self.nodes))
         elif name in ("isolate", "split", "bridge"):
-            self._set_cuts(())
+            self._set_cuts(wanted=())
             groups = groups_of(name, self.nodes, self.leader())
             self.cluster.partition(*groups)
             self._record("partition(" + ", ".join(map(str, groups)) + ")")
@@ -83,12 +84,13 @@ class Commands:
     def _set_cuts(self, wanted: Iterable[tuple[str, str]]) -> None:
         """Cut exactly the `wanted` links. ``heal`` restores all links, so some may need to be cut again."""
         wanted = frozenset(wanted)
-        before = self.cuts
-        if before - wanted:
+        already_cut = self.cuts
+        to_restore = already_cut - wanted
+        if to_restore:
             self.cluster.heal()
             self._record("heal()")
-            before = frozenset()
-        for source, destination in sorted(wanted - before):
+            already_cut = frozenset()
+        for source, destination in sorted(wanted - already_cut):
             self.cluster.cut(source, destination)
             self._record(f"cut({source!r}, {destination!r})")
 

@@ -21,6 +21,7 @@ TERM_ATTRIBUTES = ("current_term", "term", "view", "ballot")
 LEADERS = ("leader", "primary", "captain")
 """The roles that count as leading, for a node without a ``__display__``."""
 ROLE_MAX = 10
+"""A role of more characters than this is not shown."""
 
 
 def node_summary(name: str, replica: Replica) -> dict[str, Any]:
@@ -28,7 +29,8 @@ def node_summary(name: str, replica: Replica) -> dict[str, Any]:
     attributes = replica.attributes
     display = replica.display
     role = _role(attributes)
-    leads = display.leads or (not display.fields and role in LEADERS)
+    declares_fields = bool(display.fields)
+    leads = display.leads or (not declares_fields and role in LEADERS)
     log = attributes.get("log")
     return {
         "name": name,
@@ -91,7 +93,9 @@ def _readable(replica: Replica, members: Sequence[str]) -> Replica:
 
 
 def _readable_conflict(cell: Conflict, members: Sequence[str]) -> Conflict:
-    if cell.key is not None:  # the entries of a log or a table are not rewritten
+    """Rewrite a highlighted cell's value as ``_readable`` rewrites the attribute."""
+    is_log_or_table_entry = cell.key is not None
+    if is_log_or_table_entry:
         return cell
     return cell._replace(value=_readable_value(cell.value, members))
 

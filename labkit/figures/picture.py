@@ -14,9 +14,7 @@ import math
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from labkit.figures.labels import (
-    width_of,
-)
+from labkit.figures.labels import width_of
 from labkit.figures.picture_geometry import (
     ARRIVED,
     LANE_END,
@@ -140,7 +138,7 @@ class ScenePicture:
         name = cut(self.scene.nodes[node], NAME_MAX)
         label = text_at(22, y + 4, name, font_weight="bold", font_size=12)
         lane = line(self.geometry.left, y, LANE_END, y, stroke_opacity=0.55)
-        return circle(12.0, y, 5, self.colours[node]) + label + lane
+        return circle(12.0, y, radius=5, fill=self.colours[node]) + label + lane
 
     def _outage(self, span: Span) -> str:
         """Erase a node's lane while it is down, or make it dotted while it is paused."""
@@ -148,7 +146,8 @@ class ScenePicture:
         x2 = self._x(span.end)
         y = self.geometry.y(span.node)
         latest = next((moment for moment in reversed(self.scene.moments) if moment.node == span.node), None)
-        if latest and latest.kind in ("crash", "pause") and latest.at <= span.start:  # the fault never ends
+        never_recovers = latest is not None and latest.kind in ("crash", "pause") and latest.at <= span.start
+        if never_recovers:
             x2 = max(x2, LANE_END)
         dots = line(x1, y, x2, y, INK, width=2, stroke_dasharray="1 5") if span.kind == "paused" else ""
         return line(x1, y, x2, y, PAPER, width=5) + dots
@@ -166,8 +165,8 @@ class ScenePicture:
         shaft = line(*ends, colour, self.arrow_width, stroke_dasharray=dashes)
 
         if fate == "lost":
-            return shaft + cross(ends.x2, ends.y2, 3, stroke=colour)
-        if fate not in ARRIVED:
+            return shaft + cross(ends.x2, ends.y2, half=3, stroke=colour)
+        if fate not in ARRIVED:  # still in flight
             return shaft
         if is_hollow:
             return shaft + path(arrow_head(*ends), width=1.2, fill=PAPER, stroke=colour)
@@ -208,7 +207,7 @@ class ScenePicture:
             symbol = _leader_highlight(0, y, 24, colour) + line(0, y, 24, y)
             yield _LegendEntry(symbol, text_at(29, 0, "leads"), width=74)
         if any(arrow.fate == "lost" for arrow in self.scene.arrows):
-            symbol = line(0, y, 14, y) + cross(16, y, 3)
+            symbol = line(0, y, 14, y) + cross(16, y, half=3)
             yield _LegendEntry(symbol, text_at(25, 0, "lost"), width=58)
 
         used_marks = "".join(moment.marks for moment in self.scene.moments)  # a letter per marker
@@ -221,7 +220,8 @@ class ScenePicture:
 
 def _shortened(x1: float, y1: float, x2: float, y2: float) -> ArrowEnds:
     """Stop an arrow just short of its event, whose marker would hide the arrowhead."""
-    fraction = 4 / max(math.hypot(x2 - x1, y2 - y1), 4)
+    gap = 4
+    fraction = gap / max(math.hypot(x2 - x1, y2 - y1), gap)
     return ArrowEnds(x1, y1, x2 - (x2 - x1) * fraction, y2 - (y2 - y1) * fraction)
 
 

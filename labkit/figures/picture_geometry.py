@@ -9,9 +9,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from labkit.figures.axis import Axis
-from labkit.figures.labels import (
-    outward_direction,
-)
+from labkit.figures.labels import outward_direction
 from labkit.figures.scene import Arrow, Scene, SceneEvent
 from labkit.figures.signs import ON_LANE, ROUTINE, SIGNS
 from labkit.nodes.formatting import cut
@@ -31,8 +29,12 @@ COMPACT_HEIGHT = 174
 """In a compact picture, the distance in pixels from the first line to the last, unless there are many."""
 STUB_LENGTH = 22.0
 """The horizontal length, in pixels, of the arrow for a message that never arrives."""
+STUB_REACH = 0.44
+"""The fraction of the way to the destination's lane that such an arrow covers."""
+DROPPED_REACH = 0.93
+"""The same fraction for a message that is dropped at its destination."""
 ARRIVED = ("arrived", "again")
-"""The values of ``Arrow.fate`` for a message that was delivered."""
+"""The values of ``Arrow.fate`` for a message that was delivered. "again" is a duplicate."""
 
 
 class ArrowEnds(NamedTuple):
@@ -87,9 +89,9 @@ class DiagramGeometry:
                 y2 -= 10
             return ArrowEnds(x1, y1, self.x(arrow.received), y2)
         if arrow.received > arrow.sent and arrow.fate == "lost":  # dropped at the destination
-            return ArrowEnds(x1, y1, self.x(arrow.received), y1 + (y2 - y1) * 0.93)
+            return ArrowEnds(x1, y1, self.x(arrow.received), y1 + (y2 - y1) * DROPPED_REACH)
         # Lost when it was sent, or still in flight: the arrow stops before it is halfway.
-        return ArrowEnds(x1, y1, min(x1 + STUB_LENGTH, WIDTH - 8.0), y1 + (y2 - y1) * 0.44)
+        return ArrowEnds(x1, y1, min(x1 + STUB_LENGTH, WIDTH - 8.0), y1 + (y2 - y1) * STUB_REACH)
 
     def is_drawn(self, mark: str) -> bool:
         return mark in SIGNS and not (self.is_dense and mark in ROUTINE)

@@ -83,18 +83,18 @@ class Places:
     def end(self, operation: Operation) -> float | None:
         """Return the position at which the operation ends, or None if it stays open."""
         # An operation that timed out has no response event, but has the time at which its client gave up.
-        has_given_up = self.to_scale and operation.returned_us is not None
-        if operation.returned is None and not has_given_up:
+        ends_at_timestamp = self.to_scale and operation.returned_us is not None
+        if operation.returned is None and not ends_at_timestamp:
             return None
         if self.is_evenly_spaced:
             return float(operation.returned or 0)
         return (operation.returned_us or 0) / 1000
 
     def of_event_number(self, number: float) -> float:
-        """Return the position of a fractional event index, interpolating between the adjacent events."""
+        """Return the position of a fractional event number, interpolating between the adjacent events."""
         if self.is_evenly_spaced:
             return number
-        index = bisect_left(self._events, (number, 0))
+        index = bisect_left(self._events, (number, 0))  # the first event at or after `number`
         before = self._events[index - 1]
         after = self._events[min(index, len(self._events) - 1)]
         fraction = (number - before.number) / max(after.number - before.number, 1)

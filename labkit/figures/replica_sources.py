@@ -16,6 +16,7 @@ from labkit.state.values import snapshot
 
 
 def replicas_in(source: Any) -> Mapping[NodeId, Replica]:
+    """Return a copy of each node's state. Raises TypeError for an unsupported `source`."""
     if hasattr(source, "replicas"):  # a debugger
         return dict(source.replicas())
     if isinstance(source, Mapping) and all(isinstance(state, Mapping) for state in source.values()):
@@ -40,14 +41,18 @@ def _observed_replicas(source: Any) -> dict[NodeId, Replica]:
     replicas = {}
     for node_id in node_ids:
         if node_id in down:
-            replicas[node_id] = replica_of(source, node_id, {}, "down")
+            replicas[node_id] = replica_of(source, node_id, observed={}, status="down")
         else:
             replicas[node_id] = replica_of(source, node_id, source.observe(node_id))
     return replicas
 
 
 def replica_of(source: Any, id: NodeId, observed: Mapping[str, Any], status: str = "up") -> Replica:
-    """Return a node's state in a simulation, a cluster or a recording. `observed` is from ``observe``."""
+    """Return a node's state in a simulation, a cluster or a recording.
+
+    `observed` holds the attributes that ``source.observe(id)`` returned. `status` is "up", "down" or
+    "paused". A node that is down has only its stored values.
+    """
     storage = source.storage(id) if hasattr(source, "storage") else {}
     if status != "down" and hasattr(source, "handle"):  # the node runs in this process, so read it directly
         return Replica.of(snapshot_of(source.handle(id)), storage, status)

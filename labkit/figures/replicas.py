@@ -6,6 +6,8 @@ and this module draws them. The HTML needs no script, so it also works on a feed
 
 A node's ``__display__`` method may *declare* the fields that matter. Their tables are ``is_essential``, and
 the other tables are *folded* into a ``<details>`` element.
+
+A cell's *tag* is the term or ballot of its log entry. A *conflict* is a cell that violates an invariant.
 """
 
 from __future__ import annotations
@@ -83,6 +85,7 @@ def _require_known_names(replicas: Mapping[NodeId, Replica], names: Sequence[str
         known.update(replica.attributes, replica.storage)
     if not known:
         return
+    # A dotted name, such as "raft.log", is checked only up to the first dot.
     unknown = [name for name in names if name.partition(".")[0] not in known]
     if unknown:
         raise ValueError(f"no node has {unknown[0]!r}; they have {', '.join(sorted(known))}")
@@ -123,7 +126,7 @@ def elements(comparison: Comparison) -> Element:
     declared = [table for table in comparison.tables if table.is_essential]
     others = [table for table in comparison.tables if not table.is_essential and table.cells]
     # A single node that declares its state must not hide the replicas that declare none.
-    has_undeclared_replicas = _most_rows(declared) <= 1 < _most_rows(others)
+    has_undeclared_replicas = _most_rows(declared) <= 1 and _most_rows(others) > 1  # a row is a node
 
     title, colon, step = comparison.title.partition(":")
     heading = element("p", element("b", title), colon + step)
@@ -169,7 +172,7 @@ def _table(table: Table) -> Element:
     # ``table.differing`` does not count the first column, which holds the rows' labels.
     head = (
         element("th", name, scope="col", kind="lk-differs" if column in table.differing else "")
-        for column, name in enumerate(table.headings, -1)
+        for column, name in enumerate(table.headings, start=-1)
     )
     rows = [element("tr", *head)]
     for label, cells in table.rows:
@@ -183,7 +186,7 @@ def _table(table: Table) -> Element:
 
 
 def _cell(cell: Cell, location: str) -> Element:
-    """Draw a value after its *tag*, such as a log entry's term. A *conflict* violates an invariant."""
+    """Draw a value after its tag. `location` names the cell in its tooltip."""
     if not cell.text:
         return element("td")
     return element(
@@ -210,7 +213,10 @@ def _cell_classes(cell: Cell) -> str:
 
 
 def _colour(tag: str) -> str:
-    """Choose a colour from the numbers in a tag, so that a term keeps its colour from step to step."""
+    """Choose a colour from the numbers in a tag, so that a term keeps its colour from step to step.
+
+    A tag has one number, as in "term 3", or several, as in "ballot 2.n1". Term 1 gets the first colour.
+    """
     number = 0
     for digits in re.findall(r"\d{1,9}", tag):
         number = 3 * number + int(digits)

@@ -59,15 +59,15 @@ def _link(centres: dict[str, Point], a: str, b: str, cuts: set[tuple[str, ...]])
     """Draw the link between the nodes `a` and `b`."""
     start = centres[a]
     end = centres[b]
-    is_cut_there = (a, b) in cuts
-    is_cut_back = (b, a) in cuts
-    if not (is_cut_there or is_cut_back):
-        return line(*start, *end, FAINT, 1.5)
+    is_cut_a_to_b = (a, b) in cuts
+    is_cut_b_to_a = (b, a) in cuts
+    if not is_cut_a_to_b and not is_cut_b_to_a:
+        return line(*start, *end, FAINT, width=1.5)
 
-    dashed = line(*start, *end, INK, 2, stroke_dasharray="4 5")
+    dashed = line(*start, *end, INK, width=2, stroke_dasharray="4 5")
     other_links = [(centres[c], centres[d]) for c, d in combinations(centres, 2) if {c, d} != {a, b}]
-    crosses = cross_places((start, end), other_links, is_cut_there, is_cut_back)
-    return dashed + "".join(cross(x, y, 5, 2.6) for x, y in crosses)
+    crosses = cross_places((start, end), other_links, is_cut_a_to_b, is_cut_b_to_a)
+    return dashed + "".join(cross(x, y, half=5, width=2.6) for x, y in crosses)
 
 
 def cross_places(ends: Ends, others: Sequence[Ends], there: bool, back: bool) -> list[Point]:
@@ -83,6 +83,7 @@ def cross_places(ends: Ends, others: Sequence[Ends], there: bool, back: bool) ->
         return x1 + (x2 - x1) * fraction, y1 + (y2 - y1) * fraction
 
     def clearance(fraction: float) -> float:
+        """Return the distance to the nearest other link, capped so that all clear positions tie."""
         return min([CROSS_CLEARANCE, *(distance_to_line(point_at(fraction), other) for other in others)])
 
     if there and back and clearance(0.5) == CROSS_CLEARANCE:

@@ -22,13 +22,19 @@ from labkit.figures.theme import message_lines, node_colours
 from labkit.nodes.trace import Trace
 
 ARROWS_MAX = 400
-"""If a run contains more than ARROWS_MAX messages, the static image shows only part of the run."""
+"""If a run contains more than ARROWS_MAX messages, the static image shows only part of the run.
+
+That part has about ARROWS_MAX events. The same limit on events applies to compressing the interactive axis.
+"""
 EVENTS_AFTER_VIOLATION = 9
-"""That part includes this many events after a violation."""
+"""The static image of a long run includes this many events after a violation."""
 
 
 class SpaceTime(Figure):
-    """A space-time diagram of one run. ``str()`` returns its text form."""
+    """A space-time diagram of one run. ``str()`` returns its text form.
+
+    `nothing` is a message to show instead of the diagram, if an unwritten exercise stopped the run.
+    """
 
     scripts = DIAGRAM_SCRIPTS
 
@@ -50,7 +56,7 @@ class SpaceTime(Figure):
         """Return the scene for the JavaScript view. ``Scene`` describes the keys that are its fields."""
         scene = self.scene
         types = self.scene.types
-        is_small = len(scene.moments) <= ARROWS_MAX
+        has_few_events = len(scene.moments) <= ARROWS_MAX
         return {
             "title": scene.title,
             "summary": scene.summary(),
@@ -62,7 +68,8 @@ class SpaceTime(Figure):
             "stepLabels": step_labels(scene),
             "notes": notes_of(scene),
             "ends": [round(end, 3) for end in scene.ends],
-            "even": Axis.of(scene).knots if is_small else None,  # an axis that may compress idle periods
+            # An axis that may compress idle periods.
+            "even": Axis.of(scene).knots if has_few_events else None,
             "moments": [_moment_data(moment) for moment in scene.moments],
             "arrows": [_arrow_data(arrow, types) for arrow in scene.arrows],
             "spans": [[span.kind, span.node, *_interval(span), span.text] for span in scene.spans],
@@ -116,9 +123,10 @@ def spacetime(
 def counterexample_picture(source: Any, last: int = 12) -> str:
     """Return an ``<img>`` of the `last` steps of a counterexample, for a report. It has no title or script.
 
-    For a run or a trace, it shows the `last` events up to the violation. Returns "" if there are no steps.
+    For a run or a trace, it shows the `last` events up to the violation. Returns "" if there are no steps,
+    or if an unwritten exercise stopped the run.
     """
-    scene = scene_of(source, "Counterexample", last)
+    scene = scene_of(source, title="Counterexample", last=last)
     if not scene.moments or nothing_yet(source):
         return ""
 
@@ -130,8 +138,8 @@ def counterexample_picture(source: Any, last: int = 12) -> str:
 
     final = part.moments[-1]
     ending = "The violating step" if MarkerCode.VIOLATION in final.marks else "The last step"
-    leading = "".join(f" {span.text}." for span in part.leaders if span.end >= final.at)
-    alt = f"Space-time diagram of {part.summary()}. {ending}: {final.text}.{leading}"
+    final_leaders = "".join(f" {span.text}." for span in part.leaders if span.end >= final.at)
+    alt = f"Space-time diagram of {part.summary()}. {ending}: {final.text}.{final_leaders}"
     return themed_image(ScenePicture(part, scene, is_compact=True).svg(), alt)
 
 

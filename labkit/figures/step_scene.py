@@ -4,8 +4,9 @@ Each step is one handler call, and becomes a ``SceneEvent`` (a dot) whose time i
 sends a message that step 5 delivers, an ``Arrow`` runs from time 2 to time 5. Anything that happens between
 two steps gets a fractional time.
 
-A ``FormattedStep`` has the call as ``step``, and its results as text. Some labs provide a replicated log. If
-that log applies entries in a step, ``application`` says so, and is shown in place of the log's own input.
+A ``FormattedStep`` has the call as ``step``, and its results as text. Some labs provide a replicated log
+for the learner's state machine. If the log applies entries in a step, the step's ``application`` describes
+them. The diagram then shows that text instead of the message or timer that the log handled.
 """
 
 from __future__ import annotations
@@ -69,7 +70,7 @@ def _nodes_in(steps: list[FormattedStep]) -> tuple[str, ...]:
 
 def _leader_spans(shown: list[tuple[int, FormattedStep]], node_index: int, name: str) -> Iterator[Span]:
     """Yield the intervals in which the node `name` leads."""
-    margin = 0.6  # in steps
+    margin = 0.6  # how far a span extends before or after a step, in steps
     samples = []  # (time, whether the node leads)
     for number, formatted in shown:
         samples.append((number - margin, name in formatted.leaders_before))
@@ -98,12 +99,14 @@ def _add_step(
     time = float(number)
     node_index = scene.nodes.index(step.node)
     changes: list[Change] = list(formatted.changes)
-    omitted_changes_note = formatted.change_texts()[len(changes) :]  # follows the line of each change
+    # ``change_texts`` has a line for each change, and then a count of any omitted changes.
+    omitted_changes_note = formatted.change_texts()[len(changes) :]
     effects = omitted_changes_note + formatted.effect_texts
 
     if step.kind == "start" and not step.is_first_start:  # a restart, so draw a short outage before it
         scene.spans.append(Span("down", node_index, number - 0.7, number - 0.1, f"{step.node} is down"))
-    if step.source is not None and not formatted.application:
+    applies_log_entries = bool(formatted.application)
+    if step.source is not None and not applies_log_entries:
         scene.arrows.append(_delivery_arrow(scene, time, step.source, formatted, before))
         if "…" in brief(step.data):  # the step's sentence truncates the message
             effects.append(f"the message is {readable(step.data, DETAIL_MAX, is_exact=True)}")
@@ -147,7 +150,8 @@ def _sentence_and_label(formatted: FormattedStep) -> tuple[str, str]:
     """Return a step's description in the debugger's wording, and its label in the diagram."""
     step = formatted.step
     if step.kind == "start" or formatted.application:
-        return str(formatted), formatted.application.partition("(")[0]
+        without_arguments = formatted.application.partition("(")[0]
+        return str(formatted), without_arguments
     if step.kind == "invoke":
         return str(formatted), INPUT.call(step.data)
     crashes_in_handler = step.cut is not None
@@ -164,13 +168,14 @@ def _step_marks(formatted: FormattedStep) -> str:
         marks = MarkerCode.NOTE
     if formatted.changes and step.kind != "start":
         marks += MarkerCode.STATE_CHANGE
-    if step.cut is not None:  # the node crashed in the handler
+    crashes_in_handler = step.cut is not None
+    if crashes_in_handler:
         marks += MarkerCode.CRASH
     return marks
 
 
 def _sending_step(before: list[FormattedStep], delivery: FormattedStep) -> int:
-    """Return the index of the step in `before` that sent the delivered message, or NO_MOMENT if none did."""
+    """Return the index of the latest step in `before` that sent the delivered message, or NO_MOMENT."""
     for index, sender in reversed(list(enumerate(before))):
         is_source = sender.step.node == delivery.step.source
         if is_source and any(_is_delivered(line, delivery) for line in sender.sendings):

@@ -49,7 +49,7 @@ def heading(title: str, width: int) -> str:
     lines = textwrap.wrap(title, (width - margins) // character_width, max_lines=2, placeholder="…")
     top = 18 if len(lines) == 1 else 15
     look = {"font_weight": "bold", "font_size": 13}
-    return "".join(text_at(8, top + 16 * row, text, "", **look) for row, text in enumerate(lines))
+    return "".join(text_at(8, top + 16 * row, text, anchor="", **look) for row, text in enumerate(lines))
 
 
 def line(
@@ -67,12 +67,17 @@ def path(data: str, width: float = 1.8, *, fill: str = "none", stroke: str = INK
 def arrow_head(x1: float, y1: float, x2: float, y2: float) -> str:
     """Return the path data of an arrowhead at (x2, y2), pointing away from (x1, y1)."""
     angle = math.atan2(y2 - y1, x2 - x1)
-    sides = [(x2 - 8 * math.cos(turn), y2 - 8 * math.sin(turn)) for turn in (angle - 0.4, angle + 0.4)]
-    return f"M{x2:.1f} {y2:.1f}" + "".join(f"L{x:.1f} {y:.1f}" for x, y in sides) + "Z"
+    side_length = 8
+    spread = 0.4  # between the shaft and each side, in radians
+    corners = [
+        (x2 - side_length * math.cos(side_angle), y2 - side_length * math.sin(side_angle))
+        for side_angle in (angle - spread, angle + spread)
+    ]
+    return f"M{x2:.1f} {y2:.1f}" + "".join(f"L{x:.1f} {y:.1f}" for x, y in corners) + "Z"
 
 
 def cross(x: float, y: float, half: float, width: float = 1.8, *, stroke: str = INK) -> str:
-    """Draw an X centred on (x, y), which marks a lost message or a cut link."""
+    """Draw an X centred on (x, y), which marks a lost message or a cut link. `half` is half its size."""
     size = 2 * half
     strokes = f"l{size} {size}m0 -{size}l-{size} {size}"
     return path(f"M{x - half:.1f} {y - half:.1f}{strokes}", width, stroke=stroke)

@@ -41,9 +41,10 @@ DASHES = ("", "7 3", "2 3", "9 3 2 3", "14 4", "2 2 2 2 8 2", "4 4", "5 2 5 6")
 CHARACTER_WIDTH = 6.5
 """The approximate width of a label's character, in pixels."""
 
+# Control characters other than tabs and line breaks, lone surrogates, and two noncharacters.
 _UNPRINTABLE = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\x7f\ud800-\udfff\ufffe\uffff]")
 _PALETTE = (*NODE_COLOURS, "#007C89", "#C2569B", "#50688C", "#7A4A21")
-_COLOURS_OF_UNNUMBERED = ("#8A8A00", *_PALETTE[8:])
+_COLOURS_OF_UNNUMBERED = ("#8A8A00", *_PALETTE[len(NODE_COLOURS) :])
 # With these salts, few of the names that occur together in a lab have the same hash.
 _NODE_SALT = 182
 _MESSAGE_SALT = 3634
@@ -64,7 +65,8 @@ def node_colour(name: str) -> str:
     s2, have consecutive colours. A name without a number never has the colour of n1 to n7.
     """
     prefix = _family(name)
-    if prefix == name:
+    is_unnumbered = prefix == name
+    if is_unnumbered:
         return _COLOURS_OF_UNNUMBERED[_hash(name, _NODE_SALT) % len(_COLOURS_OF_UNNUMBERED)]
     if prefix == "c":
         return CLIENT_COLOUR
@@ -121,7 +123,9 @@ def message_lines(types: Iterable[str]) -> dict[str, MessageLine]:
         first = _hash(request, _MESSAGE_SALT) % len(DASHES)
         free = [dashes for dashes in DASHES[first:] + DASHES[:first] if dashes not in patterns.values()]
         patterns[request] = free[0] if free else DASHES[first]
-    return {name: MessageLine(patterns[request], name != request) for name, request in requests.items()}
+    return {
+        name: MessageLine(patterns[request], is_hollow=name != request) for name, request in requests.items()
+    }
 
 
 def _hash(name: str, salt: int) -> int:

@@ -46,6 +46,7 @@ def rendered(spec: dict[str, Any], **_: Any) -> tuple[dict[str, Any], dict[str, 
     JupyterLab hangs on the legend of an empty data set, so Vega-Lite is omitted for such a chart.
     """
     bundle: dict[str, Any] = {}
+    # Matches inline data, 'values': [], and a named data set, such as 'data-4f53': [].
     has_empty_data = re.search(r"'(values|data-\w+)': \[\]", str(spec))
     if not has_empty_data:
         bundle[V5] = {**spec, "$schema": "https://vega.github.io/schema/vega-lite/v5.json"}

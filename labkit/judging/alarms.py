@@ -1,4 +1,7 @@
-"""Periodic alarms that run a signal handler in the main thread: SIGALRM, or a thread on Windows."""
+"""Periodic alarms that run a signal handler in the main thread: SIGALRM, or a thread on Windows.
+
+The watchdog uses them to interrupt a learner's code that is stuck, as in an infinite loop.
+"""
 
 from __future__ import annotations
 

@@ -67,8 +67,8 @@ def expect(
     does not state the rule that the condition tests, pass a ``Requirement`` or another check as `rule`.
 
     `about` lists the nodes, operations and values (a key, an ID) involved, so that the report of a long run
-    shows their steps. `safety` declares that the condition must hold regardless of which faults and
-    operations are omitted.
+    shows their steps. To shorten a failed run, the kit repeats it without some faults and operations.
+    `safety` declares that the condition must hold regardless of which are omitted.
     """
     if not condition:
         violation = CheckViolation(what, look_at=look_at, rule=rule)
@@ -97,8 +97,9 @@ def expect_equal(
 
 
 def monitored(condition: Callable[[], object], items: Iterable[Any]) -> Iterator[Any]:
-    """Yield `items` to a loop that drives a ``node_harness``, and after which the check expects `condition`.
+    """Yield `items`, and note the iteration in which `condition` becomes false, to shorten the report.
 
+    Use it in a loop that calls the handlers of a ``node_harness``. Each call is a *step* of the report.
     If `condition` is false after the loop, the reported steps end with the iteration that made it false.
     For example, if the third of 100 votes wrongly makes the node a leader, the report omits the other 97:
 
@@ -112,7 +113,8 @@ def monitored(condition: Callable[[], object], items: Iterable[Any]) -> Iterator
         if condition():
             steps_at_failure = None
         elif steps_at_failure is None:
-            steps_at_failure = len(trial().taken)
+            steps_so_far = trial().taken
+            steps_at_failure = len(steps_so_far)
     if steps_at_failure is not None:
         trial().end_steps_at(steps_at_failure)
 

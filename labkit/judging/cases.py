@@ -74,11 +74,14 @@ def _is_boot_with_empty_storage(step: ScheduleStep) -> bool:
 
 def last_case_steps(taken: Sequence[Taken]) -> list[HarnessStep]:
     """Return the record of every step in the last test case."""
-    return [step.record for step in taken[_case_start(taken) :]]
+    return [call.record for call in taken[_case_start(taken) :]]
 
 
 def last_case_state(taken: Sequence[Taken], about: str = "") -> Comparison | None:
-    """Return the state of the nodes in the last test case, with the changes of its last step."""
+    """Return the state of the nodes in the last test case, with the changes of its last step.
+
+    If not everything fits, the nodes, keys and indexes that the text `about` mentions are preferred.
+    """
     records = last_case_steps(taken)
     latest_by_node = {record.step.node: record for record in records}
     replicas = {

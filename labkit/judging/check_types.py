@@ -3,6 +3,9 @@
 A ``Check`` is a function that tests one property of a learner's program, such as "one vote per term". It
 passes by returning, and fails by raising ``CheckViolation``. ``verdict.run_check`` calls it, and returns a
 ``Verdict``.
+
+A *counterexample* is a sequence of steps that leads to a failure. A check's *seed* determines its random
+choices, such as the faults to inject.
 """
 
 from __future__ import annotations
@@ -50,7 +53,7 @@ class CheckViolation(AssertionError):
         self.look_at = look_at
         self.rule = rule
 
-        # ``expect`` and ``Series.play`` add these details.
+        # Details for the report, which the code that raises or catches the exception may add.
         self.about: tuple[Any, ...] = ()  # the nodes, operations and values involved
         self.safety = False  # whether a safety property failed, which must hold under any faults
         self.remarks: tuple[str, ...] = ()  # the parts of the message that only suggest a cause
@@ -58,7 +61,7 @@ class CheckViolation(AssertionError):
 
 @dataclass(frozen=True)
 class Requirement(ContextDecorator):
-    """A rule that a failure reports in place of its check's title, advice and reference.
+    """A rule that a failure reports in place of its check's `title`, `look_at` and `source`.
 
     Pass it to ``expect`` as `rule`. As a ``with`` block or a decorator, it applies to each failure inside
     that names no rule of its own.

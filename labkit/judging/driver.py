@@ -15,7 +15,10 @@ driver. This one tests that a client's operation completes although a reply is l
 There are two ways to wait for a state. ``require`` fails if the state does not occur, so it is for what the
 specification promises. ``reach`` only ends the run, because a correct design may avoid that state.
 
-A *rule*, such as ``lost``, intercepts the messages that it selects until it is lifted.
+A *rule*, such as ``lost``, intercepts the messages that it selects until it is lifted. A *monitor*
+checks invariants after every event. The *minimizer* shortens a failed run, by repeating it without some of
+its faults and operations. ``trial()`` is the state of the running check.
+
 A lab adds the steps of its own protocol, such as moving a shard, in a subclass.
 """
 
@@ -56,10 +59,7 @@ Parties = str | Sequence[str] | None
 START_MS = 10
 """How long ``finish`` waits for a client to start its next operation, in addition to ``System.gap_ms``."""
 INSTANT_MS = 0.002
-"""A wait that only separates two faults.
-
-The *minimizer*, which repeats a failed run without some faults and operations, tells them apart by time.
-"""
+"""A wait that only separates two faults, since the minimizer tells them apart by time."""
 
 
 class Driver:
@@ -95,9 +95,8 @@ class Driver:
             raise ValueError(f"cannot wait for {within_ms:g} ms; pass a duration of 0 or more")
         run = self.run
         run.run_until(lambda: self._scan_for_violation() or bool(condition()), run.now_ms + within_ms)
-        expect(
-            not self._scan_for_violation(), "an invariant is violated"
-        )  # the report shows the violation itself
+        is_violated = self._scan_for_violation()
+        expect(not is_violated, "an invariant is violated")  # the report shows the violation itself
         result = condition()
         if isroutine(result) or isinstance(result, Iterator):
             raise TypeError(
@@ -164,7 +163,10 @@ class Driver:
         return 5_000
 
     def invoke(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> Any:
-        """Queue an operation without waiting, and return its `value`. A client runs one at a time."""
+        """Queue an operation without waiting, and return its `value`. A client runs one at a time.
+
+        `f` is the operation's name, such as "put".
+        """
         self._started_by(client)  # raises if there is no such client
         queued_before = self.run.queued(client)
         self.run.invoke(client, f, key, value)
@@ -182,7 +184,8 @@ class Driver:
         count = 0
         for client in clients or self._operation_ids:
             started = len(self._started_by(client))
-            requested = self.run.queued(client) + self._omitted_operations[client]
+            ever_queued = self.run.queued(client)  # includes those that have started
+            requested = ever_queued + self._omitted_operations[client]
             count += requested - started
             if self.in_flight(client) is not None:
                 count += 1
@@ -394,8 +397,9 @@ class Driver:
 
     def _await_start(self) -> None:
         """Let the nodes start. Before that, the simulator would ignore a crash, or start a node twice."""
-        if not self.run.events:
-            self.until(lambda: False, 0)
+        handler_calls = self.run.events
+        if handler_calls == 0:
+            self.until(lambda: False, within_ms=0)
 
 
 def _why_no_single_leader(leader_ids: Sequence[NodeId], displays: dict[NodeId, Display]) -> str:
@@ -460,8 +464,8 @@ def drive(
     replays that shrink a failure. `driver` is a subclass of ``Driver``. ``view(system, rows, what)`` returns
     tables for the replica comparison, from the rows of a trace.
 
-    Under ``verify``, the test fails if every run ends at a missed goal, and warns about a rule that never
-    selects a message.
+    Under ``verify``, which runs a learner's own test, the test fails if every run ends at a missed goal, and
+    warns about a rule that never selects a message.
     """
     if isinstance(program, type | ModuleType):
         raise TypeError(
