@@ -30,7 +30,7 @@ from labkit.state.text import cut as cut
 from labkit.state.values import MISSING, Text, fields_of, is_private, is_unchanged
 
 Change = tuple[str, str, str]
-"""(path, before, after) as text. If `before` is empty, `after` describes added or removed items instead."""
+"""(path, before, after) as text. If `before` is empty, `after` is a phrase, such as "+ 7" for a new item."""
 
 PATHS_MAX = 3
 """How many changes are listed for an attribute that has many."""
@@ -71,7 +71,7 @@ def changes(before: Snapshot, after: Snapshot, about: Iterable[Any] = ()) -> tup
     """
     shown = [change for change in diff.differences(before, after) if not _is_private(change, before, after)]
     descriptions: list[Change] = []
-    for name, (texts, omitted) in _by_attribute(shown, before, after, about):
+    for name, (texts, omitted) in _describe_by_attribute(shown, before, after, about):
         descriptions += texts
         if omitted:
             descriptions.append((name, "", f"has {counted(omitted, 'more change')}"))
@@ -86,32 +86,33 @@ def state_changes(
     *,
     received: Any = None,
 ) -> StateChanges:
-    """Like ``changes``, with one count of all those that are private, hidden by the caller, or too many.
+    """Describe a step's changes, and count those that are private, hidden by the caller, or too many.
 
+    This returns one total, whereas ``changes`` adds a line such as "log has 5 more changes" per attribute.
     If the step stores the message that it `received`, that message is not spelled out again.
     """
     all_changes = diff.differences(before, after)
     shown = [
-        change for change in all_changes if not (is_hidden(change) or _is_private(change, before, after))
+        change for change in all_changes if not is_hidden(change) and not _is_private(change, before, after)
     ]
-    shown = [_referring_to(received, change) for change in shown]
+    shown = [_abbreviate_received(received, change) for change in shown]
     hidden = len(all_changes) - len(shown)
 
     descriptions: list[Change] = []
-    for _, (texts, omitted) in _by_attribute(shown, before, after, about):
+    for _, (texts, omitted) in _describe_by_attribute(shown, before, after, about):
         descriptions += texts
         hidden += omitted
     return StateChanges(tuple(descriptions), hidden)
 
 
-def _referring_to(received: Any, change: diff.StateChange) -> diff.StateChange:
+def _abbreviate_received(received: Any, change: diff.StateChange) -> diff.StateChange:
     """If the new value is the long message that was just received, replace it with a reference to that."""
     if is_message(received) and is_unchanged(change.new, received) and not fits(received, SHORT_MAX):
         return change._replace(new=Text(f"the received {type(received).__name__}"))
     return change
 
 
-def _by_attribute(
+def _describe_by_attribute(
     shown: Iterable[diff.StateChange], before: Snapshot, after: Snapshot, about: Iterable[Any]
 ) -> Iterator[tuple[str, StateChanges]]:
     """Yield each changed attribute's name with its changes.
@@ -133,7 +134,7 @@ def _by_attribute(
 
 def first_state(state: Snapshot) -> StateChanges:
     """Return the changes of a node's first boot, which sets every attribute. They are only counted."""
-    return StateChanges((), len(state.attributes))
+    return StateChanges(listed=(), hidden=len(state.attributes))
 
 
 def _by_relevance(texts: list[Change], about: Iterable[Any]) -> list[Change]:
@@ -227,7 +228,8 @@ def attribute_of(path: str) -> str:
 def as_words(change: Change) -> str:
     """Format a change as ``term 1→2``, or as ``term = 2`` if the old value is None or the text is long."""
     name, before, after = change
-    if not before:
+    is_phrase = not before  # such as ("log", "", "has 5 more changes")
+    if is_phrase:
         return f"{name} {after}"
     is_short = before != "None" and len(before) + len(after) <= SHORT_MAX
     return f"{name} {before}→{after}" if is_short else f"{name} = {after}"

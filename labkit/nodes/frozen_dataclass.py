@@ -104,7 +104,7 @@ def standard_init(cls: Any) -> Any:
 
     To leave `cls` unchanged, this decorates an empty scratch class that inherits the same fields.
     """
-    frozen_options = _template(()).__dataclass_params__  # a frozen dataclass needs a frozen parent
+    frozen_options = _template(shape=()).__dataclass_params__  # a frozen dataclass needs a frozen parent
     parent_members = {
         "__dataclass_fields__": cls.__dataclass_fields__,
         "__dataclass_params__": frozen_options,

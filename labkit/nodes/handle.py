@@ -67,7 +67,7 @@ class Handle(Protocol):
         """Run a client's ``on_invoke``."""
 
     def observe(self) -> dict[str, Any]:
-        """Return an immutable copy of the result of the node's ``observe``."""
+        """Return an immutable copy (a *view*) of each value that the node's ``observe`` reports."""
 
     def attributes(self) -> dict[str, Any]:
         """Return an immutable copy of all attributes, including private ones. Checks measure these."""
@@ -154,7 +154,7 @@ class LocalHandle:
         running.node = None
 
         self._events_until_size_check -= 1
-        if not self._events_until_size_check:
+        if self._events_until_size_check == 0:
             self._events_until_size_check = MEASURE_EVERY
             return unless_oversized(self._id, effects.copy())
         return effects.copy()
@@ -170,7 +170,7 @@ def unless_oversized(id: NodeId, effects: list[Effect]) -> list[Effect]:
 
 def capture_print(*values: Any, sep: str | None = " ", end: str | None = "\n", **stream: Any) -> None:
     """The replacement for ``print`` in learners' programs. In a handler, it records the text as an effect."""
-    node = running.node
+    node = running.node  # None outside a handler
     if node is None or stream.get("file") is not None:
         print(*values, sep=sep, end=end, **stream)
         return
@@ -190,7 +190,8 @@ def hashed(seed: str) -> str:
 
     This is idempotent, so an already hashed seed can be passed to another process.
     """
-    if seed.startswith("#"):
+    is_already_hashed = seed.startswith("#")
+    if is_already_hashed:
         return seed
     return "#" + hashlib.sha256(seed.encode()).hexdigest()[:16]
 

@@ -85,9 +85,9 @@ class History:
 
     operations: list[Operation] = field(default_factory=list)
     annotations: list[Annotation] = field(default_factory=list)
-    _position: int = 0
-    _incarnations: dict[str, int] = field(default_factory=dict)
-    _given_up: set[int] = field(default_factory=set)
+    _position: int = 0  # of the latest invocation or response
+    _incarnations: dict[str, int] = field(default_factory=dict)  # each client's current process number
+    _given_up: set[int] = field(default_factory=set)  # ids ended by `info()`; those in flight are "info" too
     unwritten: str = field(default="", repr=False)
     """The unwritten exercise that stopped the run, if any. If set, consistency checkers give no verdict."""
 
@@ -120,7 +120,7 @@ class History:
 
     def fail(self, id: int, *, time_us: int | None = None) -> None:
         """Record that the operation did not take effect."""
-        self._respond(id, "fail", None, time_us)
+        self._respond(id, "fail", result=None, time_us=time_us)
 
     def info(self, id: int, *, time_us: int | None = None) -> None:
         """Record that the outcome is unknown. The client's next operation belongs to a new process."""

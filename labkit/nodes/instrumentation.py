@@ -1,4 +1,11 @@
-"""Instrumentation for the project labs: report a node's progress, time a run, and tabulate the results."""
+"""Instrumentation for the project labs: report a node's progress, time a run, and tabulate the results.
+
+In a *project lab*, the learner writes one whole program. A *report* is a message about a node's progress
+through its replicated log, such as the entry that it has applied. It is not sent: it goes into the run's
+*trace* (event log), where checks read it.
+
+A handler's *effects* are the actions that it has requested so far, such as ``("send", peer, message)``.
+"""
 
 from __future__ import annotations
 

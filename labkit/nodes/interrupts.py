@@ -22,7 +22,8 @@ class Interrupt(KeyboardInterrupt):
         if frame is None or self.__traceback__ is None or self.__traceback__.tb_frame is not frame:
             return  # this frame did not catch it
         is_kit = str(frame.f_globals.get("__name__")).startswith("labkit.")
-        if is_learners(frame.f_globals) or (running.node is not None and not is_kit):
+        is_handler_running = running.node is not None
+        if is_learners(frame.f_globals) or (is_handler_running and not is_kit):
             interrupt_later(frame)
 
     def _render_traceback_(self) -> list[str]:  # IPython's hook for a custom traceback

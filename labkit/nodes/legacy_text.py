@@ -21,6 +21,7 @@ from labkit.nodes.plain import is_message
 from labkit.state.text import readable, short_form_of
 
 _FRAME = re.compile(r"(?m)^  (?P<file>.+), line (?P<line>\d+), in [^:]*")
+"""Matches the start of a traceback line, such as "  cell 3, line 2, in on_start"."""
 _NETWORK_ACTIONS: dict[str, network_change.Action] = {
     r"\S+'s clock runs at the normal rate": "normal clock",
     r"\S+'s clock": "clock",
@@ -60,7 +61,7 @@ def read_exception(text: str) -> Raised:
     reads_clock = _NO_CLOCK in text
     frames = list(_FRAME.finditer(text))
     if not frames:
-        return Raised("", (), reads_clock)
+        return Raised(type="", frames=(), reads_clock=reads_clock)
 
     before_traceback = text[: frames[0].start()]
     type_match = _EXCEPTION_TYPE.search(before_traceback)
@@ -90,6 +91,7 @@ def read_result(text: str) -> str:
     >>> read_result("sends n1, n3 Vote(1, 'n2')").peers
     ('n1', 'n3')
     """
+    # "sends 2 other messages" only counts omitted messages, so it must not match.
     match = re.fullmatch(r"sends (?!\d+ other messages?$)((?:\S+, )*\S+) (.*)", text, re.DOTALL)
     if not match:
         return text
@@ -121,7 +123,8 @@ def read_rule_change(text: str) -> NetworkChange:
     """
     rule = text.removeprefix("no longer ")
     is_copy = rule.startswith("copying ")
-    if rule == text:
+    starts_rule = rule == text
+    if starts_rule:
         return NetworkChange(text, "copy" if is_copy else "other")
     return NetworkChange(text, "end copy" if is_copy else "lift", rule=rule)
 
@@ -133,11 +136,11 @@ def read_network_change(text: str) -> NetworkChange:
     frozenset({('n1', 'n2')})
     """
     if match := re.fullmatch(r"(.+) → (.+) healed", text):
-        return NetworkChange(text, "heal", [(match[1], match[2])])
+        return NetworkChange(text, "heal", links=[(match[1], match[2])])
     if match := re.fullmatch(r"(.+ )?healed", text):
         return NetworkChange(text, "heal", nodes=(match[1] or "").split())
     if match := re.fullmatch(r"(.+) ✗ (.+)", text):
-        return NetworkChange(text, "cut", [(match[1], match[2])])
+        return NetworkChange(text, "cut", links=[(match[1], match[2])])
     if match := re.fullmatch(r"(.+) takes up to \S+ ms", text):
         return NetworkChange(text, "slow", nodes=[match[1]])
     if " | " in text:

@@ -84,7 +84,7 @@ def encode(value: Any) -> Any:
     if kind is int:
         if abs(value) < JSON_INT_LIMIT:
             return value
-        return {"int": hex(check_plain(value, "this number", 0))}
+        return {"int": hex(check_plain(value, "this number", depth=0))}
     if kind is float:
         return _encode_float(value)
     if kind is bytes:
@@ -105,7 +105,7 @@ def _encode_float(value: float) -> dict[str, str]:
     """Encode a float, but refuse NaN. Infinity is not plain data either, but views of state contain it."""
     if math.isinf(value):
         return {"infinite": repr(value)}
-    check_plain(value, "this number", 0)
+    check_plain(value, "this number", depth=0)
     return {"float": repr(value)}
 
 
@@ -131,7 +131,7 @@ def decode(encoded: Any, classes: Mapping[str, type]) -> Any:
     Raises ValueError for anything that ``encode`` cannot have produced.
     """
     try:
-        return _decode(encoded, classes, 0)
+        return _decode(encoded, classes, depth=0)
     except (KeyError, TypeError, IndexError, OverflowError, binascii.Error) as error:
         raise ValueError(f"not an encoded value: {error}") from error
 
@@ -148,7 +148,7 @@ def _decode(encoded: Any, classes: Mapping[str, type], depth: int) -> Any:
     if depth > DECODED_NESTING_MAX:
         raise ValueError("nested too deeply")
     if encoded is None or type(encoded) in (bool, int, str):
-        return check_plain(encoded, "a decoded value", 0)
+        return check_plain(encoded, "a decoded value", depth=0)
     if type(encoded) is list:
         return tuple(_decode(item, classes, depth + 1) for item in encoded)
     if type(encoded) is not dict or len(encoded) != 1:
@@ -174,7 +174,7 @@ def _decode_enum(body: Any, classes: Mapping[str, type], _depth: int) -> Any:
 
 
 def _decode_float(body: Any, _classes: Mapping[str, type], _depth: int) -> float:
-    return float(check_plain(float(body), "a decoded value", 0))
+    return float(check_plain(float(body), "a decoded value", depth=0))
 
 
 def _decode_int(body: Any, _classes: Mapping[str, type], _depth: int) -> int:

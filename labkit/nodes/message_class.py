@@ -76,7 +76,8 @@ def message_class(cls: type, options: Mapping[str, bool]) -> type:
     new_class = frozen_dataclass(cls, Message, options)
 
     # If `cls` extends a message class, `__init_subclass__` has prepared it too, but only the copy is used.
-    if "__message_fields__" in vars(cls) and "__message_declaration__" not in vars(cls):
+    is_discarded_original = "__message_fields__" in vars(cls) and "__message_declaration__" not in vars(cls)
+    if is_discarded_original:
         del cls.__message_fields__  # type: ignore[attr-defined]
 
     # Mark the copy as decorated, and remember its fields and options for `_undo_outer_dataclass`.
@@ -205,4 +206,4 @@ def ignores_fields(cls: Any) -> bool:
     """
     if not hasattr(cls, "__message_checks__"):
         return False
-    return not (is_generated(cls.__eq__) and all(field.compare for field in fields(cls)))
+    return not is_generated(cls.__eq__) or any(not field.compare for field in fields(cls))

@@ -41,6 +41,7 @@ def only_stores_arguments(cls: Any) -> bool:
     """Whether the generated constructor only stores one positional argument in each field."""
     stored_fields = fields(cls)
     # The kit's constructors have the attribute `custom_init`: the `__init__` that the author wrote, or None.
+    # A constructor without that attribute is not the kit's, so it counts as custom code too.
     runs_custom_code = hasattr(cls, "__post_init__") or getattr(cls.__init__, "custom_init", True)
     is_undecorated_subclass = "__dataclass_fields__" not in vars(cls)
     if runs_custom_code or is_undecorated_subclass:
@@ -102,7 +103,7 @@ def inline_init(cls: Any) -> Any:
 def _inline_condition(name: str, fits: Fits | None, annotation: Any) -> str:
     """Return the source of an expression that is true if the parameter `name` fits its annotation."""
     alternatives = []
-    if int in options_of(annotation):
+    if int in options_of(annotation):  # `int`, or a union with it; a small int needs no count of its bits
         alternatives.append(f"{name}.__class__ is int and -{SMALL_INT_LIMIT} < {name} < {SMALL_INT_LIMIT}")
     alternatives.append(f"{name}.__class__ in __types_{name}")
     if fits:

@@ -80,7 +80,7 @@ class Storage:
             is_checked = type(value) is tuple and (
                 value is self._fields.get(name) or self._validate_log(name, value)
             )
-            if not (is_checked or surely_plain((value,))):
+            if not is_checked and not surely_plain((value,)):
                 plain(value, f"storage.save({name}=...)")
             self._fields[name] = value
         self._effects.append(("save", fields))

@@ -31,7 +31,7 @@ def display_of(node: Any) -> Display:
         target = node if _is_trusted(type(node).__display__) else _CopyingProxy(node)
         target.__display__(show)
     except (Exception, SystemExit) as error:  # for example, on_start did not finish
-        return show.display(format_exception_only(error)[-1].strip())
+        return show.display(error=format_exception_only(error)[-1].strip())
     return show.display()
 
 

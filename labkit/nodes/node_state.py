@@ -38,7 +38,7 @@ def snapshot_of(handle: Any, previous: Snapshot | None = None) -> Snapshot:
     if isinstance(node, Node):
         attributes = {str(name): value for name, value in own_attributes(node).items()}
         attributes |= _track_class_containers(type(node), previous.attributes)
-        live = Instance(attributes, type(node).__name__, RULES.private_names(type(node)))
+        live = Instance(attributes, class_name=type(node).__name__, private=RULES.private_names(type(node)))
         current = Snapshot(snapshot(live, previous.attributes, RULES), display_of(node))
     else:  # a node in another process
         current = handle.snapshot() if hasattr(handle, "snapshot") else Snapshot(handle.attributes())
@@ -57,7 +57,7 @@ def _track_class_containers(cls: type, previous: Mapping[str, Any]) -> dict[str,
     relative to the latest snapshot of any node. `previous` has the attributes in this node's last snapshot.
     """
     changes = {name: last for name, last in previous.items() if isinstance(last, LastChange)}
-    is_first_snapshot = not getattr(previous, "class_name", "")
+    is_first_snapshot = not getattr(previous, "class_name", "")  # only an empty `Snapshot()` has none
     for owner, name, value in _class_containers(cls):
         latest = _latest_snapshots(owner)
         before = latest.get(name, MISSING)

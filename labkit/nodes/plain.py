@@ -56,7 +56,7 @@ _REPLACEMENTS = {
     "generator": "a tuple",
 }
 """What an error message suggests in place of a type that is not plain data, by the type's name."""
-_BUILT_IN = (str, bytes, int, float, tuple, frozenset)
+_PLAIN_BASE_TYPES = (str, bytes, int, float, tuple, frozenset)
 
 
 class Validated:
@@ -74,7 +74,7 @@ def is_message(value: object) -> bool:
 
 def plain(value: Any, what: str = "this value") -> Any:
     """Return `value` if it is plain data, or raise NotPlainData. `what` names the value in the error."""
-    return value if surely_plain((value,)) else check_plain(value, what, 0)
+    return value if surely_plain((value,)) else check_plain(value, what, depth=0)
 
 
 def surely_plain(values: Iterable[Any], depth: int = 0) -> bool:
@@ -89,12 +89,12 @@ def surely_plain(values: Iterable[Any], depth: int = 0) -> bool:
         elif kind is tuple or kind is frozenset:
             if depth >= SHALLOW or not surely_plain(value, depth + 1):
                 return False
-        elif kind in SENDABLE:
+        elif kind in SENDABLE:  # a message or Enum class that has been accepted before
             continue
         elif kind is float:
             if not math.isfinite(value):
                 return False
-        elif not is_viewable(kind):
+        elif not is_viewable(kind):  # the slower test for a message or Enum class
             return False
     return True
 
@@ -149,6 +149,6 @@ def _replacement(kind: type) -> str:
     for base in kind.__mro__:
         if base.__name__ in _REPLACEMENTS:
             return _REPLACEMENTS[base.__name__]
-        if base in _BUILT_IN:
+        if base in _PLAIN_BASE_TYPES:
             return f"{base.__name__}(...) to convert it, because a subclass cannot be rebuilt"
     return "a tuple of plain values, or a message"

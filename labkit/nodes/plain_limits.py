@@ -94,7 +94,7 @@ def nesting(value: Any, limit: int = NESTING_MAX) -> int:
 def _unbounded_fields(cls: Any) -> tuple[str, ...]:
     """Return the fields of a message class that can hold values of any depth."""
     hints = field_types(cls)
-    return tuple(name for name in cls.__message_fields__ if not _is_bounded(hints[name], (cls,)))
+    return tuple(name for name in cls.__message_fields__ if not _is_bounded(hints[name], enclosing=(cls,)))
 
 
 def _is_bounded(annotation: Any, enclosing: tuple[type, ...]) -> bool:

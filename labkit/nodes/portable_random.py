@@ -1,5 +1,6 @@
 """The methods of ``random.Random`` that differ between the supported Python versions, made the same on all.
 
+A node's ``self.random`` uses them, so that a learner's code behaves the same wherever it runs.
 A call that some version accepts works everywhere. Only ``binomialvariate`` gives other draws than Python's.
 """
 
@@ -15,15 +16,15 @@ Generator = TypeVar("Generator", bound=type[Random])
 
 def randrange(self: Random, start: Any, stop: Any = None, step: Any = 1) -> int:
     """Choose an item of ``range(start, stop, step)``. A whole number may be a float."""
-    return Random.randrange(self, _whole(start), None if stop is None else _whole(stop), _whole(step))
+    return Random.randrange(self, _as_int(start), None if stop is None else _as_int(stop), _as_int(step))
 
 
 def randint(self: Random, a: Any, b: Any) -> int:
     """Choose an integer from `a` to `b`, both included. A whole number may be a float."""
-    return Random.randrange(self, _whole(a), _whole(b) + 1)
+    return Random.randrange(self, _as_int(a), _as_int(b) + 1)
 
 
-def _whole(number: Any) -> int:
+def _as_int(number: Any) -> int:
     """Convert a whole number of any type. Python does so only up to 3.11."""
     if hasattr(number, "__index__"):
         return operator.index(number)

@@ -82,7 +82,9 @@ def _describe(node: NodeId, arguments: tuple[Any, ...]) -> str:
         case source, message:
             return str(ScheduleStep("deliver", node, source, message))
         case [Operation() as operation]:
-            return str(ScheduleStep("invoke", node, None, (operation.f, operation.key, operation.value)))
+            return str(
+                ScheduleStep("invoke", node, source=None, data=(operation.f, operation.key, operation.value))
+            )
         case [timer]:
-            return str(ScheduleStep("timer", node, None, timer))
+            return str(ScheduleStep("timer", node, source=None, data=timer))
     return f"{node} starts"

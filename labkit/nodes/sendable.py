@@ -25,8 +25,8 @@ def is_sendable(kind: type) -> bool:
         return False
 
     # While a program is still loading, the search may yet miss one of its own classes or one of Python's.
-    is_final = is_found(kind) or not (_is_from_stdlib(kind) or kind.__module__.startswith("labkit_program"))
-    if is_final:
+    may_yet_be_missed = not is_found(kind) and (_is_from_stdlib(kind) or _is_from_program(kind))
+    if not may_yet_be_missed:
         SENDABLE.add(kind)
     return True
 
@@ -48,12 +48,17 @@ def why_not_sendable(cls: Any) -> str:
             "but other processes cannot find that class. Define it at the top level of your program, "
             f"not in a handler. The limits are {CLASSES_MAX} classes, and {FIELDS_MAX} fields in each."
         )
-    if running.node is not None and _is_from_stdlib(cls) and not is_found(cls):
+    is_handler_running = running.node is not None
+    if is_handler_running and _is_from_stdlib(cls) and not is_found(cls):
         return (
             "but other processes cannot find that class. "
             f"Add `from {cls.__module__} import {cls.__name__}` at the top level of your program."
         )
     return ""
+
+
+def _is_from_program(cls: type) -> bool:
+    return cls.__module__.startswith("labkit_program")
 
 
 def _is_from_stdlib(cls: type) -> bool:

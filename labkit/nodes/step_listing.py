@@ -50,12 +50,14 @@ def heads(steps: Numbered) -> list[str]:
     """Describe each step's input.
 
     A long message is compared with the previous long one of its class: "Append as in 3, but term 1→2".
+    A step that applies log entries is described by that ``application`` instead of by its message.
     """
     texts = []
     latest_by_class: dict[type, _NumberedMessage] = {}
     for number, formatted in steps:
         step = formatted.step
-        if len(step.stored_values) > 1 and len(str(formatted)) > VALUE_MAX:
+        starts_with_long_storage = len(step.stored_values) > 1 and len(str(formatted)) > VALUE_MAX
+        if starts_with_long_storage:
             texts.append(wording.starts(step.node, step.stored_values, one_per_line=True))
         elif step.kind == "deliver" and is_long(step.data) and not formatted.application:
             earlier = latest_by_class.get(type(step.data))
@@ -68,7 +70,7 @@ def heads(steps: Numbered) -> list[str]:
 
 
 def _compared_with_earlier(message: Any, earlier: _NumberedMessage) -> str:
-    """Describe `message` by how it differs from an earlier one. Return "" if that is no shorter."""
+    """Describe `message` by how it differs from an earlier one. Return "" if that is no clearer."""
     reference = f"{type(message).__name__} as in {earlier.number}"
     if message == earlier.message:
         return reference
@@ -93,7 +95,7 @@ def listing(steps: Numbered, details: int, focus: FormattedStep | None) -> list[
         results = _effect_texts(formatted, later_steps, state_lines) + _state_texts(formatted, state_lines)
         if formatted.note:
             results.append(formatted.note)
-        lines += _arranged(f"  {number:>3}  {head_texts[position]}", results, width)
+        lines += _lay_out_step(f"  {number:>3}  {head_texts[position]}", results, width)
         lines += [f"{MARGIN}printed: {line}" for line in formatted.printed]
     return lines
 
@@ -103,10 +105,10 @@ def index(steps: Numbered) -> list[str]:
     lines = []
     for number, formatted in steps:
         head = formatted.text(brief(formatted.step.message, VALUE_MAX))
-        effects = [_without_long_message(line) for line in shortened(formatted.effects, 1)]
-        results = [formatted.preface, *effects, formatted.state_text(1), formatted.note]
+        effects = [_without_long_message(line) for line in shortened(formatted.effects, limit=1)]
+        results = [formatted.preface, *effects, formatted.state_text(limit=1), formatted.note]
         summary = "; ".join(text for text in results if text)
-        lines += _arranged(f"  {number:>3}  {head}", [summary], width=0)
+        lines += _lay_out_step(f"  {number:>3}  {head}", [summary], width=0)
         lines += [f"{MARGIN}printed: {line}" for line in formatted.printed]
     return lines
 
@@ -160,7 +162,7 @@ def _state_texts(formatted: FormattedStep, lines_max: int) -> list[str]:
     return [text]
 
 
-def _arranged(head: str, results: Sequence[str], width: int) -> list[str]:
+def _lay_out_step(head: str, results: Sequence[str], width: int) -> list[str]:
     """Put the results in a column beside the head if they fit there, and otherwise below it."""
     fits_beside = len(head) + 2 <= width and all(width + len(text) <= SIDE_BY_SIDE_WIDTH for text in results)
     if results and fits_beside:

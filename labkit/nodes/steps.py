@@ -1,6 +1,7 @@
 """Group a trace's events into steps. Reports, the debugger and oral sheets all start from this grouping.
 
-A *step* is a handler call with its effects, a fault, or the loss of a message in flight.
+A *step* is a handler call with its effects, a fault, or the loss of a message in flight (a "drop").
+The *trace* is the event log of a run; ``trace.py`` lists the fields of each kind of event.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ class TraceStep:
 
     @property
     def cut(self) -> int | None:
-        """If the node crashed inside the handler, the number of effects that took place."""
+        """If the node crashed inside the handler, the number of effects that took place: the crash's id."""
         return next((effect.id for effect in self.effects if effect.kind == "crash"), None)
 
 
@@ -69,8 +70,10 @@ def _begins_step(event: Event) -> bool:
 def _is_lost_in(step: TraceStep, drop: Event) -> bool:
     """Whether `step` has just sent the lost message, or has just crashed one end of its link."""
     last = step.effects[-1] if step.effects else step.event
-    if (last.kind, last.node, last.id) == ("send", drop.peer, drop.id):
+    sender = drop.peer
+    recipient = drop.node
+    if last.kind == "send" and last.node == sender and last.id == drop.id:
         return True
     crashes = step.event.kind == "crash" or step.cut is not None
-    is_on_link = step.event.node in (drop.node, drop.peer)
+    is_on_link = step.event.node in (recipient, sender)
     return crashes and is_on_link and step.event.time_us == drop.time_us

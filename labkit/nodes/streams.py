@@ -45,7 +45,8 @@ class StepStream:
             self.write(line)
 
     def flush(self) -> None:
-        if running.node is None and not getattr(self._original, "closed", True):
+        is_between_handlers = running.node is None
+        if is_between_handlers and not getattr(self._original, "closed", True):
             self._original.flush()
 
     def close(self) -> None:
@@ -83,7 +84,7 @@ def output_by_step() -> Iterator[None]:
     """Within the block, replace ``sys.stdout`` and ``sys.stderr`` with a ``StepStream`` each."""
     original_streams = sys.stdout, sys.stderr
     stdout = StepStream(sys.stdout)
-    stderr = StepStream(sys.stderr, OTHER_LINES_MAX)
+    stderr = StepStream(sys.stderr, lines_max=OTHER_LINES_MAX)
     sys.stdout = stdout
     sys.stderr = stderr
     try:

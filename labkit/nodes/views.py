@@ -47,7 +47,7 @@ _COLLECTIONS = (tuple, list, dict, set, frozenset)
 _ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=[>;,]| \()")
 """Matches the memory address in a repr. Removing addresses makes a counterexample's hash reproducible."""
 _LOADED_MODULE = re.compile(r"\blabkit_(?:program_(\w+)|(program|given))_\d+\b(\.?)")
-"""Matches the unique name under which a module is loaded, and the dot after it."""
+"""Matches the unique name under which a module is loaded, and any dot, as in "labkit_program_log_3."."""
 
 
 def view(value: Any, opened: set[int] | None = None) -> Any:
@@ -171,12 +171,7 @@ class _Viewer:
             return value.short_form()
         if isinstance(value, type):
             return value.__name__
-        if (
-            may_open
-            and self._opened is not None
-            and id(value) not in self._opened
-            and _has_default_repr(value)
-        ):
+        if may_open and self._opened is not None and id(value) not in self._opened and _is_openable(value):
             self._opened.add(id(value))
             self._enclosing_objects += 1
             shown = [f"{name}={_field_text(item, self.view(item))}" for name, item in _fields_of(value)]
@@ -206,8 +201,8 @@ def _scalar(value: str | bytes | int | float) -> Any:
     return "nan" if math.isnan(value) else float.__float__(value)
 
 
-def _has_default_repr(value: Any) -> bool:
-    """Whether `value` has only the default ``repr``, and is neither a node nor a node's storage."""
+def _is_openable(value: Any) -> bool:
+    """Whether `value` has only the default ``repr``, and is not a bare object, a node or its storage."""
     kind: type[object] = type(value)
     return kind.__repr__ is object.__repr__ and kind is not object and not issubclass(kind, (Node, Storage))
 

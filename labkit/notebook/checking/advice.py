@@ -2,6 +2,9 @@
 
 For example, if the checks of exercise 9.2 fail only because they call a wrong answer to 9.3, their advice
 becomes "exercise 9.3, which fails its own checks: fix that first".
+
+A *verdict* is the result of one check, and its *advice* tells the learner where to look. A *part*, such as
+"9.E", is a group of checks on several answers together.
 """
 
 from __future__ import annotations

@@ -76,13 +76,14 @@ def failing_prerequisites(job: Job, verdicts: Sequence[Verdict]) -> list[str]:
         for exercise in _written_exercises(job):
             if _is_failing_prerequisite(failed_checks, exercise):
                 failing.add(exercise)
-    return [exercise for exercise in job.lab.questions() if exercise in failing]
+    ids_in_lab_order = job.lab.questions()
+    return [exercise for exercise in ids_in_lab_order if exercise in failing]
 
 
 def _is_failing_prerequisite(job: Job, exercise: str) -> bool:
     """Whether `exercise` precedes the job's exercise, fails its own checks, and is used by the job's."""
     is_earlier = is_part(job.exercise) or _number(exercise) < _number(job.exercise)
-    if not (is_earlier and _fails_own_checks(job, exercise)):
+    if not is_earlier or not _fails_own_checks(job, exercise):
         return False
     return _rerun_gives(_with_stubs(job, [exercise]), "waits")
 
@@ -134,13 +135,15 @@ def _uses_answer(failed_check: Job, exercise: str) -> bool:
 
 def _fails_own_checks(job: Job, exercise: str) -> bool:
     """Whether the job's program fails any of the checks of `exercise`."""
-    return _rerun_gives(replace(job, exercise=exercise, names=()), "failed")
+    all_own_checks = replace(job, exercise=exercise, names=())
+    return _rerun_gives(all_own_checks, "failed")
 
 
 def _fixed_by_reference(part: Job) -> str:
     """Return the exercise whose reference solution makes the part's check pass, or "" if there is none."""
     for index, section in enumerate(part.bundle.sections):
-        for exercise in answered_in(section.source):
+        exercises_in_cell = answered_in(section.source)
+        for exercise in exercises_in_cell:
             if reference := course_answer(part.lab, exercise):
                 sections = list(part.bundle.sections)
                 sections[index] = replace(section, source=reference)

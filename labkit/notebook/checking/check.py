@@ -87,7 +87,7 @@ def check(
             _fail(unusable_report)
         return unusable_report
 
-    job = Job(lab, program.bundle(), exercise, budget or os.environ.get("LABKIT_BUDGET", "public"))
+    job = Job(lab, program.bundle(), exercise, budget=budget or os.environ.get("LABKIT_BUDGET", "public"))
     attempt = _record_attempt(lab, exercise)
     executor = on_ray(address) if on == "ray" else _local_executor(program, exercise, strict=strict)
     breakpoint_policy = breakpoints.ignored() if strict else nullcontext()

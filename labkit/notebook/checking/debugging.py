@@ -148,8 +148,9 @@ def _debug_test(path: Path) -> Debugger:
     except NotReproducible as reason:
         raise CourseError(f"there is no run to debug: {reason}") from None
     with watched():
-        timeline = record(failing.run, None, failing.violation)
-    if timeline.failed_at is None:
+        timeline = record(failing.run, judge=None, violation=failing.violation)
+    seems_to_pass = timeline.failed_at is None
+    if seems_to_pass:
         if timeline.setup:
             timeline.setup = replace(timeline.setup, unchecked=UNCHECKED_WARNING, is_hidden=True)
         timeline.note += (
