@@ -5,7 +5,7 @@ the file, JupyterLab ignores the fallback and says "model not found". JupyterLab
 the widget's kernel has ended (``get_state_sync`` in @jupyter-widgets/base-manager). References to widgets
 without state are therefore removed. So is state that no output refers to: the kit's placeholders need none.
 
-The extension also installs ``home_link``.
+The extension also installs ``home_link``, which points an open notebook at the student's home page.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ STATE = "application/vnd.jupyter.widget-state+json"
 def drop_dead_widgets(model: dict[str, Any], **_: Any) -> None:
     """Before a course notebook is saved, replace each widget that has no state with its static fallback."""
     notebook = model.get("content")
-    if model.get("type") != "notebook" or not isinstance(notebook, dict) or not _is_course(notebook):
+    if model.get("type") != "notebook" or not isinstance(notebook, dict) or not _is_course_notebook(notebook):
         return
 
     metadata = notebook.get("metadata", {})
@@ -61,7 +61,7 @@ def without_widget_state(data: bytes) -> bytes:
     return json.dumps(notebook, indent=1).encode()
 
 
-def _is_course(notebook: dict[str, Any]) -> bool:
+def _is_course_notebook(notebook: dict[str, Any]) -> bool:
     """Whether any cell has a course id such as ``ex-01-3``, in its ``id`` field or nbgrader's metadata."""
     for cell in notebook.get("cells", []):
         nbgrader = cell.get("metadata", {}).get("nbgrader")

@@ -47,5 +47,5 @@ def simulate(
         run.at(start_ms, run.isolate, system.node_ids[0]).at(end_ms, run.heal)
     if script is not None:
         script(run)
-    with watched():
+    with watched():  # raises an exception if a node's code hangs
         return run.run(until_ms)

@@ -46,15 +46,18 @@ class Recorder:
 
     def cells(self) -> list[Cell]:
         """Return the cells in execution order, except that the lab's setup and provided code come first."""
-        ran = [ran.cell for ran in self._cells.values()]
-        return sorted(ran, key=lambda cell: kind_of(cell.id) not in ("setup", "given"))
+        cells = [execution.cell for execution in self._cells.values()]
+        return sorted(cells, key=lambda cell: kind_of(cell.id) not in ("setup", "given"))
 
     def executed(self) -> list[Ran]:
         """Return all executed cells, ordered by their most recent execution."""
         return list(self._cells.values())
 
     def program_warnings(self, classes: Iterable[str] = ()) -> tuple[str, ...]:
-        """Return a warning for each difference between the saved notebook and the executed cells."""
+        """Return a warning for each difference between the saved notebook and the executed cells.
+
+        `classes` names the classes that a project lab requires the learner to write.
+        """
         shell = notebook_shell()
         return tuple(program_warnings(self._cells.values(), notebook_file(shell) if shell else None, classes))
 
@@ -78,7 +81,7 @@ def _answer_id(source: str) -> str:
 def _original_ids_in(path: Path) -> dict[str, str]:
     """Map the source of each cell that came with a notebook to the cell's id."""
     try:
-        return {cell.source.strip(): cell.id for cell in read_notebook(path) if kind_of(cell.id) != "own"}
+        return {cell.source.strip(): cell.id for cell in read_notebook(path) if kind_of(cell.id) != OWN}
     except (OSError, ValueError):
         return {}
 

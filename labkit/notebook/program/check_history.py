@@ -48,12 +48,12 @@ class AssignedAttribute(NamedTuple):
 def record_pass(lab: Lab, bundle: Bundle, exercise: str) -> None:
     """Remember that the program in `bundle` has passed all checks of an exercise or a milestone."""
     answers.remember(lab, PASSED_CODE, exercise, fingerprint(lab, bundle, exercise))
-    answers.remember(lab, LATEST_FAILED, exercise, False)
+    answers.remember(lab, LATEST_FAILED, exercise, value=False)
 
 
 def record_failure(lab: Lab, exercise: str) -> None:
     """Remember that a check of an exercise or a milestone has failed."""
-    answers.remember(lab, LATEST_FAILED, exercise, True)
+    answers.remember(lab, LATEST_FAILED, exercise, value=True)
 
 
 def standing(lab: Lab, bundle: Bundle, exercise: str) -> Standing:
@@ -68,8 +68,8 @@ def standing(lab: Lab, bundle: Bundle, exercise: str) -> Standing:
         passed_digests.add(_digest(_answer_code([*helper_cells, saved["source"]], exercise)))
     if not passed_digests:
         return Standing.NEVER_PASSED
-    is_unchanged = passed_digests & {bundle.digest, fingerprint(lab, bundle, exercise)}
-    return Standing.PASSED if is_unchanged else Standing.CHANGED
+    current_digests = {bundle.digest, fingerprint(lab, bundle, exercise)}
+    return Standing.PASSED if current_digests & passed_digests else Standing.CHANGED
 
 
 def answer_cell(sources: Sequence[str], exercise: str) -> str:
@@ -88,7 +88,7 @@ def fingerprint(lab: Lab, bundle: Bundle, exercise: str) -> str:
 
 
 def _answer_code(sources: Sequence[str], exercise: str) -> list[Uses]:
-    """Return the statements of an answer's cell, and the helpers that they use from the learner's cells."""
+    """Return the imports, definitions and assignments of an answer's cell, and the helpers that they use."""
     statements = parsed(answer_cell(sources, exercise)).always_loaded
     names = {name for use in statements for name in _mentioned(use)}
     return [*statements, *_definitions(names, sources)]

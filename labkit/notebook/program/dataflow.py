@@ -1,4 +1,7 @@
-"""Approximate dataflow analysis: find the variables that a cell takes as input and those that it assigns."""
+"""Approximate dataflow analysis: find the variables that a cell takes as input and those that it assigns.
+
+``pending`` uses this to trace, from cell to cell, the results that depend on an unwritten exercise.
+"""
 
 from __future__ import annotations
 
@@ -75,11 +78,12 @@ def _is_computed(value: ast.expr) -> bool:
     """Whether an expression contains a variable, or an empty list or dict that may be filled later."""
     parts = list(ast.walk(value))
     containers = (part for part in parts if isinstance(part, ast.List | ast.Dict))
-    is_empty = any(ast.unparse(container) in ("[]", "{}") for container in containers)
-    return is_empty or any(isinstance(part, ast.Name) for part in parts)
+    has_empty_container = any(ast.unparse(container) in ("[]", "{}") for container in containers)
+    return has_empty_container or any(isinstance(part, ast.Name) for part in parts)
 
 
 def _free_names(scope: ast.AST) -> Iterator[str]:
+    """Return the names that a function, class or comprehension reads from the code around it."""
     names = [node for node in ast.walk(scope) if isinstance(node, ast.Name)]
     local = {name.id for name in names if isinstance(name.ctx, ast.Store)}
     local |= {node.arg for node in ast.walk(scope) if isinstance(node, ast.arg)}

@@ -51,6 +51,7 @@ def exercise(id: str, into: type | None = None) -> Callable[[F], F]:
 
         loaded = loading()
         if loaded is not None:  # a bundle is being loaded; otherwise, the cell is running in the notebook
+            # An answer may have several functions. Their names are stored in one space-separated string.
             earlier_names = loaded.exercises.get(id, "").split()
             loaded.exercises[id] = " ".join(dict.fromkeys([*earlier_names, function.__name__]))
         elif is_class:
@@ -102,10 +103,12 @@ def _uses_bare_super(function: Any) -> bool:
     if "super" not in function.__code__.co_names:
         return False  # avoid disassembly, since this runs for every answer on every check
     steps = [step for step in dis.get_instructions(function) if step.opname not in ("PRECALL", "PUSH_NULL")]
-    bare = any(
+    # In bytecode, ``super()`` loads the name and then calls it with 0 arguments.
+    has_bare_call = any(
         load.argval == "super" and (call.opname, call.arg) == ("CALL", 0) for load, call in pairwise(steps)
     )
-    return bare and "__class__" not in function.__code__.co_freevars
+    is_in_class_body = "__class__" in function.__code__.co_freevars
+    return has_bare_call and not is_in_class_body
 
 
 def _base_class_name(into: type | None) -> str:

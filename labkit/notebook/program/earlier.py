@@ -38,7 +38,8 @@ def use_answers(*exercises: str) -> None:
             recorder.note(cell.source, cell.id, is_in_notebook=False)
         _execute([cell.source for cell in cells], f"exercise {exercise}")
     print("; ".join(f"{_listed(ids)}: {origin}" for origin, ids in by_origin.items()))
-    if NOBODY in by_origin:
+    has_unsolved = NOBODY in by_origin
+    if has_unsolved:
         print("Solve the missing exercises in this lab's earlier notebooks first: the checks here need them.")
 
 
@@ -52,7 +53,7 @@ def earlier_lab(id: str, *, quiet: bool = False) -> types.ModuleType:
     if bundled := base(id):
         return bundled
     lab = load_lab(id)
-    exercises = [question for question in lab.questions() if question[-1].isdigit()]
+    exercises = [question for question in lab.questions() if question[-1].isdigit()]  # "9.1", but not "9.E"
     unsolved = []
     for exercise in exercises:
         origin, _ = find(lab, exercise)
@@ -87,7 +88,8 @@ def with_unsaved_answers(earlier: Sequence[Cell], cells: Sequence[Cell]) -> list
     used: set[str] = set()
     for cell in filter(is_in_program, cells):
         used.update(used_answers(cell.source))
-    missing = used.difference(*map(written_in, cells))
+    solved_here = {exercise for cell in cells for exercise in written_in(cell)}
+    missing = used - solved_here
     if any(missing & written_in(cell) for cell in earlier):
         return [*earlier, *cells]
     return list(cells)
@@ -110,7 +112,7 @@ def _execute(sources: list[str], name: str) -> None:
     """
     shell = notebook_shell()
     if shell is not None:
-        selection = select(tuple(sources))
+        selection = select(tuple(sources))  # decides which top-level statements the answer needs
         for source, choices in zip(sources, selection.choices, strict=True):
             list(run_statements(name, source, choices, selection.needed, shell.user_ns))  # ignore errors
 

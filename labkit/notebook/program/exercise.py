@@ -69,7 +69,8 @@ class CurrentProgram:
 
     def warnings(self) -> tuple[str, ...]:
         """Return a warning for each difference between the saved notebook and the executed cells."""
-        if self.code and self.code.file_text:
+        is_in_file = bool(self.code and self.code.file_text)
+        if is_in_file:
             return ()
         return recorder.program_warnings(self.project.classes if self.project else ())
 
@@ -125,8 +126,9 @@ def record_cells() -> None:
     sys.meta_path.append(GivenFinder())
     shell.ast_transformers.append(_SafeAnnotations(shell))
     # Use the raw history, because IPython's ``In`` list has magics already translated to Python.
+    # Its first entry is an empty placeholder, and its last is the cell that is running now.
     for source in shell.history_manager.input_hist_raw[1:-1]:
-        recorder.note(source, None)
+        recorder.note(source, id=None)
     pending = Pending(_is_not_run)
     # ``stops`` collects the unwritten exercises that runs have reached. Empty it before each cell, so that
     # the cell is not blamed for one that a widget's callback reached.
@@ -138,8 +140,8 @@ def _is_not_run(exercise_id: str) -> bool:
     """Whether the learner has written an answer, but has not run its cell in this kernel."""
     try:
         lab = lab_of(exercise_id)
-        if code := current_code(lab):
-            return code.unwritten == NOT_RUN_ADVICE
+        if project_code := current_code(lab):
+            return project_code.unwritten == NOT_RUN_ADVICE
         return exercise_id in not_run(lab, recorder.sections())
     except CourseError:  # the exercise does not belong to any lab of this course
         return False

@@ -20,7 +20,7 @@ MANIFEST = "hand-in.json"
 FORMAT = "labkit-hand-in"
 VERSION = 1
 ZIP_SYSTEM_UNIX = 3
-ZIP_REGULAR_FILE = 0o100644 << 16
+ZIP_REGULAR_FILE = 0o100644 << 16  # ZIP stores the Unix file mode in the upper 16 bits
 ARCHIVE_BYTES_MAX = NOTEBOOK_BYTES_MAX
 MEMBERS_MAX = 20
 MANIFEST_BYTES_MAX = 100_000
@@ -108,7 +108,7 @@ def local_results(manifest: bytes, notebook: bytes | None = None) -> LocalResult
     content = _parsed(manifest)
     if not (python := python_version(content.get("python"))):
         return None
-    labkit = _matching(r"[0-9][0-9A-Za-z.+]{0,39}", content.get("labkit"))
+    labkit = _matching(r"[0-9][0-9A-Za-z.+]{0,39}", content.get("labkit"))  # such as "1.2.0.dev3"
     if notebook is None:
         return LocalResults(python, labkit, {})
 
@@ -117,7 +117,7 @@ def local_results(manifest: bytes, notebook: bytes | None = None) -> LocalResult
         return None
     digest = hashlib.sha256(notebook).hexdigest()
     for file in files:
-        if _json_fields_of_type(file, object).get("sha256") == digest:
+        if isinstance(file, dict) and file.get("sha256") == digest:
             questions = _json_fields_of_type(file.get("results"), dict)
             results = {
                 question: _json_fields_of_type(statuses, str) for question, statuses in questions.items()
@@ -143,7 +143,8 @@ def _json_fields_of_type(value: object, kind: type) -> dict[str, Any]:
 
 def notebooks_in(path: Path) -> dict[str, bytes]:
     """Return a hand-in file's notebooks by name. Raises ValueError if `path` is not a valid hand-in file."""
-    return unpacked(path)[1]
+    _manifest, notebooks = unpacked(path)
+    return notebooks
 
 
 def unpacked(path: Path) -> tuple[bytes, dict[str, bytes]]:

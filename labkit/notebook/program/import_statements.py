@@ -56,7 +56,7 @@ def imports_in(name: str, source: str, statements: Iterable[ast.stmt] | None = N
         return
 
     for use in code:
-        function = _enclosing_function(use.statement, names_read)
+        function = _effective_scope(use.statement, names_read)
         for import_ in _imports_of(use.statement, name, uses_path=uses_path):
             yield import_._replace(scope=(name, function))
 
@@ -76,16 +76,16 @@ def _imports_of(statement: ast.stmt, file: str, *, uses_path: bool) -> Iterator[
             yield Import(module, f"{file}, line {node.lineno},", must_exist=uses_path, is_call=True)
 
 
-def _enclosing_function(statement: ast.stmt, names_read: set[str]) -> str:
+def _effective_scope(statement: ast.stmt, names_read: set[str]) -> str:
     """Return the function that the program must use for a statement's imports to count, or TOP_LEVEL."""
-    function = _function_of(statement)
+    function = _lexical_scope(statement)
     has_known_caller = is_test(function) or function in names_read
     if not has_known_caller and _imports_dynamically(statement):
         return TOP_LEVEL  # such code probably calls its functions dynamically too
     return function
 
 
-def _function_of(statement: ast.stmt) -> str:
+def _lexical_scope(statement: ast.stmt) -> str:
     """Return the name under which ``used_functions`` lists a top-level statement, if it is used."""
     if isinstance(statement, ast.If) and ast.unparse(statement.test) in TYPE_GUARDS and not statement.orelse:
         return NEVER_RUNS

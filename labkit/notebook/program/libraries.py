@@ -1,5 +1,7 @@
 """Which Python versions have a name of the standard library, and which packages every grader has.
 
+``portability`` uses both to warn students about code that the grader may be unable to run.
+
 The versions of a module's members come from typeshed, the standard library's type stubs. Jedi, which
 JupyterLab needs for code completion, includes a copy. Without Jedi, only whole modules are known.
 """
@@ -15,8 +17,9 @@ from pathlib import Path
 
 from labkit.notebook.program.newer_syntax import OLDEST, RUNNING
 
-SUPPORTED = frozenset(range(OLDEST, max(15, RUNNING) + 1))
-"""The minor numbers of the supported Python versions."""
+_NEWEST_KNOWN = 15
+SUPPORTED = frozenset(range(OLDEST, max(_NEWEST_KNOWN, RUNNING) + 1))
+"""The minor numbers of the supported Python versions: 12 stands for Python 3.12."""
 ADDED = {
     13: "dbm.sqlite3",
     14: "annotationlib compression concurrent.interpreters string.templatelib",
@@ -97,10 +100,11 @@ def _declared(body: Sequence[ast.stmt], versions: frozenset[int]) -> Iterator[tu
     for statement in body:
         match statement:
             case ast.If(test, then, otherwise):
-                outcomes = {version: _is_true(test, version) for version in versions}
+                # If the outcome is unknown (None), both branches count.
+                outcomes = {version: _evaluate_condition(test, version) for version in versions}
                 yield from _declared(then, frozenset(v for v in versions if outcomes[v] is not False))
                 yield from _declared(otherwise, frozenset(v for v in versions if outcomes[v] is not True))
-            case ast.ImportFrom(str(module), [ast.alias("*")], 0):
+            case ast.ImportFrom(str(module), [ast.alias("*")], level=0):
                 yield from ((name, versions & available) for name, available in _members(module).items())
             case ast.ImportFrom(names=aliases):  # a stub exports only what it imports with "as"
                 yield from ((alias.asname, versions) for alias in aliases if alias.asname)
@@ -114,8 +118,8 @@ def _declared(body: Sequence[ast.stmt], versions: frozenset[int]) -> Iterator[tu
                 yield name, versions
 
 
-def _is_true(test: ast.expr, version: int) -> bool | None:
-    """Evaluate a stub's condition for a Python version. Return None if it depends on anything else."""
+def _evaluate_condition(test: ast.expr, version: int) -> bool | None:
+    """Evaluate a test such as ``sys.version_info >= (3, 12)``. Return None for any other kind of test."""
     comparison = re.fullmatch(r"sys\.version_info (>=|<) \(3, (\d+)\)", ast.unparse(test))
     if not comparison:
         return None

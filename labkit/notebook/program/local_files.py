@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import ast
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Set
 from pathlib import Path
 
 from labkit.loading.bundle import Bundle, main_file, own_sources
@@ -63,9 +63,14 @@ def _graded_statements(bundle: Bundle) -> list[Uses]:
 
     statements = statements_in(module.source for module in bundle.modules)
     for use in statements_in(sources):
-        if use.defined_names & needed or answers_within(use) or main_runs_whole:
+        if _affects_answer(use, needed) or main_runs_whole:
             statements.append(use)
     return statements
+
+
+def _affects_answer(use: Uses, needed: Set[str]) -> bool:
+    """Whether a top-level statement defines a name that answers depend on, or contains an answer."""
+    return bool(use.defined_names & needed or answers_within(use))
 
 
 def _written_file(node: ast.AST) -> str:
@@ -82,7 +87,7 @@ def local_imports(cells: Sequence[Cell], folder: Path) -> dict[str, list[ast.stm
     imports: dict[str, list[ast.stmt]] = {}
     for statement in _needed_imports(cells):
         for name in _imported_packages(statement):
-            if name in ("", "labkit") or is_given(name):
+            if name in ("", "labkit") or is_given(name):  # the name is "" in ``from . import x``
                 continue
             is_local = (folder / f"{name}.py").is_file() or (folder / name / "__init__.py").is_file()
             if is_local or name in moved:
@@ -95,7 +100,7 @@ def _needed_imports(cells: Sequence[Cell]) -> Iterator[ast.Import | ast.ImportFr
     program = list(filter(is_in_program, cells))
     needed = select(tuple(cell.source for cell in program)).needed
     for use in statements_in(cell.source for cell in program if kind_of(cell.id) != "setup"):
-        if use.defined_names & needed or answers_within(use):
+        if _affects_answer(use, needed):
             yield from (node for node in ast.walk(use.statement) if isinstance(node, IMPORTS))
 
 

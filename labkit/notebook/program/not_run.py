@@ -23,6 +23,7 @@ from labkit.notebook.program import answers
 NOT_RUN = "not run yet"
 NOT_RUN_ADVICE = f"{NOT_RUN}. Run the cell with your answer, then run this cell again."
 STUB = re.compile(r"""^\s*raise NotImplementedError\(\s*["']Exercise (\d+\.\d+)\b""", re.MULTILINE)
+"""Matches the placeholder in an unwritten exercise: ``raise NotImplementedError("Exercise 1.3")``."""
 
 
 def not_run(lab: Lab, executed: Iterable[Section]) -> list[str]:
@@ -31,13 +32,13 @@ def not_run(lab: Lab, executed: Iterable[Section]) -> list[str]:
     if shell is None:
         return []
     sources = [section.source for section in executed]
-    ran = _written(sources)
+    run_answers = _written(sources)
     if file := notebook_file(shell):
         with suppress(OSError, ValueError):  # the file is being saved, or is too large
             saved = _written(cell.source for cell in read_notebook(file) if cell.cell_type == "code")
-            return [exercise for exercise in saved if exercise not in ran]
-    seen = {exercise for source in sources for exercise in answered_in(source)}
-    return [exercise for exercise in answers.kept(lab)["answers"] if exercise not in seen]
+            return [exercise for exercise in saved if exercise not in run_answers]
+    run_answers_and_stubs = {exercise for source in sources for exercise in answered_in(source)}
+    return [exercise for exercise in answers.kept(lab)["answers"] if exercise not in run_answers_and_stubs]
 
 
 def mark_not_run(report: Report, lab: Lab, bundle: Bundle) -> Report:
@@ -57,7 +58,8 @@ def mark_not_run(report: Report, lab: Lab, bundle: Bundle) -> Report:
 
 def _with_advice_to_run(verdict: Verdict, pending: list[str]) -> Verdict:
     """Extend the message of a check that stopped at one of the `pending` exercises."""
-    if verdict.awaits not in pending:
+    blocking_exercise = verdict.awaits
+    if blocking_exercise not in pending:
         return verdict
     message = f"{verdict.what} ({NOT_RUN}). Run that exercise's cell, then run this cell again."
     return replace(verdict, what=message)

@@ -22,7 +22,10 @@ RESULT_KINDS = ("run", "chart", "cluster")
 
 
 class Pending:
-    """Taint tracking: records the unwritten exercises that each notebook variable depends on."""
+    """Taint tracking: records the unwritten exercises that each notebook variable depends on.
+
+    `is_not_run` tells whether an exercise only seems unwritten, because its cell has not been run.
+    """
 
     def __init__(self, is_not_run: Callable[[str], bool] = lambda _exercise: False) -> None:
         self._is_not_run = is_not_run
@@ -67,6 +70,7 @@ def replace_output(notice: str) -> None:
 
 
 def _has_stopped(value: Any) -> bool:
+    """Whether `value` is a simulation or a cluster that has stopped at an unwritten exercise."""
     is_run = any(cls.__name__ in ("Runtime", "Cluster") for cls in type(value).__mro__)
     return is_run and bool(value.violation and value.violation.is_unwritten)
 
@@ -101,8 +105,8 @@ def _other_notebook(exercise: str, cell_id: str) -> str:
     """Return the name of the notebook that contains `exercise`, or "" if `cell_id` is in the same one."""
     with suppress(CourseError, OSError, ValueError):
         lab = lab_of(exercise)
-        exercise_id = f'"ex-{lab.id}-{exercise.partition(".")[2]}"'
+        exercise_cell_id_json = f'"ex-{lab.id}-{exercise.partition(".")[2]}"'
         for path in sorted(lab.folder.glob("*.ipynb"), key=lambda path: len(path.name)):
-            if exercise_id in (text := path.read_text(encoding="utf-8")):
+            if exercise_cell_id_json in (text := path.read_text(encoding="utf-8")):
                 return "" if f'"{cell_id}"' in text else path.name
     return ""

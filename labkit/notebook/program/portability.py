@@ -65,7 +65,7 @@ def _version_warning(obstacle: Obstacle) -> str:
 def obstacles_in(bundle: Bundle) -> list[Obstacle]:
     """Return the code that answers depend on, and that some supported Python cannot run."""
     obstacles: list[Obstacle] = []
-    imported: dict[str, str] = {}
+    imported_by_cells: dict[str, str] = {}
     for section, statements in _relevant_statements(bundle):
         may_have_syntax_error = not parsed(section.source).statements
         if statements or may_have_syntax_error:
@@ -73,9 +73,9 @@ def obstacles_in(bundle: Bundle) -> list[Obstacle]:
                 Obstacle(section.name, line, name, versions_since(since), REMEDIES.get(name, ""))
                 for line, name, since in newer_syntax(section.source)
             ]
-        visible = {} if section in bundle.modules else imported  # a module has its own namespace
+        imported = {} if section in bundle.modules else imported_by_cells  # a module has its own namespace
         for statement in statements:
-            obstacles += _scan_library_uses(section, statement, visible)
+            obstacles += _scan_library_uses(section, statement, imported)
 
     distinct = {(obstacle.section, obstacle.line, obstacle.versions): obstacle for obstacle in obstacles}
     return list(distinct.values())
@@ -114,7 +114,7 @@ def _relevant_in(section: Section, choices: Mapping[int, Choice], needed_names: 
 
 def _unguarded_nodes(statements: Iterable[ast.stmt]) -> Iterator[ast.AST]:
     """Yield all nodes in order, except where the code tests for a feature or handles its absence."""
-    waiting = list[ast.AST](statements)[::-1]
+    waiting = list[ast.AST](statements)[::-1]  # a stack, with the first statement on top
     while waiting:
         node = waiting.pop()
         if not _is_guard(node):
@@ -161,7 +161,7 @@ def _record_import(statement: ast.Import | ast.ImportFrom, imported: dict[str, s
             package = package_of(alias.name)
             imported[alias.asname or package] = alias.name if alias.asname else package
             full_names.append(alias.name)
-        elif not statement.level:
+        elif statement.level == 0:  # an absolute import
             full_name = f"{statement.module}.{alias.name}"
             imported[alias.asname or alias.name] = full_name
             full_names.append(full_name)

@@ -140,7 +140,7 @@ class Project:
         return replace(self._with_marked_answers([Cell(self.file, self.starter)]), unwritten=NOT_WRITTEN)
 
     def is_started(self, source: str) -> bool:
-        """Whether `source` contains anything other than imports, comments and the starter code.
+        """Whether `source` contains anything other than imports, expressions, comments and starter code.
 
         An import that may provide a required class counts as a start.
         """
@@ -223,7 +223,8 @@ class Project:
 
     def _is_project_work(self, use: Uses, read: ReadModule) -> bool:
         """Whether a statement answers an exercise, or imports, changes or assigns a required class."""
-        if not all(map(is_stub, answers_within(use))):
+        has_written_answer = any(not is_stub(answer) for answer in answers_within(use))
+        if has_written_answer:
             return True
         if self._imported_classes(use, read):
             return True
@@ -247,7 +248,10 @@ class Project:
         return result
 
     def _with_modules(self, cells: Sequence[Cell], file_text: str, read: ReadModule) -> ProjectCode:
-        """Return the program that consists of `cells` and the modules that they import."""
+        """Return the program that consists of `cells` and the modules that they import.
+
+        `file_text` is the text of the student's file, or "" if the program is in the notebook.
+        """
         main = Section(self.file, file_text)
         if file_text:
             omissions: Sequence[str] = ()
@@ -294,7 +298,7 @@ class Project:
             for name in self.classes
             if name in defined
         ]
-        marking_cell = Cell("", "\n".join(["import labkit as _labkit", *decorator_calls]))
+        marking_cell = Cell(id="", source="\n".join(["import labkit as _labkit", *decorator_calls]))
         code = ProjectCode([*cells, marking_cell])
 
         if decorator_calls and any(self._implementations(cell) for cell in cells if is_in_program(cell)):
@@ -338,8 +342,8 @@ def program_bundle(lab: Lab, text: str, bases: tuple[tuple[str, Bundle], ...] = 
     If the lab has no ``project.json`` yet, the required classes are the direct subclasses of ``Node``.
     """
     classes = re.findall(r"(?m)^class (\w+)\(Node\)", text) or ["Node"]
-    project = project_of(lab) or Project("program.py", classes, [f"{int(lab.id)}.1"])
-    return project.code([], text).bundle(lab.given_source, bases)
+    project = project_of(lab) or Project("program.py", classes, milestones=[f"{int(lab.id)}.1"])
+    return project.code(cells=[], file_text=text).bundle(lab.given_source, bases)
 
 
 def _student_module(statement: ast.stmt, main: str) -> str:

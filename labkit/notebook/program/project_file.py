@@ -104,7 +104,8 @@ class ModuleFiles:
     def _is_provided(self, file: str) -> bool:
         """Whether `file` came with the lab. A student's course folder has a record of the released files."""
         released = released_files(self.lab_folder)
-        return file in released if GIVEN in released else (self.lab_folder / file).exists()
+        has_record = GIVEN in released
+        return file in released if has_record else (self.lab_folder / file).exists()
 
 
 def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere: Path) -> ProjectCode:
@@ -140,20 +141,20 @@ def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere
 def _explain_missing_program(
     project: Project, starter: ProjectCode, main: Path, folders: Sequence[Path]
 ) -> ProjectCode:
-    """Explain a missing program: its main file may be empty, or it may have another name or place."""
+    """Explain a missing program: its main file may lack the required class, or have another name or place."""
     candidate = next((path for folder in folders for path in programs_in(project, folder)), None)
-    is_empty = main.exists() and not project.is_named_in(read_file(main))
-    empty_message = f"{main.name} neither defines nor imports class {project.classes[0]}."
-    if is_empty and candidate and candidate.parent == main.parent and candidate.stem.isidentifier():
+    main_lacks_class = main.exists() and not project.is_named_in(read_file(main))
+    no_class_message = f"{main.name} neither defines nor imports class {project.classes[0]}."
+    if main_lacks_class and candidate and candidate.parent == main.parent and candidate.stem.isidentifier():
         return ProjectCode(
-            problem=f"{empty_message} {candidate.name} defines it. {project.import_advice(candidate.name)}"
+            problem=f"{no_class_message} {candidate.name} defines it. {project.import_advice(candidate.name)}"
         )
     if candidate:
         advice = f"If {candidate} is your program, save it as {main}."
         return replace(starter, unwritten=f"{starter.unwritten}. {advice}")
     has_modules = any(may_be_program(path.name) and path != main for path in main.parent.glob("[!.]*.py"))
-    if is_empty and has_modules:
-        return replace(starter, unwritten=f"{starter.unwritten}. {empty_message}")
+    if main_lacks_class and has_modules:
+        return replace(starter, unwritten=f"{starter.unwritten}. {no_class_message}")
     return starter
 
 
@@ -172,7 +173,8 @@ def embedded_code(project: Project, cells: Sequence[Cell]) -> ProjectCode:
 
 def programs_in(project: Project, folder: Path) -> Iterator[Path]:
     """Yield the Python files in `folder` that look like the student's program, regardless of their names."""
-    for path in sorted(islice(folder.glob("[!.]*.[pP][yY]*"), CANDIDATES_MAX)):
+    python_files = folder.glob("[!.]*.[pP][yY]*")  # includes raft.PY and raft.py.txt, but no hidden files
+    for path in sorted(islice(python_files, CANDIDATES_MAX)):
         with suppress(ValueError):
             text = read_file(path) if may_be_program(path.name) and not path.is_symlink() else ""
             if project.is_named_in(text) and project.is_started(text):
@@ -221,8 +223,8 @@ def is_embedded(cell: Cell) -> bool:
 
 def embedded_in(cells: Iterable[Cell]) -> str:
     """The text of the main file that is embedded in a notebook, or ""."""
-    texts = ["", *(text for _, text in _embedded(cells, MAIN_FILE_PREFIX))]
-    return texts[-1]
+    texts = [text for _, text in _embedded(cells, MAIN_FILE_PREFIX)]
+    return texts[-1] if texts else ""
 
 
 def embedded_modules(cells: Iterable[Cell]) -> dict[str, str]:

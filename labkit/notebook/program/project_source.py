@@ -53,11 +53,14 @@ def file_syntax_error(source: str) -> str:
 
 
 def syntax_error(source: str, *, is_whole: bool = False) -> str:
-    """Return the line number and description of the first syntax error, or "" if there is none."""
+    """Return the line number and description of the first syntax error, or "" if there is none.
+
+    `source` is a cell, which may use IPython syntax. With `is_whole`, it is a file of plain Python.
+    """
     try:
         if is_whole:
             compile(source, "program", "exec", dont_inherit=True)
-        elif not parsed(source).statements:
+        elif not parsed(source).statements:  # ``parsed`` hides errors, so parse again to raise them
             compile(statements(source), "program", "exec", dont_inherit=True)
     except SyntaxError as error:
         if line := first_marker(source):

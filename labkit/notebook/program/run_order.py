@@ -44,7 +44,7 @@ from labkit.notebook.program.scratch_code import QUOTES_MAX
 from labkit.notebook.program.scratch_code import without_scratch_code as without_scratch_code
 
 DEFINING_MAGIC = r"\s*(%run\b|%store\s+-r|%load\s|[\w, ]*\b{name}\b[\w, ]*=\s*[%!])"
-"""A pattern for a line of IPython syntax that may define the variable `name`."""
+"""A pattern for a line of IPython syntax that may define the variable `name`, such as ``name = !ls``."""
 UNGRADED_CELL_WORDS = {"check": "check", "hint": "hint", "predict": "prediction", "text": "text"}
 """The word that a warning uses for each kind of ungraded cell."""
 
@@ -137,7 +137,7 @@ class RunOrder:
     def misplaced(self) -> Iterator[str]:
         """Yield a warning if an answer needs a name defined only by an IPython magic or an ungraded cell."""
         defined = names_defined_by(statement.use for statement in self._statements)
-        predefined = {ANSWER, "*", *self._given_names, *vars(builtins)}
+        predefined = {ANSWER, "*", *self._given_names, *vars(builtins)}  # "*" marks a wildcard import
         for name in sorted(self._needed - defined - predefined):
             warning = (
                 self._ungraded_cell_warning(name) or self._magic_warning(name) or self._exec_warning(name)
@@ -216,16 +216,18 @@ class RunOrder:
             under_test.add(question)
         else:
             for cell in self.cells[:check_index]:
-                under_test.update(answered_in(cell.source))
+                under_test.update(answered_in(cell.source))  # includes stubs
 
         last_index = check_index
         for cell_index, cell in self._program_cells.items():
-            if cell_index > check_index and under_test & written_in(cell):
+            redefines_answer = cell_index > check_index and bool(under_test & written_in(cell))
+            if redefines_answer:
                 last_index = cell_index
         return last_index
 
     def _find_check_cell(self, question: str) -> int | None:
         """Return the index of the first cell that calls ``check(question)``, preferring the lab's cells."""
+        # Matches ``check("9.1"``, except in a comment.
         call = re.compile(rf"""(?m)^[^#\n]*\bcheck\(\s*["']{re.escape(question)}["']""")
         indices = [cell_index for cell_index, cell in self._code_cells().items() if call.search(cell.source)]
         for cell_index in indices:

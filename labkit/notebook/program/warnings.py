@@ -84,7 +84,8 @@ def program_warnings(
     for name in sorted(_defined_twice(identified) & used):
         yield f"{name} is defined in two cells, and only the last one counts. Remove or rename one."
 
-    if not classes:  # only a project's modules are handed in
+    is_project = bool(classes)
+    if not is_project:  # only a project's modules are handed in
         for name in local_imports(cells, Path()):
             yield LOCAL_MODULE.format(name)
 
@@ -199,7 +200,8 @@ def _changed_since_run(program: Iterable[Ran], file: Path | None) -> Iterator[Ce
     except (OSError, ValueError):  # the file is being saved, or is too large
         return
     for cell, ran_at in program:
-        if (ran_at or 0) + CLOCK_SKEW_S < saved_at and cell.source.strip() not in saved_sources:
+        ran_before_save = (ran_at or 0) + CLOCK_SKEW_S < saved_at
+        if ran_before_save and cell.source.strip() not in saved_sources:
             yield cell
 
 

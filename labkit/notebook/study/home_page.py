@@ -26,7 +26,7 @@ def write_home_page(root: Path) -> None:
     """Create or update the page of the course in `root`. Raise CourseError or OSError on failure."""
     page = root / HOME_PAGE
     labs = labs_in(root)
-    if not labs or labs[0].is_packaged:
+    if not labs or labs[0].is_packaged:  # the installed package never holds a learner's work
         raise CourseError(f"{root} has no labs to work in.")
     # Read the progress under the lock too, or a slow kernel could replace a newer page with an older one.
     with locked(labs[0].own_folder / "home.lock"):
@@ -46,7 +46,8 @@ def note_check(lab: Lab, question: str) -> None:
     with suppress(Exception):
         record_position(lab, question)
     with suppress(Exception):  # the next launch reports the cause
-        root = course_around(lab.folder) if lab.is_standalone else lab.root
+        is_copied_out_of_course = lab.is_standalone
+        root = course_around(lab.folder) if is_copied_out_of_course else lab.root
         if root and _is_generated(root / HOME_PAGE):
             write_home_page(root)
 

@@ -71,7 +71,8 @@ class LabOverview:
     @property
     def entry(self) -> Path:
         """The notebook to continue with, or the first one if nothing is left."""
-        if self.progress.suggestions or self.progress.open_graded:
+        has_next_question = bool(self.progress.suggestions or self.progress.open_graded)
+        if has_next_question:
             return self.places[self.progress.next_question].path
         return next(iter(self.notebooks), self.lab.folder)
 
@@ -110,7 +111,7 @@ class Overview:
     @property
     def grading_notes(self) -> list[str]:
         """Sentences about the instructor's changes to the grading of these labs."""
-        lab_ids = {lab.lab.id for lab in self.labs}
+        lab_ids = {overview.lab.id for overview in self.labs}
         notes = []
         optional = [Path(name).stem for name in self.settings.optional if name[:2] in lab_ids]
         if optional:

@@ -85,7 +85,7 @@ class Practice(QuestionSequence):
         # A question's turn is a sequence number for the last time that it was seen.
         turns = [seen.turn for seen in self._load_history()]
         latest_turn = max(turns)  # 0 if no question has been shown
-        if not latest_turn and not is_strict():
+        if latest_turn == 0 and not is_strict():
             raise CourseError(
                 f'there is no question to answer: run practice("{self.lab.id}") first, '
                 f'or give its number, as in practice("{self.lab.id}", 1, answer=[...])'

@@ -46,7 +46,8 @@ class QuestionSequence:
         history = self._load_history()
         chosen = min(history)
         notice = ""
-        if chosen.turn:
+        has_seen_all = chosen.turn > 0
+        if has_seen_all:
             repeated = "one that you have answered before" if chosen.answered else "one that you skipped"
             notice = f"You have seen all {len(history)} questions for lab {self.lab.id}. Here is {repeated}."
         self.show(history.index(chosen) + 1, notice)
