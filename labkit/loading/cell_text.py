@@ -11,8 +11,11 @@ RUNNING_MAGICS = ("%%time", "%%timeit", "%%capture", "%%prun")
 MAGIC = re.compile(r"\s*([%!?]|[\w, ]+=\s*[%!]|[\w.*]+\?+\s*$)")
 """Matches a line of IPython syntax, such as ``!ls``, ``%time f()``, ``files = !ls`` or ``len?``."""
 TIMED = re.compile(r"\s*([\w, ]+=\s*)?%time\s+(.+)")
+"""Matches ``y = %time f(x)``, with the groups "y = " (optional) and "f(x)"."""
 PROMPT = re.compile(r"^[ \t]*(>>>|In \[\d+\]:|\.\.\.:?)( |$)")
+"""Matches the prompt of a pasted line, such as ``>>>``, ``In [3]:`` or ``...:``."""
 MAGICS_MAX = 100
+"""The number of line magics that are replaced in one cell. A further one is a syntax error."""
 
 
 def as_python(source: str) -> tuple[str, ast.Module]:
@@ -25,10 +28,10 @@ def as_python(source: str) -> tuple[str, ast.Module]:
     """
     stripped = source.lstrip()
     if stripped.startswith("%%") and not stripped.startswith(RUNNING_MAGICS):
-        return "", ast.Module([], [])
+        return "", ast.Module(body=[], type_ignores=[])
     lines = lines_of(source)
     if stripped.startswith("%%"):
-        magic_line = next(number for number, line in enumerate(lines) if line.strip())
+        magic_line = next(index for index, line in enumerate(lines) if line.strip())
         lines[magic_line] = ""
     if stripped.startswith((">>>", "In [")):
         lines = [PROMPT.sub("", line) for line in lines]
@@ -42,10 +45,10 @@ def _parse_replacing_magics(lines: list[str]) -> tuple[str, ast.Module]:
             return "\n".join(lines), ast.parse("\n".join(lines))
         # Replace only lines that fail to parse: "% 2)" may be a continuation line, not a magic.
         except SyntaxError as error:
-            number = (error.lineno or 0) - 1
-            if not (0 <= number < len(lines) and MAGIC.match(lines[number])):
+            index = (error.lineno or 0) - 1
+            if not (0 <= index < len(lines) and MAGIC.match(lines[index])):
                 raise
-            _replace_magic(lines, number)
+            _replace_magic(lines, index)
     return "\n".join(lines), ast.parse("\n".join(lines))
 
 
@@ -67,14 +70,14 @@ def _dedented(lines: list[str]) -> list[str]:
     return textwrap.dedent("\n".join(line.removeprefix(margin) for line in lines)).split("\n")
 
 
-def _replace_magic(lines: list[str], number: int) -> None:
-    """Replace the magic at index `number` with Python, in place, and blank its continuation lines."""
-    line = lines[number]
-    lines[number] = line[: len(line) - len(line.lstrip())] + _timed_statement(line)
-    while line.endswith("\\") and number + 1 < len(lines):
-        number += 1
-        line = lines[number]
-        lines[number] = ""
+def _replace_magic(lines: list[str], index: int) -> None:
+    """Replace the magic at `index` with Python, in place, and blank its continuation lines."""
+    line = lines[index]
+    lines[index] = line[: len(line) - len(line.lstrip())] + _timed_statement(line)
+    while line.endswith("\\") and index + 1 < len(lines):
+        index += 1
+        line = lines[index]
+        lines[index] = ""
 
 
 def _timed_statement(line: str) -> str:
@@ -84,7 +87,8 @@ def _timed_statement(line: str) -> str:
     loader runs every plain assignment, but runs an ``if`` only when an exercise's answer depends on it.
     """
     if timed := TIMED.fullmatch(line):
-        statement = (timed[1] or "") + timed[2]
+        assignment_prefix, code = timed.groups(default="")
+        statement = assignment_prefix + code
         for text in (f"if True: {statement}", statement):
             try:
                 ast.parse(text)

@@ -60,21 +60,23 @@ def debugger_module(name: str) -> ModuleType:
 
 
 def _member(module: str, name: str) -> Any:
+    """Look up `name` in the substitute for `module`. Members that start no debugger are the real ones."""
     path = f"{module}.{name}"
     if path in MODULES:
         return debugger_module(path)
     if path in DEBUGGERS:
-        return Breakpoint(partial(_real, module, name))
+        return Breakpoint(partial(_import_real_member, module, name))
     if path in CLASSES:
-        return Breakpoint(partial(_real, module, name), SimpleNamespace(set_trace=lambda *_, **__: None))
+        no_op_debugger = SimpleNamespace(set_trace=lambda *_, **__: None)
+        return Breakpoint(partial(_import_real_member, module, name), result=no_op_debugger)
     if path == POST_MORTEM:
         return Breakpoint(lambda: post_mortem)
     if path in SHELLS:
         return Breakpoint()
     if name.startswith("__") and name not in ("__all__", "__version__"):  # Python probes for these
         raise AttributeError(name)
-    return _real(module, name)
+    return _import_real_member(module, name)
 
 
-def _real(module: str, name: str) -> Any:
+def _import_real_member(module: str, name: str) -> Any:
     return getattr(__import__(module, fromlist=[name]), name)

@@ -25,7 +25,7 @@ def recording_deprecations() -> Iterator[None]:
     """Within the block, record the program's deprecation warnings. Other warnings are handled as before."""
     show_other = warnings.showwarning
 
-    def show(
+    def record_or_show(
         message: Warning | str,
         category: type[Warning],
         file: str,
@@ -47,5 +47,5 @@ def recording_deprecations() -> Iterator[None]:
 
     with warnings.catch_warnings():
         warnings.filterwarnings("default", category=DeprecationWarning, module=LEARNERS)
-        warnings.showwarning = show  # type: ignore[assignment]
+        warnings.showwarning = record_or_show  # type: ignore[assignment]
         yield

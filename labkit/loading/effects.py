@@ -43,6 +43,8 @@ MUTATING_FUNCTIONS = frozenset({
 LOGGING_SETUP = frozenset({"addHandler", "basicConfig", "dictConfig", "setFormatter", "setLevel"})
 """Calls that configure logging."""
 CONTAINER_TYPES = frozenset({"OrderedDict", "defaultdict", "deque", "dict", "list", "set"})
+_NO_ROOT = ""
+"""The result of ``root_of`` for an expression that does not start with a variable."""
 
 
 class NamedCall(NamedTuple):
@@ -101,13 +103,15 @@ def effects_of_nodes(nodes: Iterable[ast.AST]) -> Effects:
         elif isinstance(node, DEFINITIONS):
             if marked_exercise(node):
                 effects.changed.add(ANSWER)
-            effects.calls.extend(NamedCall(root_of(decorator), set()) for decorator in node.decorator_list)
+            effects.calls.extend(
+                NamedCall(root_of(decorator), arguments=set()) for decorator in node.decorator_list
+            )
         else:
             _add_write(node, effects)
             aliases += _aliases_bound_by(node)
 
     _follow_aliases(aliases, effects)
-    effects.changed.discard("")  # the root of an expression that does not start with a variable
+    effects.changed.discard(_NO_ROOT)
     return effects
 
 
@@ -142,12 +146,12 @@ def _follow_aliases(aliases: list[_AliasBinding], effects: Effects) -> None:
     for names in (effects.changed, effects.filled, effects.receivers):
         for alias in reversed(aliases):  # last first, so that a chain of aliases leads back to its start
             if alias.names & names:
-                names.update(alias.origins - {""})
+                names.update(alias.origins - {_NO_ROOT})
 
     called = {call.function for call in effects.calls}
     for alias in aliases:
         if alias.names & called:  # as in ``for step in (first, second): step()``
-            effects.calls.extend(NamedCall(name, set()) for name in alias.origins)
+            effects.calls.extend(NamedCall(name, arguments=set()) for name in alias.origins)
 
 
 def _add_call(call: ast.Call, effects: Effects) -> None:
@@ -184,7 +188,7 @@ def _add_function_call(call: ast.Call, effects: Effects) -> None:
     arguments = call.args + [keyword.value for keyword in call.keywords]
     effects.calls.append(NamedCall(function, possible_roots(*arguments)))
     if function == "map" and call.args:
-        effects.calls.append(NamedCall(root_of(call.args[0]), set()))
+        effects.calls.append(NamedCall(root_of(call.args[0]), arguments=set()))
 
 
 def _add_method_call(call: ast.Call, effects: Effects) -> None:

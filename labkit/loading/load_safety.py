@@ -47,8 +47,8 @@ class LoadSafety:
 
         if any(isinstance(node, ast.Await | ast.AsyncFor | ast.AsyncWith) for node in nodes):
             return f"it uses await. {advice}"
-        if called := self.experiment_api_used_by(names):
-            return f"it uses {called}, which must not run inside a node. {advice}"
+        if experiment_api := self.experiment_api_used_by(names):
+            return f"it uses {experiment_api}, which must not run inside a node. {advice}"
 
         uses_sys_modules = "sys" in names and any(getattr(node, "attr", "") == "modules" for node in nodes)
         external = "sys.modules" if uses_sys_modules else self._first_reachable(names, MACHINE_DEPENDENT)
@@ -64,9 +64,10 @@ class LoadSafety:
         """Return the first name that is reachable from `names` and refers to an entry of `listed`, or ""."""
         reachable = names_read_by(self._symbols.reachable_definitions(names)).union(names)
         for name in sorted(reachable - self._learner_names):
-            origin = self._symbols.imported.get(name, name).split(".")
+            import_path = self._symbols.imported.get(name, name).split(".")
+            package = import_path[0]
             # labkit's functions are listed by their own name, and other imports by their package.
-            listed_as = origin[-1] if origin[0] == "labkit" else origin[0]
+            listed_as = import_path[-1] if package == "labkit" else package
             if listed_as in listed:
                 return name
         return ""

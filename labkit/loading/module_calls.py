@@ -4,7 +4,8 @@ Suppose that a cell calls ``handlers.install()``, which fills a table in the lea
 loader analyses only cells, sees no effect, and leaves the call out. The table is then full in the notebook
 but empty in a check. ``left_out_calls`` warns about such a statement.
 
-A ``Section`` is the name and source of one cell or file.
+A ``Section`` is the name and source of one cell or file. A ``use`` is one of its top-level statements,
+with the global names that the statement defines and reads.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from labkit.loading.symbols import GlobalSymbols
 from labkit.loading.syntax import find_nodes, names_in
 
 SUBCLASS_HOOKS = re.compile("__init_subclass__|__subclasses__|metaclass")
+"""Matches source code with which a base class can keep track of its subclasses."""
 REASON = (
     "a cell's top-level code does not run in a node if it only changes one of your modules. "
     "If your nodes need it, move it to the top level of that module"
@@ -40,7 +42,10 @@ def left_out_calls(cells: Sequence[Section], modules: Sequence[Section]) -> Iter
         cell = parsed(section.source)
         for index, use in enumerate(cell.statements):
             is_handled_by_loader = use in cell.always_loaded or index in choices
-            if is_handled_by_loader or use.read_immediately & EXPERIMENT_API:
+            if is_handled_by_loader:
+                continue
+            starts_experiment = bool(use.read_immediately & EXPERIMENT_API)
+            if starts_experiment:
                 continue
             if _ModuleChangeSearch(module_sources).statement_changes_module(use.statement, symbols):
                 yield left_out(section.name, section.source, first_line(use.statement), REASON)
@@ -83,7 +88,7 @@ class _ModuleChangeSearch:
         helpers = [use.statement for use in symbols.reachable_definitions(called)]
         functions = [helper for helper in helpers if not isinstance(helper, ast.ClassDef)]
         changed = effects.changed.union(*map(globals_changed_by, functions))
-        if any(self._import_path(name, symbols) for name in changed):
+        if any(self._is_from_own_module(name, symbols) for name in changed):
             return True
         return any(self._calls_change_module(code, symbols) for code in (statement, *functions))
 
@@ -93,7 +98,7 @@ class _ModuleChangeSearch:
         tracks_subclasses = any(SUBCLASS_HOOKS.search(source) for source in self._sources.values())
         if tracks_subclasses and isinstance(definition, ast.ClassDef):
             registrars += definition.bases
-        return any(self._import_path(name, symbols) for name in names_in(*registrars))
+        return any(self._is_from_own_module(name, symbols) for name in names_in(*registrars))
 
     def _calls_change_module(self, code: ast.stmt, symbols: GlobalSymbols) -> bool:
         for call in find_nodes(ast.Call, code):
@@ -122,6 +127,9 @@ class _ModuleChangeSearch:
         return any(
             globals_changed_by(code) or self._calls_change_module(code, symbols) for code in definitions
         )
+
+    def _is_from_own_module(self, name: str, symbols: GlobalSymbols) -> bool:
+        return bool(self._import_path(name, symbols))
 
     def _import_path(self, name: str, symbols: GlobalSymbols) -> list[str]:
         """Return ["log", "Log"] after ``from log import Log``, or [] if no learner's module has `name`."""

@@ -66,13 +66,14 @@ class Mutations:
         for call in self._calls_into_program(effects):
             names |= self._changed_by_call(call)
 
-        # Ignore mutations of imported modules, such as sys.path.append(...).
-        names -= {name for name in names if self.symbols.imported.get(name) == name}
+        imported_modules = {name for name in names if self.symbols.imported.get(name) == name}
+        names -= imported_modules  # ignore statements such as sys.path.append(...)
 
         # Assume that mutating a container also mutates its contents, unless the statement only collects
         # results of labkit's notebook functions, as in ``runs[n] = simulate(...)``.
         refers_to = self.symbols.aliases
-        if not use.read_immediately & NOTEBOOK_API:
+        uses_notebook_api = bool(use.read_immediately & NOTEBOOK_API)
+        if not uses_notebook_api:
             refers_to = refers_to | self.symbols.contents
         _add_referenced_variables(names, refers_to)
         return names

@@ -45,16 +45,16 @@ class OwnModules:
         self._attempted: set[str] = set()
         self._other_import = namespace["__builtins__"]["__import__"]
         self._namespaces = {main: namespace}
-        self._globals = {
+        self._shared_globals = {
             FILES: self._namespaces,
             "__builtins__": namespace["__builtins__"] | {"__import__": self},
         }
-        namespace |= self._globals
+        namespace |= self._shared_globals
 
     def __call__(self, name: str, *args: Any, **kwargs: Any) -> Any:
-        """Replace ``__import__``. A learner's file never takes the place of the given code."""
+        """Replace ``__import__``. A learner's file never takes the place of one that the lab provides."""
         file = f"{name}.py"
-        if is_given(name) or not (file in self._sources or file in self._imported):
+        if is_given(name) or (file not in self._sources and file not in self._imported):
             return self._other_import(name, *args, **kwargs)
         if file not in self._imported:
             self._load(file)
@@ -74,7 +74,10 @@ class OwnModules:
                 yield from _error_of(file, partial(self._load, file))
 
     def name_clash(self, given: Mapping[str, Any]) -> str:
-        """Return an error message if two different message or Enum classes have the same name, or else ""."""
+        """Return an error message if two different message or Enum classes have the same name, or else "".
+
+        `given` holds the globals of the *given code*, which the lab provides.
+        """
         file_by_module = {namespace["__name__"]: file for file, namespace in self._namespaces.items()}
         first_by_name = classes_of(given)
         for namespace in self._namespaces.values():
@@ -91,7 +94,7 @@ class OwnModules:
 
     def _load(self, file: str) -> None:
         module = fresh_module(f"program_{file.removesuffix('.py')}")
-        vars(module).update(self._globals)
+        vars(module).update(self._shared_globals)
         self._attempted.add(file)
         # Register the module before it runs, so that modules can import each other.
         self._imported[file] = module
@@ -104,7 +107,7 @@ class OwnModules:
 
     def _run(self, file: str, source: str, namespace: dict[str, Any]) -> None:
         """Run a whole file. Raise RuntimeError if it starts an experiment or exceeds the time limit."""
-        token = is_optional.set(True)
+        token = is_optional.set(True)  # makes simulations, clusters and checks raise StartedExperiment
         try:
             with time_limit():
                 self._run_text(source, file, namespace)
@@ -119,6 +122,7 @@ class OwnModules:
 
 
 def _error_of(file: str, load: Callable[[], None]) -> Iterator[str]:
+    """Call `load` when iterated, and yield one error message if it raises."""
     try:
         load()
     except KeyboardInterrupt:
@@ -139,4 +143,4 @@ def import_libraries(sources: Iterable[str], own_files: Collection[str]) -> None
         if any(is_given(package) or f"{package}.py" in own_files for package in packages):
             continue
         with suppress(Exception, SystemExit):
-            exec(compile(ast.Module([use.statement], []), "<imports>", "exec"), {})
+            exec(compile(ast.Module([use.statement], type_ignores=[]), "<imports>", "exec"), {})

@@ -70,7 +70,8 @@ class PrivateLogging:
             return copy_module(import_module(name), register=lambda function: function)
         if name == "os":
             return copy_module(os, register_at_fork=lambda **_hooks: None)
-        if name in PRIVATE_MODULES and not level:
+        is_absolute = not level
+        if name in PRIVATE_MODULES and is_absolute:
             return self.import_copy(name, fromlist)
         return builtins.__import__(name, globals, locals, fromlist, level)
 
@@ -84,14 +85,14 @@ def _code_of(module: str) -> CodeType:
 
 def _redirect_to_trace(logging: Any) -> None:
     """Patch a copy of ``logging``, so that its default output and its log files go to the trace."""
-    logging.lastResort = logging.StreamHandler(StepStream(sys.stderr, OTHER_LINES_MAX))
+    logging.lastResort = logging.StreamHandler(StepStream(sys.stderr, lines_max=OTHER_LINES_MAX))
     logging.lastResort.setLevel(logging.WARNING)
     logging.FileHandler._open = lambda _handler: StepStream(io.StringIO(), lines_max=0)
 
 
 def _unfiltered_warnings() -> ModuleType:
     """Return a ``warnings`` module that shows every warning, and has no filters to turn one into an error."""
-    stream = StepStream(sys.stderr, OTHER_LINES_MAX)
+    stream = StepStream(sys.stderr, lines_max=OTHER_LINES_MAX)
 
     def warn(message: object, category: type | None = None, *_: Any, **__: Any) -> None:
         kind = type(message) if isinstance(message, Warning) else category or UserWarning

@@ -1,4 +1,8 @@
-"""Compile a program's *sections* (its cells and files), and keep reference solutions out of tracebacks."""
+"""Compile a program's *sections* (its cells and files), and keep reference solutions out of tracebacks.
+
+A *reference solution* is the course's own answer to an exercise. It may run as a section of a learner's
+program, but the learner must not see its source.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +50,7 @@ def _compiled(source: str, name: str) -> types.CodeType:
 
 
 def run_own_file(source: str, name: str, namespace: dict[str, Any]) -> None:
-    """Like ``run_text``, for a learner's main file or module."""
+    """Like ``run_text``, for a learner's main file or module. See ``annotations`` for the difference."""
     exec(_compiled_own_file(source, register_source(source, name)), namespace)
 
 
@@ -58,9 +62,10 @@ def _compiled_own_file(source: str, name: str) -> types.CodeType:
 @lru_cache(maxsize=256)
 def compiled_cell(source: str, name: str) -> types.CodeType:
     """Compile the statements of a cell that always run, with a cache."""
-    cached_statements = (
-        [] if label_of(name).startswith(REFERENCE) else [use.statement for use in uses(source)]
-    )
+    # ``uses`` caches the source, and returns nothing for invalid syntax. ``statements`` has no cache, so it
+    # suits a reference solution, and it raises the SyntaxError.
+    is_reference = label_of(name).startswith(REFERENCE)
+    cached_statements = [] if is_reference else [use.statement for use in uses(source)]
     return compile_statements(cached_statements or statements(source).body, name)
 
 
@@ -102,5 +107,6 @@ def register_source(source: str, name: str) -> str:
     """Register `source` for tracebacks, unless it is a reference solution. Return its file name."""
     file = file_name(name)
     if not name.startswith(REFERENCE):
-        linecache.cache[file] = (len(source), None, source.splitlines(keepends=True), file)
+        modified_time = None  # stops linecache from looking for the file on disk
+        linecache.cache[file] = (len(source), modified_time, source.splitlines(keepends=True), file)
     return file

@@ -88,9 +88,13 @@ def closure(every: Iterable[Uses], needed: set[str], matters: Callable[[Uses, se
 
 def defined_answers(every: Iterable[Uses]) -> set[str]:
     """Return the global names of the answers, except those that become methods (see ``is_method``)."""
-    answers = (use for use in every if ANSWER in effects_of(use.statement).changed)
+    answers = (use for use in every if _defines_answer(use.statement))
     names = names_defined_by(use for use in answers if not is_method(use.statement))
     return names - {"_marked"}  # a variable of the generated cell that marks a project's answers
+
+
+def _defines_answer(statement: ast.stmt) -> bool:
+    return ANSWER in effects_of(statement).changed
 
 
 def is_method(statement: ast.stmt) -> bool:
@@ -137,7 +141,8 @@ class _Selector:
         if not self._needed_outputs(use):
             return False
         is_unsafe_sweep = self._is_sweep(use) and self._safety.reason_to_skip(use.statement)
-        return not (is_unsafe_sweep and self._is_dispensable(use))
+        is_skipped_silently = is_unsafe_sweep and self._is_dispensable(use)
+        return not is_skipped_silently
 
     def _is_unused_experiment(self, use: Uses) -> bool:
         """Whether this is an assignment such as ``run = Simulation(...)`` that no answer needs."""
@@ -182,13 +187,13 @@ class _Selector:
 
     def _is_overwritten(self, use: Uses) -> bool:
         """Whether all needed names that `use` affects are redefined later, before any code reads them."""
-        not_yet_redefined = set(self._needed_outputs(use))
+        still_live = set(self._needed_outputs(use))
         for later in self._statements[self._statements.index(use) + 1 :]:
             if isinstance(later.statement, LOADED_BY_DEFAULT):
-                not_yet_redefined -= later.defined_names - later.read_immediately
-            if not_yet_redefined & later.read:
+                still_live -= later.defined_names - later.read_immediately
+            if still_live & later.read:
                 break
-        return not not_yet_redefined
+        return not still_live
 
     def _is_sweep(self, use: Uses) -> bool:
         """Whether a statement is a parameter sweep, such as ``for TIMEOUT in (10, 50): simulate(...)``.
@@ -203,9 +208,9 @@ class _Selector:
             other for other in self._statements if isinstance(other.statement, LOADED_BY_DEFAULT)
         )
         defined_only_here = use.defined_names - names_defined_by(loaded_by_default)
-        effects = effects_of(use.statement)
-        results = effects.filled | defined_only_here
-        return ANSWER not in effects.changed and results.isdisjoint(self.needed)
+        accumulators = effects_of(use.statement).filled
+        results = accumulators | defined_only_here
+        return not _defines_answer(use.statement) and results.isdisjoint(self.needed)
 
     def _is_dispensable(self, sweep: Uses) -> bool:
         """Whether skipping a sweep needs no warning.

@@ -76,7 +76,7 @@ def statements(source: str) -> ast.Module:
     Raise SyntaxError, with the line number, if the cell is not valid Python.
     """
     _, tree = as_python(source)
-    return ast.Module([statement for statement in tree.body if is_always_loaded(statement)], [])
+    return ast.Module([statement for statement in tree.body if is_always_loaded(statement)], type_ignores=[])
 
 
 @lru_cache(maxsize=1024)
@@ -132,7 +132,8 @@ def without_unrunnable_assignments(source: str, names: Container[str]) -> tuple[
     missing_by_target: dict[str, str] = {}
     for use in uses(source):
         missing = missing_input(use, names, defined)
-        if missing and "*" not in defined:
+        has_wildcard_import = "*" in defined  # it may define the missing name
+        if missing and not has_wildcard_import:
             skipped.append(use.statement)
             missing_by_target |= dict.fromkeys(use.defined_names, missing)
         else:
@@ -174,6 +175,7 @@ def rewritten(source: str, replacements: Mapping[Located, str]) -> str:
         return source
 
     lines = [line.encode() for line in parsed(source).text.split("\n")]  # column offsets count bytes
+    # Replace from the end, so that the offsets of the remaining nodes stay valid.
     for node in sorted(replacements, key=lambda node: (node.lineno, node.col_offset), reverse=True):
         first = first_line(node) - 1
         last = (node.end_lineno or node.lineno) - 1
@@ -223,7 +225,8 @@ def _find_answers(node: ast.AST) -> Iterator[ast.FunctionDef | ast.ClassDef]:
     if isinstance(node, ast.FunctionDef | ast.ClassDef) and marked_exercise(node):
         yield node
     elif isinstance(node, ast.If) and isinstance(node.test, ast.Constant):
-        for inner in node.body if node.test.value else node.orelse:
+        taken_branch = node.body if node.test.value else node.orelse
+        for inner in taken_branch:
             yield from _find_answers(inner)
     elif not isinstance(node, ast.expr):
         for child in ast.iter_child_nodes(node):
@@ -232,7 +235,7 @@ def _find_answers(node: ast.AST) -> Iterator[ast.FunctionDef | ast.ClassDef]:
 
 def _uses_of(statement: ast.stmt) -> Uses | None:
     """Analyse a statement by compiling it and reading its bytecode. Return None to ignore the statement."""
-    module = ast.Module([statement], [])
+    module = ast.Module([statement], type_ignores=[])
     flags = 0 if is_always_loaded(statement) else ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
     try:
         code = compile(module, "a cell", "exec", flags, dont_inherit=True)

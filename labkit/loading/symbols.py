@@ -39,6 +39,7 @@ class GlobalSymbols:
         self.wildcard_modules: list[str] = []
         """The modules in ``from module import *``."""
         self.variables: set[str] = set()
+        """The names that are assigned, as opposed to imported or defined with ``def`` or ``class``."""
         self.mutable_variables: set[str] = set()
         """The variables that may hold a mutable object, unlike ``SIZE = 3``."""
         self.aliases: dict[str, set[str]] = {}

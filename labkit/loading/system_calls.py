@@ -38,7 +38,7 @@ _TOOLING_MODULES = (
 _FILE_ADVICE = "Use print or logging for output, and self.storage for state."
 _CONCURRENCY_ADVICE = "Call the code directly, or set a timer to run it later."
 # Maps each forbidden audit event to (description, advice).
-_EVENTS = {
+_FORBIDDEN_EVENTS = {
     "open": ("writes a file", _FILE_ADVICE),
     "os.mkdir": ("creates a folder", _FILE_ADVICE),
     "os.remove": ("deletes a file", _FILE_ADVICE),
@@ -71,10 +71,10 @@ def watched_open(*args: Any, **kwargs: Any) -> Any:
 
 
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
-    if event not in _EVENTS or (event == "open" and not _is_write(*arguments)):
+    if event not in _FORBIDDEN_EVENTS or (event == "open" and not _is_write(*arguments)):
         return
     if frame := _frame_to_blame(sys._getframe(1)):
-        operation, advice = _EVENTS[event]
+        operation, advice = _FORBIDDEN_EVENTS[event]
         code = frame.f_code
         location = f"{label_of(code.co_filename)}, line {frame.f_lineno}"
         subject = "Your program" if code.co_name == "<module>" else code.co_qualname
@@ -86,6 +86,7 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
 
 
 def _is_write(path: Any, _mode: Any, flags: int) -> bool:
+    """Whether an "open" event writes to a file. Devices and file descriptors (ints) do not count."""
     is_file = not isinstance(path, int) and not str(path).startswith((os.devnull, "/dev/"))
     return is_file and bool(flags & (os.O_WRONLY | os.O_RDWR))
 
@@ -101,9 +102,13 @@ def _frame_to_blame(frame: FrameType | None) -> FrameType | None:
         module = str(frame.f_globals.get("__name__"))
         if is_learners(frame.f_globals):
             learner_frame = learner_frame or frame
-            if frame.f_code.co_name == "<module>" and not label_of(frame.f_code.co_filename).endswith(".py"):
+            if _is_top_level_of_cell(frame):
                 return None
         elif not learner_frame and module != __name__ and module.startswith(_TOOLING_MODULES):
             return None
         frame = frame.f_back
     return learner_frame
+
+
+def _is_top_level_of_cell(frame: FrameType) -> bool:
+    return frame.f_code.co_name == "<module>" and not label_of(frame.f_code.co_filename).endswith(".py")

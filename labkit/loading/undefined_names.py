@@ -21,13 +21,13 @@ def undefined_names(namespace: Mapping[str, Any], answers: Iterable[str]) -> Ite
         name: set(_global_names(value, namespace.get("__name__"))) for name, value in namespace.items()
     }
     waiting = [*answers, *(name for name, value in namespace.items() if isinstance(value, type))]
-    users = dict.fromkeys(waiting)
+    reached = dict.fromkeys(waiting)  # an ordered set
     while waiting:
-        unvisited = references.get(waiting.pop(), set()) - users.keys()
+        unvisited = references.get(waiting.pop(), set()) - reached.keys()
         waiting += unvisited
-        users |= dict.fromkeys(unvisited)
+        reached |= dict.fromkeys(unvisited)
     known = namespace.keys() | vars(builtins).keys()
-    return ((name, user) for user in users for name in references.get(user, set()) - known)
+    return ((name, referrer) for referrer in reached for name in references.get(referrer, set()) - known)
 
 
 def _global_names(value: Any, module: Any) -> Iterator[str]:
@@ -41,7 +41,8 @@ def _functions(value: Any, module: Any) -> Iterator[types.FunctionType]:
         yield value
     elif isinstance(value, type) and value.__module__ == module:
         for name, member in vars(value).items():
-            if name == "__annotate_func__" or not isinstance(member, types.FunctionType):
+            evaluates_annotations = name == "__annotate_func__"  # generated from Python 3.14
+            if evaluates_annotations or not isinstance(member, types.FunctionType):
                 continue
             is_generated = member.__globals__.get("__name__") != module  # as in a dataclass
             if not is_generated:

@@ -54,7 +54,8 @@ class Random(random.Random, metaclass=_AcceptsOriginalInstances):
 
     def __init__(self, x: Any = None) -> None:
         super().__init__(x)
-        self._is_repeatable = x is not None and running.node is not None
+        is_in_handler = running.node is not None
+        self._is_repeatable = x is not None and is_in_handler
 
     def random(self) -> float:
         if not self._is_repeatable:
@@ -122,7 +123,7 @@ def _functools() -> ModuleType:
             return lru_cache(typed=typed)(maxsize)
         return lambda function: functools.lru_cache(maxsize, typed)(CachedFunction(function))
 
-    return copy_module(functools, lru_cache=lru_cache, cache=functools.wraps(cache)(lru_cache(None)))
+    return copy_module(functools, lru_cache=lru_cache, cache=functools.wraps(cache)(lru_cache(maxsize=None)))
 
 
 SHARED_SUBSTITUTES: dict[str, Callable[[], ModuleType]] = {

@@ -43,7 +43,8 @@ def _guarded(function: Callable[..., Any], advice: str, *, in_clusters: bool = F
 
     @functools.wraps(function)
     def guard(*arguments: Any) -> Any:
-        if _is_forbidden.get() or (in_clusters and running.node is not None):
+        is_in_handler = running.node is not None
+        if _is_forbidden.get() or (in_clusters and is_in_handler):
             raise BlockingCall(f"{function.__name__}() blocks, but a handler must return at once. {advice}")
         return function(*arguments)
 

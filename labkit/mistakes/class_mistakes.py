@@ -77,9 +77,13 @@ def _method_mistakes(
     if not tree.body:  # the source is unavailable
         return
     if inspect.iscoroutinefunction(function) and "asyncio" not in function.__globals__:
-        yield _MethodMistake(1, "is async, so its body never runs", "Remove async and await.")
+        yield _MethodMistake(
+            line=1, problem="is async, so its body never runs", advice="Remove async and await."
+        )
     if _replaces_kit_method(cls, name, function, tree):
-        yield _MethodMistake(1, f"replaces the kit's method {name}", "Give your method another name.")
+        yield _MethodMistake(
+            line=1, problem=f"replaces the kit's method {name}", advice="Give your method another name."
+        )
 
     is_handler = name.startswith("on_")  # nothing uses the value that a handler returns
     for node in ast.walk(tree):
@@ -161,12 +165,13 @@ def _owner_if_clash(cls: type, name: str, statement: _Assignment) -> str:
         return "" if _keeps_meaning(name, statement) else "the kit"
 
     is_read_only_property = isinstance(member, property) and member.fset is None
-    if not (isinstance(member, FunctionType) or is_read_only_property):
+    if not isinstance(member, FunctionType) and not is_read_only_property:
         return ""
     definition = next(functions_in(member), None)
     if definition is None or is_learners(definition.__globals__):
         return ""
-    return "the kit" if hasattr(Client, name) else "the given code"
+    is_kit_member = hasattr(Client, name)  # Client also inherits all members of Node
+    return "the kit" if is_kit_member else "the given code"
 
 
 def _keeps_meaning(name: str, statement: _Assignment) -> bool:

@@ -261,7 +261,7 @@ def syntax_tree(code: types.CodeType) -> tuple[ast.Module, int]:
         source = textwrap.dedent("".join(inspect.getblock(lines)))
         return ast.parse(source), code.co_firstlineno
     except (SyntaxError, tokenize.TokenError):
-        return ast.Module([], []), 0
+        return ast.Module(body=[], type_ignores=[]), 0
 
 
 def _lint_set_loops(where: str, function: types.FunctionType) -> Iterator[LintFinding]:

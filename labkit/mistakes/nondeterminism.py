@@ -21,7 +21,7 @@ from labkit.nodes.source_files import label_of
 # The kinds of nondeterminism.
 CLOCK = "clock"
 RANDOM = "random"
-OTHER = "other"
+OTHER = "other"  # recorded by ``judging.randomized_testing``, not by this module
 
 _MESSAGES = {
     CLOCK: "{function} reads the wall clock with {call}() ({place}). Simulated time is unrelated to that "
@@ -51,7 +51,8 @@ def watched_call(function: Callable[..., Any], name: str, kind: str) -> Callable
 
 def note(call: str, kind: str) -> None:
     """Record a call by the running handler, unless its result is only printed or logged."""
-    if running.node is None or kind in observed:
+    is_in_handler = running.node is not None
+    if not is_in_handler or kind in observed:
         return
     frame: FrameType | None = sys._getframe(1)
     while frame is not None and not is_learners(frame.f_globals):

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import IO, Any
 
 TEMPORARY = ".labkit-tmp"
+"""The suffix of a temporary file's name."""
 
 
 @contextmanager

@@ -29,7 +29,10 @@ ATTRIBUTE = "__background__"
 
 @dataclass(frozen=True)
 class Background:
-    """Identifies the messages, timers and saved values of the replicated log that a lab provides."""
+    """Identifies the messages, timers and saved values of the replicated log that a lab provides.
+
+    ``diagnosis.given_log`` reads `snapshot` and `position`, which this module does not need.
+    """
 
     log: type
     """The log's class. It applies an entry by calling a method named "apply"."""
@@ -42,9 +45,9 @@ class Background:
     entries: str
     """The name of the saved tuple of entries. To submit an entry, the log saves only that."""
     snapshot: str
-    """The name of the saved snapshot, whose ``state`` comes from the student's code. For other modules."""
+    """The name of the saved snapshot, whose ``state`` comes from the student's code."""
     position: Callable[[NodeId, Mapping[str, Any]], tuple[str, int]]
-    """Maps a node and its storage to the (replica group, index) of its last entry. For other modules."""
+    """Maps a node and its storage to the (replica group, index) of its last entry."""
 
     def declare(self) -> None:
         """Attach this declaration to the log's messages, so that it can be found in a trace."""
@@ -66,12 +69,12 @@ class Background:
         return False
 
     def owns_path(self, attributes: Mapping[str, Any], path: Path) -> bool:
-        """Whether a path in a snapshot of a node's `attributes` leads into the log."""
+        """Whether a path in a recorded copy of a node's `attributes` leads into the log."""
         prefixes = (path[:end] for end in range(1, len(path) + 1))
         return any(self.is_log(lookup(attributes, prefix)) for prefix in prefixes)
 
     def is_log(self, value: Any) -> bool:
-        """Whether a value in a snapshot is the log."""
+        """Whether a value in a recorded copy of a node's attributes is the log."""
         return isinstance(value, Instance) and value.class_name == self.log.__name__
 
     def owns_name(self, name: Any) -> bool:

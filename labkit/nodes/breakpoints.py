@@ -183,7 +183,8 @@ def _record_warning(frame: FrameType) -> None:
 
 def _should_intercept() -> bool:
     """Whether a ``managed`` block or a handler is running."""
-    return _state.is_managed or running.node is not None
+    is_in_handler = running.node is not None
+    return _state.is_managed or is_in_handler
 
 
 @cache

@@ -33,7 +33,9 @@ def members_as_written(cls: type) -> dict[str, Any]:
     members = {
         name: value
         for name, value in vars(cls).items()
-        if not (name in RECREATED_MEMBERS or isinstance(value, MemberDescriptorType) or is_generated(value))
+        if name not in RECREATED_MEMBERS
+        and not isinstance(value, MemberDescriptorType)
+        and not is_generated(value)
     }
     if members.get("__hash__", MISSING) is None:  # defining `__eq__` made the class unhashable
         del members["__hash__"]

@@ -19,10 +19,9 @@ from typing import Any
 
 from labkit.nodes.namespaces import namespaces_of
 
-# Further classes, and those with more fields, are left out. Longer names are truncated.
-CLASSES_MAX = 500
-FIELDS_MAX = 500
-NAME_MAX = 100
+CLASSES_MAX = 500  # a program's further classes are left out
+FIELDS_MAX = 500  # a message class with more fields is left out
+NAME_MAX = 100  # a longer class name is truncated
 _NUMBERED_STEM_MAX = NAME_MAX - 10  # leaves room for a suffix such as "_2"
 SEARCHED_MAX = 20_000
 """The number of objects after which a search stops, because a notebook's globals can hold large results."""

@@ -58,6 +58,8 @@ _LABEL_WIDTH = 16
 class Counterexample:
     """An invariant violation and the minimized schedule that reproduces it.
 
+    ``check`` identifies the check that failed, and ``seed`` is the random seed of its run.
+
     ``rule`` names the invariant, and ``what`` describes the violation. ``events`` is the length of the
     schedule before minimization. ``setup`` holds the JSON values that a replay needs to rebuild the system
     (nodes, clients, options). ``replicas`` compares the servers' state at the failure. It is stored with the
@@ -162,7 +164,7 @@ class Counterexample:
 
         `details` is the number of lines for each step's state changes. A low one shortens its effects too.
         """
-        most_relevant = next((step for _, step in self.numbered(1)), None)
+        most_relevant = next((step for _, step in self.numbered(last=1)), None)
         lines = step_listing.listing(self.numbered(last), details, most_relevant)
         return "\n".join([f"  {self.heading(last)}", *lines])
 
@@ -195,12 +197,12 @@ class Counterexample:
         If the steps have a ``ranking``, the `last` most relevant steps are returned instead, in order.
         Otherwise, the final steps exclude the ticks of a periodic timer that only update counters.
         """
-        numbered = list(enumerate(self.steps, 1))
+        numbered = list(enumerate(self.steps, start=1))
         relevant = self.ranking[:last] if last else self.ranking
         if relevant:
             return [(number, step) for number, step in numbered if step.number in relevant]
 
-        ticks = self._counting_ticks(last)
+        ticks = self._omitted_tick_numbers(last)
         without_ticks = [(number, step) for number, step in numbered if number not in ticks]
         return without_ticks[-last:] if last else without_ticks
 
@@ -217,14 +219,17 @@ class Counterexample:
             return f"{heading} (the excerpt omits the given log's state, and {hidden:,} of its effects)"
         return heading
 
-    def _counting_ticks(self, last: int | None) -> set[int]:
-        """If only `last` steps fit, return the numbers of the steps in which a periodic timer only counts."""
+    def _omitted_tick_numbers(self, last: int | None) -> set[int]:
+        """Return the numbers of the ticks to leave out if only `last` steps fit.
+
+        A *tick* is a step in which a periodic timer only updates counters and sets timers.
+        """
         if not last or last >= len(self.steps) or self.ranking:
             return set()
 
         firings = Counter(formatted.step for formatted in self.steps if formatted.step.kind == "timer")
         ticks = set()
-        for number, formatted in enumerate(self.steps[:-1], 1):  # the final step is always shown
+        for number, formatted in enumerate(self.steps[:-1], start=1):  # the final step is always shown
             is_periodic = formatted.step.kind == "timer" and firings[formatted.step] > 1
             if is_periodic and formatted.only_counts:
                 ticks.add(number)
@@ -232,7 +237,7 @@ class Counterexample:
 
     def position_of(self, step: int | str) -> int | None:
         """Return the number in ``numbered`` of the step that the debugger calls `step`, if it is included."""
-        for number, formatted in enumerate(self.steps, 1):
+        for number, formatted in enumerate(self.steps, start=1):
             position_in_run = formatted.number or number
             if position_in_run == step:
                 return number
@@ -263,7 +268,7 @@ class Counterexample:
         """Say which steps ``numbered(last)`` returns."""
         if self.ranking:
             return f"the {last} most relevant"
-        ticks = self._counting_ticks(last)
+        ticks = self._omitted_tick_numbers(last)
         if not ticks:
             return f"the last {last}"
         omitted = "1 tick that only counts" if len(ticks) == 1 else f"{len(ticks)} ticks that only count"

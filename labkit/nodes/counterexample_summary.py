@@ -56,7 +56,10 @@ def names_in(what: str) -> tuple[str, ...]:
 
 
 def naming(names: Iterable[str]) -> re.Pattern[str]:
-    """Compile a pattern that matches any of these names as a whole word."""
+    """Compile a pattern that matches any of these names as a whole word.
+
+    The pattern for "x" matches in "reads x.", but not in "max", "self.x" or "x-1".
+    """
     alternatives = "|".join(map(re.escape, names)) or _MATCHES_NOTHING
     return re.compile(rf"(?<![\w.-])(?:{alternatives})(?![\w-])")
 

@@ -8,10 +8,10 @@ A *step* is one call of a handler, and its *effects* are what it requests, such 
 >>> lines = effect_lines(effects, Describer())
 >>> [line.text for line in lines]
 ['saves term = 2', 'syncs its disk', 'completes with 7']
->>> [line.text for line in shortened(lines, 1)]
+>>> [line.text for line in shortened(lines, limit=1)]
 ['(2 effects not shown)', 'completes with 7']
 
-Nothing else may drop or reorder lines.
+Other modules must use ``shortened``, and never drop or reorder lines themselves.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ _IMPORTANCE: dict[Kind | None, int] = {
     "fact": 4,
 }
 """Lines with a lower number are kept first."""
-_WANTED_IMPORTANCE = 1
+_WANTED_IMPORTANCE = 1  # for a line that the caller's `is_wanted` selects
 _DEFAULT_IMPORTANCE = 3
 
 
@@ -171,7 +171,8 @@ def shortened(lines: Sequence[EffectLine], limit: int) -> list[EffectLine]:
         if are_kept:
             shown += group
         else:
-            shown.append(_gap(list(group), follows_message=any(line.peers for line in shown)))
+            has_shown_send = any(line.peers for line in shown)
+            shown.append(_gap(list(group), follows_message=has_shown_send))
     return shown
 
 

@@ -48,7 +48,10 @@ Effect = (
 
 
 def row_of(effect: Effect, node: NodeId, time_us: int | None = None, message_id: int = 0) -> Row:
-    """Return the row with which a trace records an effect of `node`."""
+    """Return the row with which a trace records an effect of `node`.
+
+    Only a send has a peer. The id is that of a message or of a client's operation, and otherwise 0.
+    """
     # `effect[0]` is the kind. mypy narrows the tuple's type only if it is compared in this form.
     if effect[0] == "send":
         _, destination, message = effect

@@ -144,7 +144,10 @@ def _mark(key: Any, assertion: _FactAssertion) -> Mark:
 
 
 def _rule_and_subject(key: Any) -> tuple[str, str]:
-    """Return the invariant's name and a readable form of the key, for a violation message."""
+    """Return the invariant's name and a readable form of the key, for a violation message.
+
+    The key ("leader of term", 5) gives "there is one leader of term" and "leader of term 5".
+    """
     if isinstance(key, tuple) and key and isinstance(key[0], str):
         about = " ".join(str(part) for part in key[1:])
         return f"there is one {key[0]}", f"{key[0]} {about}".strip()

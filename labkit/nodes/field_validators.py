@@ -198,15 +198,18 @@ def _is_plain(value: Any) -> bool:
     if kind in ALWAYS_PLAIN or (kind is int and -SMALL_INT_LIMIT < value < SMALL_INT_LIMIT):
         return True
     try:
-        check_field(value, "")
+        check_field(value, what="")
     except NotPlainData:
         return False
     return True
 
 
 def check_field(value: Any, what: str) -> None:
-    """Raise NotPlainData unless `value` is plain data that is shallow enough for a field of a message."""
+    """Raise NotPlainData unless `value` is plain data that is shallow enough for a field of a message.
+
+    `what` names the value in the error message.
+    """
     if not surely_plain((value,)):
-        check_plain(value, what, 0)
+        check_plain(value, what, depth=0)
     if nesting(value) + TAGGED_LEVELS > NESTING_MAX:  # the message itself adds levels
         raise NotPlainData(too_deep_message(what))

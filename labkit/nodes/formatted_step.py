@@ -134,10 +134,10 @@ class Results:
         effects = tuple(map(EffectLine.from_encoded, lines))
         return cls(
             effects,
-            None if hidden is None else int(hidden),
-            int(message_id),
-            str(application),
-            int(background),
+            hidden_changes=None if hidden is None else int(hidden),
+            message_id=int(message_id),
+            application=str(application),
+            background=int(background),
         )
 
 
@@ -152,6 +152,7 @@ class FormattedStep:
     changes: tuple[Change, ...] = ()
     """Each is (attribute, before, after) as text, such as ("term", "1", "2")."""
     sent: tuple[str, ...] = ()
+    """The texts of the sends, such as "sends n1 Ack(3)". `results`, if present, has them too."""
     note: str = ""
     at_ms: float | None = None
     printed: tuple[str, ...] = field(default=(), compare=False)
@@ -230,8 +231,9 @@ class FormattedStep:
             return ""
         if self.results.hidden_changes is None:
             return wording.NO_EFFECTS_OR_STATE
-        is_idle = not (self.changes or self.results.hidden_changes) and self.step.cut is None
-        if not is_idle:
+        changes_state = bool(self.changes or self.results.hidden_changes)
+        crashes = self.step.cut is not None
+        if changes_state or crashes:
             return ""
         if self.application:
             return wording.NO_EFFECT
@@ -330,5 +332,5 @@ def _have_types(values: Sequence[object], *types: type) -> bool:
 def _legacy_line(text: str) -> EffectLine:
     """Convert one text in the `sent` of a legacy step to a line."""
     if isinstance(text, Sending):
-        return EffectLine("send", text, len(text.peers), message=text.message, peers=text.peers)
-    return EffectLine(None, text)
+        return EffectLine("send", text, count=len(text.peers), message=text.message, peers=text.peers)
+    return EffectLine(kind=None, text=text)
