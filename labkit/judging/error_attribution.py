@@ -25,9 +25,12 @@ _CODE_TYPES = (ModuleType, type, FunctionType, MethodType, BuiltinFunctionType)
 _BAD_ARGUMENTS = re.compile(
     r"\(\) (takes |missing \d|got an unexpected|got multiple|got some positional)|invalid keyword argument"
 )
-"""Matches Python's messages for a call with wrong arguments. No field of TypeError identifies this case."""
+"""Matches Python's messages for a call with wrong arguments, such as "f() missing 1 required ...".
+
+No field of TypeError identifies this case.
+"""
 _COPIED_TYPE = re.compile(r"\b(tuple|frozenset)\b")
-"""Matches the type of a copy in one of Python's own messages."""
+"""Matches the type of a copy (see COPY_NOTE), as in "'tuple' object does not support item assignment"."""
 
 
 def describe_check_bug(error: Exception) -> str:
@@ -77,7 +80,8 @@ def _has_bad_arguments(error: Exception) -> bool:
     """
     if not isinstance(error, TypeError) or not _BAD_ARGUMENTS.search(str(error)):
         return False
-    return not re.search(r"[(,]\s*\*", _frame_of_check(error).line or "")
+    unpacks_arguments = re.search(r"[(,]\s*\*", _frame_of_check(error).line or "")  # as in f(x, *rest)
+    return not unpacks_arguments
 
 
 def _location(error: Exception) -> str:

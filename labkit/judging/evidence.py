@@ -18,7 +18,7 @@ class Cause(StrEnum):
     CHECK_CRASHED = auto()
     NEVER_RETURNED = auto()  # the watchdog interrupted a call
     NOT_LOADED = auto()  # the code that the check needs failed to load
-    # The following are found by ``inspector.Inspector``. A check that passed can have the last seven.
+    # The following are found by ``inspector.Inspector``. All but the first two can accompany a pass.
     REDEFINED_CLASS = auto()
     SHARED_STATE = auto()
     CLASS_MISTAKE = auto()  # a name clash, or a method whose body never runs

@@ -59,13 +59,13 @@ def _advice_on_exception(verdict: Verdict) -> str:
     """Return advice on an exception whose traceback lies outside the checked answer, or else ""."""
     exercise = verdict.check.exercise
     frames = _traceback_frames(verdict)
-    checks_several_answers = not exercise[-1].isdigit()  # as "9.E" does
+    checks_several_answers = not exercise[-1].isdigit()  # an id such as "9.E", unlike "9.2"
     if not frames or checks_several_answers or Cause.NEVER_RETURNED in verdict.causes:
         return ""
 
-    # A frame is in a file, or in a section such as "exercise 1.2, cell 7".
-    sections = [file.partition(",")[0] for file, _ in frames]
-    if f"exercise {exercise}" in sections:
+    # A frame is in a file, or in a notebook cell with a name such as "exercise 1.2, cell 7".
+    frame_origins = [file.partition(",")[0] for file, _ in frames]
+    if f"exercise {exercise}" in frame_origins:
         return ""
 
     file, line = frames[-1]
@@ -138,4 +138,5 @@ def headline(message: str) -> str:
 def _traceback_frames(verdict: Verdict) -> tuple[tuple[str, int], ...]:
     """Return (file, line) for each frame of the traceback in a failure's message, if it has one."""
     load_error = verdict.causes.get(Cause.PARTLY_LOADED, "")
-    return read_exception(verdict.what.removesuffix(load_error)).frames
+    own_message = verdict.what.removesuffix(load_error)  # a load error's traceback may be unrelated
+    return read_exception(own_message).frames

@@ -17,14 +17,14 @@ from labkit.loading.statements import Uses, answers_within, marked_exercise, par
 
 def with_load_error(verdict: Verdict, problems: Sequence[str], sections: Sequence[Section]) -> Verdict:
     """Replace a verdict with the load error that caused it, if one of `problems` did."""
-    causes = (problem for problem in problems if _has_caused(problem, verdict, sections))
-    cause = next(causes, "")
-    if verdict.passed or not cause:
+    culprits = (problem for problem in problems if _has_caused(problem, verdict, sections))
+    culprit = next(culprits, None)
+    if verdict.passed or not culprit:
         return verdict
-    if "NameError: " in cause:  # an earlier error left the name undefined
-        cause = problems[0]
-    source = "the file" if is_in_file(cause) else "a cell"
-    return failed_because(verdict, Cause.NOT_LOADED, f"{source} did not load: {cause}")
+    if "NameError: " in culprit:  # an earlier error left the name undefined
+        culprit = problems[0]
+    source = "the file" if is_in_file(culprit) else "a cell"
+    return failed_because(verdict, Cause.NOT_LOADED, f"{source} did not load: {culprit}")
 
 
 def _has_caused(problem: str, verdict: Verdict, sections: Sequence[Section]) -> bool:
@@ -32,7 +32,8 @@ def _has_caused(problem: str, verdict: Verdict, sections: Sequence[Section]) -> 
     if is_in_file(problem):
         return True
 
-    needed_exercises = (verdict.check.exercise, verdict.awaits)
+    unanswered_prerequisite = verdict.awaits
+    needed_exercises = (verdict.check.exercise, unanswered_prerequisite)
     label = re.match(r"exercise (?P<exercise>\d+\.\d+)", problem)
     if label and label["exercise"] in needed_exercises:
         return True

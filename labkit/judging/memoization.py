@@ -34,14 +34,14 @@ def is_memo(value: Any, name: str, functions: Iterable[FunctionType]) -> bool:
     if type(value) is not dict or not surely_plain(value.values()):
         return False
 
-    users = []
+    definitions = []  # of the functions that mention the cache
     for code in dict.fromkeys(function.__code__ for function in functions):
         tree, _ = syntax_tree(code)
         if _mentions(tree, name):
-            users.append(tree.body[0])
-    if len(users) != 1:
+            definitions.append(tree.body[0])
+    if len(definitions) != 1:
         return False
-    return isinstance(users[0], ast.FunctionDef) and _memoizes(users[0], name)
+    return isinstance(definitions[0], ast.FunctionDef) and _memoizes(definitions[0], name)
 
 
 def _mentions(tree: ast.AST, name: str) -> list[ast.AST]:

@@ -96,14 +96,14 @@ class Minimizer:
         # In a *directed* run, a ``Driver`` injects each fault on purpose, and the assertions rely on it. With
         # only some of the faults, a correct program may fail too, with a message about a fault that is gone.
         # Only the links' random faults and the late duplicates of messages can then be omitted.
-        faults_are_premise = self.best.run.is_directed and not (self.best.is_unsafe or self._reducible)
-        candidates = (*MESSAGE_FAULTS, LATE_COPY) if faults_are_premise else (FAULTS, OPERATIONS)
-        groups = [group for group in candidates if self._try_without_group(group)]
+        faults_are_premise = self.best.run.is_directed and not self.best.is_unsafe and not self._reducible
+        all_groups = (*MESSAGE_FAULTS, LATE_COPY) if faults_are_premise else (FAULTS, OPERATIONS)
+        omittable_groups = [group for group in all_groups if self._try_without_group(group)]
 
         previous_best = None
         while self.best is not previous_best:  # until a whole round finds nothing smaller
             previous_best = self.best
-            for group in groups:
+            for group in omittable_groups:
                 self._omit_kinds(group)
                 self._omit_end(group)
                 self._omit_intervals(group)
@@ -120,7 +120,7 @@ class Minimizer:
         if group == OPERATIONS and not is_optional:
             return False
 
-        control = self._rerun_with([(group, 0, FOREVER)])
+        control = self._rerun_with([_omission_of_all(group)])
         if control is None:  # the search must stop
             return is_optional
         may_omit_all = is_optional or group == LATE_COPY
@@ -134,7 +134,7 @@ class Minimizer:
         for kind, _ in counts.most_common():
             remaining = {injected.kind for injected in self._injected(group)}
             if kind in remaining and len(remaining) > 1:
-                self._try_omitting(group, (kind, 0, FOREVER))
+                self._try_omitting(group, _omission_of_all(kind))
 
     def _omit_end(self, group: str) -> None:
         """Omit as many trailing faults or operations as possible. `group` selects which of the two to omit.
@@ -186,9 +186,9 @@ class Minimizer:
         outcome = self._rerun_with([omission])
         if outcome is None or outcome.signature != self.best.signature:
             return False
-        if _size(outcome, group) >= _size(self.best, group):
+        if _injected_count(outcome, group) >= _injected_count(self.best, group):
             return False
-        if _size(outcome, FAULTS) > _size(self.best, FAULTS):
+        if _injected_count(outcome, FAULTS) > _injected_count(self.best, FAULTS):
             return False
         self.best = outcome
         return True
@@ -218,5 +218,9 @@ class Minimizer:
         return sorted({injected.time_us for injected in self._injected(group)})
 
 
-def _size(outcome: FinishedRun, group: str) -> int:
+def _omission_of_all(kind_or_group: str) -> Omission:
+    return kind_or_group, 0, FOREVER
+
+
+def _injected_count(outcome: FinishedRun, group: str) -> int:
     return len(outcome.run.injected_of(group))

@@ -17,6 +17,9 @@ from labkit.nodes.program import Program, Unwritten
 Actions = Sequence[tuple[str, int]]
 """A sequence of actions, each as (method name, seed for its random number generator)."""
 
+_NO_FAILURE = 0
+"""The position of the failing action in a sequence that passes. Real positions start at 1."""
+
 
 def model_based_test(
     program: Program, model: Callable[[Program], Any], *, nodes: int = 1, longest: int = 20
@@ -36,11 +39,11 @@ def model_based_test(
     action_names = [
         name for name in dir(model) if not name.startswith("_") and callable(getattr(model, name))
     ]
-    earlier_steps = len(current.taken)
+    earlier_steps = len(current.taken)  # the handler calls that the check has recorded so far
     failures: list[CheckViolation] = []
 
-    def first_failure(actions: Actions) -> int:
-        """Run `actions` on a new node. Return the failing action's 1-based position, or 0 if all pass."""
+    def run_until_failure(actions: Actions) -> int:
+        """Run `actions` on a new node. If one fails, record that and return its 1-based position."""
         current.end_steps_at(earlier_steps)  # forget the steps of the previous sequence
         position = 0
         try:
@@ -56,31 +59,32 @@ def model_based_test(
         except Unwritten as missing:
             if not _comes_later(missing.exercise, current.check.exercise):
                 raise
-        return 0
+        return _NO_FAILURE
 
     count = current.count(nodes)
     for number in range(1, count + 1):
-        length = longest * number // count
+        length = longest * number // count  # the sequences grow up to `longest`
         actions = [(sequence_rng.choice(action_names), sequence_rng.getrandbits(32)) for _ in range(length)]
-        if first_failure(actions):
+        if run_until_failure(actions):
             # Run the shortest sequence last, so that the report shows its steps and its message.
-            first_failure(_shortest(actions, first_failure))
+            run_until_failure(_shortest(actions, run_until_failure))
             raise failures[-1]
     current.end_steps_at(earlier_steps)
 
 
-def _shortest(actions: Actions, first_failure: Callable[[Actions], int]) -> Actions:
+def _shortest(actions: Actions, run_until_failure: Callable[[Actions], int]) -> Actions:
     """Shrink a failing sequence by removing, one at a time, the actions that the failure does not need."""
-    actions = actions[: first_failure(actions)]
+    actions = actions[: run_until_failure(actions)]
+    # Go backwards, so that a removal does not shift the actions that are still to be tried.
     for index in reversed(range(len(actions) - 1)):
         shorter = [*actions[:index], *actions[index + 1 :]]
-        if failing_position := first_failure(shorter):
+        if failing_position := run_until_failure(shorter):
             actions = shorter[:failing_position]
     return actions
 
 
 def _comes_later(missing: str, exercise: str) -> bool:
-    """Whether the exercise id `missing`, which may be empty, comes after `exercise`."""
+    """Whether the exercise id `missing`, which may be empty, comes after `exercise`, as "9.4" after "9.2"."""
     missing_number = missing.rpartition(".")[2]
     checked_number = exercise.rpartition(".")[2]
     return missing_number.isdigit() and checked_number.isdigit() and int(missing_number) > int(checked_number)

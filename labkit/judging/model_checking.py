@@ -56,7 +56,8 @@ def model_check(
         if _was_found_in(system, saved):
             _replay(experiment, saved)
             return
-        if "name" not in saved.setup:  # without a check name, the counterexample may belong to another check
+        names_its_check = "name" in saved.setup
+        if not names_its_check:  # the counterexample may belong to another check
             return
 
     try:
@@ -83,7 +84,7 @@ def _replay(experiment: Experiment, saved: Counterexample) -> None:
     experiment = replace(experiment, duplicates=saved_duplicates(saved.setup))
     _, steps_taken, violation = experiment.replay(saved.schedule)
     trial().replayed = Replayed.of_schedule(experiment, saved.schedule)
-    if violation and violation.is_unwritten:
+    if violation and violation.is_unwritten:  # the run needs an exercise that has no answer yet
         raise Unwritten(violation.what)
     if violation:
         _fail(experiment, steps_taken, violation)
@@ -92,7 +93,8 @@ def _replay(experiment: Experiment, saved: Counterexample) -> None:
 
 def _fail(experiment: Experiment, schedule: Sequence[ScheduleStep], violation: Violation) -> None:
     """Fail the check, with a shrunk counterexample unless only its status is wanted."""
-    if not trial().explains:
+    wants_counterexample = trial().explains
+    if not wants_counterexample:
         raise failure_of(violation)
     shrunk = counterexample(experiment, schedule, violation, check=trial().check.exercise, seed=SEED)
     raise failure_of(violation, shrunk)

@@ -57,6 +57,7 @@ class _Transcript:
         )
 
     def _changes(self, record: HarnessStep, before: Snapshot) -> StateChanges | None:
+        """Return how the step changed the node's attributes, or None if they were not recorded."""
         if not self.records_state:
             return None
         if record.step.kind == "start" and record.incarnation == 1:
@@ -68,10 +69,10 @@ def _edits_of_check(previous: HarnessStep | None, record: HarnessStep) -> str:
     """Describe what the check itself did to the node's storage between two steps."""
     if previous is None:
         return ""
-    edits = changes(Snapshot(previous.storage_after), Snapshot(record.storage))
-    if not edits:
+    storage_edits = changes(Snapshot(previous.storage_after), Snapshot(record.storage))
+    if not storage_edits:
         return ""
-    return "before this step, the check changed its disk: " + "; ".join(map(as_words, edits))
+    return "before this step, the check changed its disk: " + "; ".join(map(as_words, storage_edits))
 
 
 class NodeHarness:
@@ -87,7 +88,7 @@ class NodeHarness:
         storage: Mapping[str, Any],
     ):
         self.id = id
-        self.system = (id, *peers, *clients)
+        self.system = (id, *peers, *clients)  # the ids of all members
         self._role = role
         self._peers = tuple(peers)
         self._member_ids = self.system
@@ -112,7 +113,7 @@ class NodeHarness:
         # The step of a first boot has the initial storage as its data, and that of a restart has None.
         is_restart = self._is_restart()
         initial_storage = None if is_restart else tuple(sorted(storage.items()))
-        self._boot(ScheduleStep("start", id, None, initial_storage))
+        self._boot(ScheduleStep("start", id, data=initial_storage))
 
         # Keep the handles alive, or the grader could reuse this node's process for its next incarnation.
         reserved = trial().reserved
@@ -134,7 +135,7 @@ class NodeHarness:
             problem = f"the check cannot fire {self.id}'s {timer_name}; pending timers: {pending}"
             raise CheckViolation(problem, rule=Requirement(f"the {timer_name} is pending when it is needed"))
         del self.timers[timer]
-        step = ScheduleStep("timer", self.id, None, timer)
+        step = ScheduleStep("timer", self.id, data=timer)
         return self._run_step(step, lambda: self._handle.fire(timer, self.now_us))
 
     def invoke(self, f: str, key: Any = None, value: Any = None) -> Operation:
@@ -142,7 +143,7 @@ class NodeHarness:
         operation = Operation(self._next_operation_id, self.id, self.id, f, key, value)
         self._next_operation_id += 1
         self._transcript.calls[operation.id] = f, key, value
-        step = ScheduleStep("invoke", self.id, None, (f, key, value))
+        step = ScheduleStep("invoke", self.id, data=(f, key, value))
         self._run_step(step, lambda: self._handle.invoke(operation, self.now_us))
         return operation
 
@@ -229,8 +230,8 @@ class NodeHarness:
         )
         describe = partial(self._transcript.describe, record, self._previous_step)
         self._previous_step = record
-        is_first = step.kind == "start" and step.data is not None
-        trial().taken.append(Taken(self._transcript, is_first, describe, record))
+        is_first_boot = step.kind == "start" and step.data is not None
+        trial().taken.append(Taken(self._transcript, is_first_boot, describe, record))
 
         sent_before = len(self.sent)
         for effect in self.effects:

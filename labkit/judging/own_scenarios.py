@@ -99,7 +99,7 @@ def require_executed(name: str, result: object) -> None:
 def require_own_classes(classes: Iterable[type]) -> None:
     """Raise if a class comes from another copy of the program under test, since no message would match it."""
     current = trial()
-    if not (current.is_own_test and isinstance(current.program, LocalProgram)):
+    if not current.is_own_test or not isinstance(current.program, LocalProgram):
         return
     classes_by_module = [classes_of(namespace) for namespace in namespaces_of(current.program.namespace)]
     for kind in classes:

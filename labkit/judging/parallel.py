@@ -50,12 +50,12 @@ def in_shares(
     """
     verdicts_by_share: list[list[EncodedVerdict]] = [[] for _ in range(shares)]
     # This is lazy, so that each task knows the failures that were found before it starts.
-    parts = ((number, shares, _failing_experiments(verdicts_by_share)) for number in range(shares))
-    tasks = ((judge, given, part) for part in parts)
+    task_shares = ((number, shares, _failing_experiments(verdicts_by_share)) for number in range(shares))
+    tasks = ((judge, given, task_share) for task_share in task_shares)
     if on == "ray":
         from labkit.cluster.tasks import on_ray
 
-        results = on_ray(_run_share, tasks, shares, "shares", address)
+        results = on_ray(_run_share, tasks, count=shares, what="shares", address=address)
     else:
         results = enumerate(_run_share(*task) for task in tasks)
     for number, verdicts in results:
@@ -68,10 +68,10 @@ def in_shares(
     return merged
 
 
-def _run_share(judge: RunChecks, arguments: Sequence[Any], part: Share) -> list[EncodedVerdict]:
+def _run_share(judge: RunChecks, arguments: Sequence[Any], task_share: Share) -> list[EncodedVerdict]:
     """Run one share in the current process, and return its encoded verdicts."""
     context = copy_context()
-    context.run(share.set, part)
+    context.run(share.set, task_share)  # the checks read this context variable to choose their seeds
     return [encoded(verdict) for verdict in context.run(judge, *arguments)]
 
 
@@ -110,6 +110,6 @@ def _position(failure: EncodedVerdict) -> _RunPosition:
     example = failure["counterexample"]
     if example is None or "experiment" not in example["setup"]:
         # A failure outside an experiment, as in a unit test, is the same in every share.
-        return _RunPosition(0, 0)
+        return _RunPosition(experiment=0, seed_number=0)
     _, _, seed_number = str(example["seed"]).rpartition("/")  # as in "public/2/7"
     return _RunPosition(example["setup"]["experiment"], int(seed_number))

@@ -152,7 +152,7 @@ def numbered_scenarios(
 ) -> None:
     """Like ``scenarios``, but call ``play(run, number)`` once for each of the `numbers`, in any budget."""
     current = trial()
-    experiment = Experiment(program, system, (), judge)
+    experiment = Experiment(program, system, judge=judge)
     if not begin_experiment(current, experiment, is_timed=True):
         return
 
@@ -324,10 +324,10 @@ def _run_timed(current: Trial, experiment: Experiment, play: Play, name: str, ev
     if not begin_experiment(current, experiment, is_timed=True):
         return
     first_seed = seed_of_run(current, 0)
-    events_per_run, faults = play_one(current, experiment.seeded(first_seed), play, None, reducible=True)
+    events_per_run, faults = play_one(current, experiment.seeded(first_seed), play, link=None, reducible=True)
     runs = 1 if current.replaying else max(1, events // (events_per_run + SETUP_EVENTS))
     for seed in seeds_to_run(current, runs):
         if seed != first_seed:
-            faults += play_one(current, experiment.seeded(seed), play, None, reducible=True).faults
+            faults += play_one(current, experiment.seeded(seed), play, link=None, reducible=True).faults
     kinds = ", ".join(map(plural, sorted(faults)))
     current.evidence.append(f"{counted(runs, 'timed run')} {name} ({sum(faults.values()):,} faults: {kinds})")

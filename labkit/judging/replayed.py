@@ -29,12 +29,13 @@ class Replayed(NamedTuple):
     @classmethod
     def of_schedule(cls, experiment: Experiment, schedule: Sequence[ScheduleStep]) -> Replayed:
         """Run an untimed schedule."""
-        world, _, violation = experiment.replay(schedule)
+        run, _, violation = experiment.replay(schedule)
 
         def rerun(program: Program) -> Runtime:
-            return replace(experiment, program=program, judge=None).replay(schedule)[0]
+            repeated_run, _, _ = replace(experiment, program=program, judge=None).replay(schedule)
+            return repeated_run
 
-        return cls(experiment, world, violation, rerun)
+        return cls(experiment, run, violation, rerun)
 
 
 def base_seed_of(example: Counterexample | None) -> str:
@@ -43,5 +44,5 @@ def base_seed_of(example: Counterexample | None) -> str:
         return "public"
     if example.is_unit_test:
         return example.seed
-    run_seed = re.fullmatch(r"(?P<base_seed>.+)/\d+/\d+", example.seed)
+    run_seed = re.fullmatch(r"(?P<base_seed>.+)/\d+/\d+", example.seed)  # as in "public/2/7"
     return run_seed["base_seed"] if run_seed else "public"

@@ -77,7 +77,7 @@ def reproduce(check: Check | None, program: Program, example: Counterexample) ->
     """
     if check is None:
         with watched():
-            return _failing_run(_replay_without_check(program, example), None, example)
+            return _failing_run(_replay_without_check(program, example), verdict=None, example=example)
     current = Trial(check, base_seed_of(example), replaying=example)
     verdict = run_trial(current, program)
     if current.replayed is not None:
@@ -124,7 +124,7 @@ def _failing_run(replayed: Replayed, verdict: Verdict | None, example: Counterex
 def _focus(run: Runtime, example: Counterexample) -> int:
     """Return the trace index of the step that `example` points out, or else of the failing step."""
     step_indexes = [index for index, row in enumerate(run.trace.rows) if row[KIND] in HANDLERS]
-    step_number: int = example.setup.get("summary", {}).get("focus", 0)
+    step_number: int = example.setup.get("summary", {}).get("focus", 0)  # steps are numbered from 1
     if 0 < step_number <= len(step_indexes):
         return step_indexes[step_number - 1]
     end = run.violation.at if run.violation else len(run.trace)
@@ -134,7 +134,8 @@ def _focus(run: Runtime, example: Counterexample) -> int:
 def _replay_without_check(program: Program, example: Counterexample) -> Replayed:
     """Repeat a run from the schedule or script saved in `example`, without the check that found it."""
     setup = example.setup
-    if "script" not in setup and setup.get("kind", "schedule") != "schedule":
+    has_all_steps = "script" in setup or setup.get("kind", "schedule") == "schedule"
+    if not has_all_steps:
         raise NotReproducible(
             "this counterexample comes from a hidden check, and its file holds only the steps that are shown"
         )

@@ -37,7 +37,7 @@ class Series(ABC):
             self.run(driver, number)
         except CheckViolation as failure:
             if run.violation is None:  # an assertion of the scenario failed
-                explained = self.explained(Violation("", failure.what), run)
+                explained = self.explained(Violation(rule="", what=failure.what), run)
                 failure.what = explained.what
                 failure.remarks = explained.remarks
                 failure.args = (failure.what,)

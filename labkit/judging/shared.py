@@ -59,14 +59,14 @@ class SharedState:
         self._last_scan = now
 
         # This comes before any return, because it also sets each function's baseline for the next call.
-        modified_results = [name for name, function in now.cached.items() if function.take_modified()]
+        modified_lru_results = [name for name, function in now.cached.items() if function.take_modified()]
         for description, variable in now.variables.items():
             if description not in before.snapshots:
                 return description
             if now.snapshots[description] != before.snapshots[description] and not now.is_cache(variable):
                 return description
-        if modified_results:
-            return modified_results[0]
+        if modified_lru_results:
+            return modified_lru_results[0]
         deleted = before.snapshots.keys() - now.snapshots.keys()
         return min(deleted, default="")
 
@@ -111,7 +111,7 @@ class _Scan:
     def is_current(self) -> bool:
         """Whether it is certain that nothing has changed, so that no new scan is needed."""
         return (
-            not self.cached
+            not self.cached  # results held by ``lru_cache`` have no snapshots here
             and self._references.are_unchanged()
             and all(snapshot(value) == self.snapshots[name] for name, value in self._compound.items())
         )
@@ -144,7 +144,8 @@ class _VariableCollector:
         """Add the attributes of a module, class or function, and the variables inside their values."""
         self.tables.append(names)
         for name, value in list(names.items()):
-            if not (name.startswith("__") and name.endswith("__")):  # Python adds some of these itself
+            is_dunder = name.startswith("__") and name.endswith("__")
+            if not is_dunder:  # Python adds some of these itself
                 self._add(_Variable(prefix + name, name, value))
                 self._visit_value(prefix + name, value)
             elif type(value) is FunctionType and name != "__annotate_func__":  # such as a helper's __init__
@@ -195,9 +196,9 @@ def _defaults_and_closure(name: str, function: FunctionType) -> Iterator[_Variab
     defaults = dict(zip(reversed(arguments), reversed(function.__defaults__ or ()), strict=False))
     defaults.update(function.__kwdefaults__ or {})
     for argument, value in defaults.items():
-        yield _Variable(f"the default argument {argument} of {name}", argument, value, (function,))
+        yield _Variable(f"the default argument {argument} of {name}", argument, value, users=(function,))
     for variable, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
         with suppress(ValueError):  # the cell is empty
             if variable != "__class__":
                 description = f"the closure variable {variable} of {name}"
-                yield _Variable(description, variable, cell.cell_contents, (function,))
+                yield _Variable(description, variable, cell.cell_contents, users=(function,))

@@ -32,7 +32,7 @@ def describe_faults(run: Runtime, start: int) -> str:
         classes = ", ".join(sorted({type(row[DATA]).__name__ for row in late}))
         parts.append(f"{len(late)} messages arrived late ({classes})")
     else:
-        parts += [f"{row[PEER]}'s {brief(row[DATA], 100)} reached {row[NODE]} late" for row in late]
+        parts += [f"{row[PEER]}'s {brief(row[DATA], limit=100)} reached {row[NODE]} late" for row in late]
     return f"Before that, {', and '.join(parts)}" if parts else ""
 
 
@@ -58,7 +58,7 @@ def _late_deliveries(rows: Sequence[Row], start: int) -> Iterator[Row]:
             link = (row[PEER], row[NODE])
             newest_id = newest_by_link.get(link, 0)
             sent_us = send_times_us.get(message_id)
-            is_overtaken = message_id < newest_id
+            is_overtaken = message_id < newest_id  # ids increase in the order of sending
             is_late = is_overtaken if sent_us is None else row[TIME] - sent_us > LATE_US
             if index >= start and (is_late or message_id in delivered_or_dropped):
                 yield row

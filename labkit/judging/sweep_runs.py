@@ -171,13 +171,13 @@ class SweepRun:
         """
         groups = self._sends_to_target()
         if self.case.each == "message":
-            return self._choose_option([{ids[-1]} for ids in groups.values()])
+            return self._take_variant([{ids[-1]} for ids in groups.values()])
 
         ids_by_class: dict[str, set[int]] = {}
         for group, ids in groups.items():
             ids_by_class.setdefault(group.class_name, set()).update((ids[0], ids[-1]))
         if self.case.each == "class":
-            return self._choose_option(list(ids_by_class.values()))
+            return self._take_variant(list(ids_by_class.values()))
         return sorted(set().union(*ids_by_class.values()))
 
     def _sends_to_target(self) -> dict[_SimilarSends, list[int]]:
@@ -199,7 +199,7 @@ class SweepRun:
                     groups.setdefault(group, []).append(row[ID])
         return groups
 
-    def _choose_option(self, ids_by_variant: Sequence[set[int]]) -> list[int]:
+    def _take_variant(self, ids_by_variant: Sequence[set[int]]) -> list[int]:
         """Return the message ids of this run's variant, and record whether another variant follows."""
         self.has_more_variants = self._variant + 1 < len(ids_by_variant)
         if self._variant >= len(ids_by_variant):

@@ -132,7 +132,8 @@ class Sweep(Series):
 
     def combinations(self, count: int) -> Sweep:
         """Add `count` random cases with two faults: an existing case, after a failed link or other fault."""
-        random = Stream(count, "combinations")  # the same for every seed, so that the grader runs them too
+        # The cases do not depend on the check's seed, so that the grader runs the same ones.
+        random = Stream(seed=count, name="combinations")
         simple_cases = [case for case in self.cases if not case.lost]
         # Either one link fails, or all the links of one target do.
         link_sets: list[tuple[tuple[str, str], ...]] = [(link,) for link in permutations(self.targets, 2)]
@@ -148,7 +149,7 @@ class Sweep(Series):
             earlier_case = replace(random.choice(simple_cases), phase=earlier_phase, only=random.below(3))
             return replace(case, first=earlier_case)
 
-        after_first_phase = [case for case in simple_cases if case.phase]
+        after_first_phase = [case for case in simple_cases if case.phase > 0]
         return self._with_cases(with_earlier_fault(random.choice(after_first_phase)) for _ in range(count))
 
     @property
@@ -180,7 +181,8 @@ class Sweep(Series):
     def numbers(self) -> Iterator[int]:
         """Yield a number for each run. The grader runs them all; a small budget runs a random sample."""
         current = trial()
-        sampled_fraction = 1.0 if current.budget == "hidden" else BUDGETS[current.budget]
+        is_grading = current.budget == "hidden"
+        sampled_fraction = 1.0 if is_grading else BUDGETS[current.budget]
         random = Stream(current.seed, f"{current.check.name}/{current.experiments}")
         self._finished_cases.clear()
         for case_index, case in enumerate(self.cases):
@@ -194,16 +196,16 @@ class Sweep(Series):
         """Run the case with this number."""
         case_index, variant = divmod(number, VARIANTS_MAX)
         case = self.cases[case_index]
-        driver.random = Stream(number, "sweep")  # a case is the same under every seed
-        run = SweepRun(driver, case, variant if case.only is None else case.only)
-        self._current_run = run
-        run.disturb(self.phases)
-        if not run.has_more_variants:
+        driver.random = Stream(seed=number, name="sweep")  # a case is the same under every seed
+        sweep_run = SweepRun(driver, case, variant if case.only is None else case.only)
+        self._current_run = sweep_run
+        sweep_run.disturb(self.phases)
+        if not sweep_run.has_more_variants:
             self._finished_cases.add(case_index)
         case.ending(driver, case.target)
 
     def context(self, run: Runtime) -> str:
         """Name the late messages and the restarts of a failed run, except those of its phases."""
         if self._current_run is None or self._current_run.run is not run:
-            return describe_faults(run, 0)  # a replay without a clock, made while a failure is shrunk
-        return describe_faults(run, self._current_run.fault_row or 0)
+            return describe_faults(run, start=0)  # a replay without a clock, made while a failure is shrunk
+        return describe_faults(run, start=self._current_run.fault_row or 0)

@@ -90,20 +90,22 @@ def play_one(
     return Played(run.events, run.faults)
 
 
-def _replay_minimized(scenario: TimedScenario, saved: Counterexample, signature: object) -> None:
-    """Replay the minimized run, and raise if it fails. `signature` is None if the original run passed.
+def _replay_minimized(scenario: TimedScenario, saved: Counterexample, original_signature: object) -> None:
+    """Replay the minimized run, and raise if it fails. `original_signature` is None if the original passed.
 
     If only the original run fails, the caller reports the failure.
     """
-    outcome = scenario.attempt([(kind, first, last) for kind, first, last in saved.setup["omitted"]])
-    if outcome.violation and _shows_bug(scenario, outcome, signature):
+    outcome = scenario.attempt(
+        [(kind, first_us, last_us) for kind, first_us, last_us in saved.setup["omitted"]]
+    )
+    if outcome.violation and _shows_bug(scenario, outcome, original_signature):
         if outcome.violation.is_unwritten:  # the run needs an exercise that has no answer yet
             raise Unwritten(outcome.violation.what)
         if not scenario.current.explains:  # the caller wants no counterexample
             _store_for_debugger(scenario, outcome)
             raise failure_of(outcome.violation)
         _record_and_fail(scenario, saved, outcome)
-    if signature is None:
+    if original_signature is None:
         _store_for_debugger(scenario, outcome._replace(violation=None))
 
 
@@ -192,7 +194,8 @@ def _is_local(scenario: TimedScenario) -> bool:
 
 def _recording_program(scenario: TimedScenario, events: int) -> Watched:
     """Wrap the program to record a run of `events` events."""
-    limit = RECORDED_EVENTS_MAX if scenario.current.budget == "public" and _is_local(scenario) else STEPS_MAX
+    has_default_budget = scenario.current.budget == "public"
+    limit = RECORDED_EVENTS_MAX if has_default_budget and _is_local(scenario) else STEPS_MAX
     return Watched(scenario.experiment.program, with_states=events <= limit)  # type: ignore[arg-type]
 
 
@@ -243,7 +246,8 @@ def _shrunk_counterexample(
     """Shrink a failing schedule, and label it for replay. If no counterexample is needed, end the check."""
     if violation.is_unwritten:
         raise Unwritten(violation.what)
-    if not current.explains:
+    wants_counterexample = current.explains
+    if not wants_counterexample:
         raise failure_of(violation)
     example = counterexample(
         experiment, schedule, violation, check=current.check.exercise, seed=experiment.seed

@@ -68,9 +68,9 @@ def with_report(
         with suppress(NotPlainData):  # a call has an argument that cannot be serialized
             setup["script"] = run.script()
 
-    steps = tuple(formatted_step(step, excerpt) for step in excerpt.steps)
+    shown_steps = tuple(formatted_step(step, excerpt) for step in excerpt.steps)
     example = replace(
-        example, rule=violation.rule, what=violation.what, steps=steps, events=run.events, setup=setup
+        example, rule=violation.rule, what=violation.what, steps=shown_steps, events=run.events, setup=setup
     )
 
     # The servers' state could reveal the operations of a grader's secret check, unless the script has them.
@@ -78,9 +78,10 @@ def with_report(
     if not may_show_state:
         return example
 
-    last_step = excerpt.all[-1]
-    failing_step = (steps[-1].step, last_step.state_before) if last_step is excerpt.violating else None
-    states_over_time = (Moment(step.number, step.row, step.node, step.state) for step in excerpt.all)
+    all_steps = excerpt.all  # including those that the report does not show
+    last_step = all_steps[-1]
+    failing_step = (shown_steps[-1].step, last_step.state_before) if last_step is excerpt.violating else None
+    states_over_time = (Moment(step.number, step.row, step.node, step.state) for step in all_steps)
     replica_table = final_comparison(
         run, scenario.experiment.judge, violation, recorder.final, states_over_time, failing_step
     )

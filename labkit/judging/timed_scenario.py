@@ -137,10 +137,10 @@ class TimedScenario:
 
 def assertion_text(error: AssertionError) -> str:
     """Return the message of a failed assertion, followed by its traceback without the kit's frames."""
-    frames = explain(error).removeprefix(f"{type(error).__name__}: {error}")
-    for file, _ in read_exception(frames).frames:
-        frames = frames.replace(file, PurePath(file).name)
-    return (str(error) or "an assertion failed") + frames
+    traceback_text = explain(error).removeprefix(f"{type(error).__name__}: {error}")
+    for file, _ in read_exception(traceback_text).frames:
+        traceback_text = traceback_text.replace(file, PurePath(file).name)
+    return (str(error) or "an assertion failed") + traceback_text
 
 
 def _call_stack(error: AssertionError) -> list[tuple[CodeType, int]]:

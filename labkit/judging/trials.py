@@ -18,9 +18,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 
 from labkit.judging.cases import Taken
-from labkit.judging.check_types import (
-    Check,
-)
+from labkit.judging.check_types import Check
 from labkit.judging.replayed import Replayed
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.handle import Handle

@@ -94,7 +94,7 @@ def run_check(
     `seed` determines all random choices, and `budget` is a key of BUDGETS, which scales the number of runs.
     Notebooks use "public" for both. With `replaying`, the check repeats the run of that counterexample.
     """
-    if seed == "public":
+    if seed == "public":  # the default, which gives way to the seed of a replayed counterexample
         seed = base_seed_of(replaying)
     return run_trial(Trial(check, seed, budget, replaying, minimizes=minimize), program)
 
@@ -140,7 +140,8 @@ def explained(verdict: Verdict, causes: Mapping[Cause, str]) -> Verdict:
 
     A cause in ALWAYS_FAIL fails even a check that passed. One in EXPLAIN goes before a failure's message.
     """
-    if not causes or verdict.status in ("unwritten", "waits"):
+    lacks_an_answer = verdict.status in ("unwritten", "waits")
+    if not causes or lacks_an_answer:
         return verdict
     for fatal in ALWAYS_FAIL:
         if fatal in causes:

@@ -89,7 +89,7 @@ class _Watchdog:
         On Windows, ``on_alarm`` cannot run during a wait, so the alarm's own thread calls this instead. If it
         returns True, the alarm wakes the main thread, and the next call of ``on_alarm`` raises NeverReturned.
         """
-        call = _call_of(frame)
+        call = _learner_call_at(frame)
         if frame is not self._waiting_frame:
             self._waiting_frame = frame
             self._waiting_samples = 0
@@ -104,7 +104,7 @@ class _Watchdog:
 
     def on_alarm(self, _signal: int, frame: FrameType | None) -> None:
         """Handle an alarm: raise NeverReturned if the running call is blocked or over its CPU time limit."""
-        call = _call_of(frame)
+        call = _learner_call_at(frame)
         usage = thread_usage()
         was_blocked = usage.was_blocked_since(self._last_usage)
         self._last_usage = usage
@@ -131,7 +131,7 @@ class _Watchdog:
         raise NeverReturned
 
 
-def _call_of(frame: FrameType | None) -> FrameType | None:
+def _learner_call_at(frame: FrameType | None) -> FrameType | None:
     """Return the frame of the innermost call into the learner's code, if there is one.
 
     A call that is paused in a debugger does not count, so its time starts again when it continues.
@@ -173,11 +173,11 @@ def watched() -> Iterator[None]:
             yield
     except NeverReturned as stuck:
         name, lines = _location(stuck)
-        why = (
-            HANDLER_ADVICE
-            if running.node
-            else f"it loops forever or blocks, or needs over {CPU_S:g} s of CPU time"
-        )
+        is_in_handler = bool(running.node)
+        if is_in_handler:
+            why = HANDLER_ADVICE
+        else:
+            why = f"it loops forever or blocks, or needs over {CPU_S:g} s of CPU time"
         raise StillRunning(f"{name} does not return: {why}\n{lines}") from None
     except Stopped:  # from an inner block, which knew the location
         raise

@@ -30,7 +30,8 @@ BLOCKS = ("body", "orelse", "finalbody", "handlers", "cases")
 
 def compile_statements(body: Sequence[ast.stmt], name: str) -> CodeType:
     """Compile the statements of a learner's cell or file. `name` is the file name in tracebacks."""
-    return compile(ast.Module(with_safe_annotations(body), []), name, "exec", dont_inherit=True)
+    module = ast.Module(with_safe_annotations(body), type_ignores=[])
+    return compile(module, name, "exec", dont_inherit=True)
 
 
 def with_safe_annotations(body: Sequence[ast.stmt]) -> list[ast.stmt]:
@@ -89,8 +90,8 @@ def _evaluation(annotation: ast.expr, name: str) -> ast.Try:
     """Return a statement that assigns the annotation's value to `name` or, if that raises, its text."""
     target: list[ast.expr] = [ast.Name(name, ast.Store())]
     as_text = ast.Assign(target, ast.Constant(ast.unparse(annotation)))
-    handler = ast.ExceptHandler(ast.Name("Exception", ast.Load()), None, [as_text])
-    return ast.Try([ast.Assign(target, annotation)], [handler], [], [])
+    handler = ast.ExceptHandler(ast.Name("Exception", ast.Load()), name=None, body=[as_text])
+    return ast.Try(body=[ast.Assign(target, annotation)], handlers=[handler], orelse=[], finalbody=[])
 
 
 def _located(statement: ast.stmt, annotation: ast.expr) -> ast.stmt:

@@ -59,7 +59,10 @@ __all__ = [
 ]  # fmt: skip
 
 LATER_FILE = re.compile(r"^\f# (given_\w+\.py)\n", re.MULTILINE)
-"""Matches the separator between the files that are concatenated in ``Bundle.given``. Captures a file name."""
+"""Matches the separator between the files that are concatenated in ``Bundle.given``. Captures a file name.
+
+The separator is a line with a form feed and a comment, such as "# given_log.py".
+"""
 
 CLASH = "__class_name_clash__"
 """If two classes of a program have the same name, this global holds the error message."""
@@ -119,13 +122,14 @@ class Loaded:
         self, sections: Sequence[Section | types.CodeType], name_suffix: str, modules: Sequence[Section]
     ) -> None:
         main = main_file(sections)
-        sources = {module.name: module.source for module in modules}
-        files = dict(sources)
+        module_sources = {module.name: module.source for module in modules}
+        all_sources = dict(module_sources)
         if main:
-            files[main.name] = main.source
-        import_libraries(files.values(), files)
+            all_sources[main.name] = main.source
+        import_libraries(all_sources.values(), own_files=all_sources)
 
-        importer = OwnModules(self.namespace, sources, run_own_file, main.name if main else "the notebook")
+        main_name = main.name if main else "the notebook"
+        importer = OwnModules(self.namespace, module_sources, run_own_file, main_name)
         if main:  # the analysis of cells cannot see what other files need, so run every statement
             self.problems += importer.run_main(main.source)
         self._run([section for section in sections if section is not main], name_suffix)
@@ -228,13 +232,13 @@ class Bundle:
         loaded = Loaded(fresh_module("program").__dict__, given)
         if self.given:
             loaded.given = _load_given(self.given, self.bases, of)
-        names = program_builtins({"given": loaded.given} if loaded.given else {})
+        builtin_names = program_builtins({"given": loaded.given} if loaded.given else {})
         guards = {
-            "__import__": Substitutes(names["__import__"]),
+            "__import__": Substitutes(builtin_names["__import__"]),
             "input": blocking.guarded_input,
             "open": watched_open,
         }
-        loaded.namespace["__builtins__"] = names | guards
+        loaded.namespace["__builtins__"] = builtin_names | guards
         return loaded
 
     def encoded(self) -> dict[str, Any]:
@@ -293,7 +297,11 @@ def _load_section(
     choices: Mapping[int, Choice],
     needed: Set[str],
 ) -> None:
-    """Run a section in the namespace of `loaded`, and record its errors and skipped statements there."""
+    """Run a section in the namespace of `loaded`, and record its errors and skipped statements there.
+
+    `choices` says, by statement index, what to run or skip against the default. `needed` has the global names
+    that the answers depend on.
+    """
     name = section.name + name_suffix if isinstance(section, Section) else section.co_filename
     try:
         if not isinstance(section, Section):

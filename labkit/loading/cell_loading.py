@@ -78,7 +78,7 @@ def run_statements(
     is undone and left out. So is the import of a missing module that no answer needs.
     """
     cell = parsed(source)
-    always_loaded = {id(use) for use in cell.always_loaded}
+    always_loaded = {id(use) for use in cell.always_loaded}  # imports, definitions and assignments
     future_imports = [use.statement for use in cell.always_loaded if _is_future_import(use.statement)]
 
     def compiled(statement: ast.stmt) -> types.CodeType:
@@ -89,7 +89,10 @@ def run_statements(
 
     for index, use in enumerate(cell.statements):
         if choice := choices.get(index):
-            reason = _run_or_undo(compiled(choice.run), choice, namespace) if choice.run else choice.reason
+            if statement_to_run := choice.run:
+                reason = _run_or_undo(compiled(statement_to_run), choice, namespace)
+            else:
+                reason = choice.reason
             reason = reason or _failed_import(use, needed, namespace)
             if reason:
                 yield SkippedStatement(omission(use, reason), missing_by_target={})
@@ -97,7 +100,8 @@ def run_statements(
             continue
         elif missing := missing_input(use, namespace):
             missing_by_target = dict.fromkeys(use.defined_names, missing)
-            affected = use.defined_names | effects_of(use.statement).filled
+            accumulators = effects_of(use.statement).filled  # such as ``rows`` in ``rows += [x]``
+            affected = use.defined_names | accumulators
             if affected & needed:
                 yield SkippedStatement(omission(use, _undefined_name_reason(missing)), missing_by_target)
             elif missing_by_target:
@@ -132,7 +136,7 @@ def top_level_breakpoints(source: str) -> Iterator[tuple[int, Choice]]:
     for index, use in enumerate(parsed(source).statements):
         match use.statement:
             case ast.Expr(ast.Call(ast.Name("breakpoint" | "set_trace") | ast.Attribute(attr="set_trace"))):
-                yield index, Choice(use.statement)
+                yield index, Choice(run=use.statement)
 
 
 @lru_cache(maxsize=512)
