@@ -16,7 +16,7 @@ from pathlib import Path
 from types import ModuleType
 
 _KEPT_THEIR_NAME = {
-    # (old package, current package): modules
+    # (old package, current package): modules. Packages are relative to labkit, so "" is labkit itself.
     ("", "nodes"): "counterexample facts handle history lint message node plain program system trace",
     ("", "loading"): "bundle",
     ("nodes", "mistakes"): "blocking lint",
@@ -85,8 +85,12 @@ def current_path(path: str) -> str:
     if path in MOVED:
         return current_path(MOVED[path])
     package, _, module = path.rpartition(".")
-    moved_package = current_path(package) if package else package
-    return path if moved_package == package else current_path(f"{moved_package}.{module}")
+    if not package:
+        return path
+    current_package = current_path(package)
+    if current_package == package:
+        return path
+    return current_path(f"{current_package}.{module}")
 
 
 def _moved_in_kit(name: str) -> str | None:
@@ -107,7 +111,8 @@ def _moved_in_lab(name: str) -> str | None:
 
 def with_current_imports(source: str) -> str:
     """Replace the kit's old import paths, which work at run time but are unknown to mypy."""
-    return re.sub(r"(?<=from )labkit[\w.]+(?= import )", lambda match: current_path(match[0]), source)
+    module_path = r"(?<=from )labkit[\w.]+(?= import )"  # the path in "from labkit.network import Link"
+    return re.sub(module_path, lambda match: current_path(match[0]), source)
 
 
 class _Aliases:

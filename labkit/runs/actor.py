@@ -53,7 +53,7 @@ class ActorState(NamedTuple):
 
 
 class StepResult(NamedTuple):
-    """The result of a step: the new local state, and the effects that were applied."""
+    """The result of a step: the new local state (`key`), and the effects that were applied."""
 
     key: ActorState
     effects: list[Effect]
@@ -111,16 +111,16 @@ class Actor:
         draft.timers = ()
         if is_restart and self._uses_random:
             draft.incarnation += 1
-        self.handle.forget()
+        self.handle.forget()  # the handle's cache of reported facts must not carry over between calls
         return _without_prints(self.handle.start(dict(draft.storage), draft.incarnation, NO_CLOCK))
 
-    def _handle_event(self, key: ActorState, step: ScheduleStep, draft: _Draft) -> list[Effect]:
-        """Restore the node from `key`, and call its handler for a message, a timer or an operation."""
+    def _handle_event(self, state: ActorState, step: ScheduleStep, draft: _Draft) -> list[Effect]:
+        """Restore the node from `state`, and call its handler for a message, a timer or an operation."""
         handle = self.handle
         handle.forget()
-        node = handle.place(dict(key.storage), draft.incarnation)  # a new node, without ``on_start``
-        set_own_attributes(node, thaw(key.attributes))
-        node.random.count = key.draws  # type: ignore[attr-defined]
+        node = handle.place(dict(state.storage), draft.incarnation)  # a new node, without ``on_start``
+        set_own_attributes(node, thaw(state.attributes))
+        node.random.count = state.draws  # type: ignore[attr-defined]
 
         if step.kind == "deliver":
             return _without_prints(handle.deliver(step.source or "", step.data, NO_CLOCK))
@@ -140,12 +140,12 @@ class _Draft:
 
     __slots__ = ("can_invoke", "incarnation", "next_call", "storage", "timers")
 
-    def __init__(self, key: ActorState) -> None:
-        self.storage = key.storage
-        self.timers = key.timers
-        self.next_call = key.next_call
-        self.can_invoke = key.can_invoke
-        self.incarnation = key.incarnation
+    def __init__(self, state: ActorState) -> None:
+        self.storage = state.storage
+        self.timers = state.timers
+        self.next_call = state.next_call
+        self.can_invoke = state.can_invoke
+        self.incarnation = state.incarnation
 
     def apply(self, effects: list[Effect], call_count: int) -> None:
         """Apply `effects` in order. `call_count` is the length of the client's workload."""

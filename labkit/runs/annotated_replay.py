@@ -40,6 +40,7 @@ def annotated_replay(experiment: Experiment, schedule: Sequence[ScheduleStep]) -
     """Replay `schedule`, and annotate each step with its state changes, messages and output."""
     world = experiment.world()
     states = {node: _state(world, node, Snapshot()) for node in world.trace.nodes}
+    # The history of all states, in which the report looks up where conflicting values came from.
     moments = [Moment(step=0, row=0, node=node, state=state) for node, state in states.items()]
     formatted: list[FormattedStep] = []
     last = None  # the latest step, and its node's state before it
@@ -50,7 +51,7 @@ def annotated_replay(experiment: Experiment, schedule: Sequence[ScheduleStep]) -
         before = states[step.node]
         leaders = _leaders(states)
         first_row = len(world.trace)
-        storage = world.storage(step.node)
+        storage_before = world.storage(step.node)
 
         taken = world.perform(step)
         if not taken:
@@ -58,9 +59,9 @@ def annotated_replay(experiment: Experiment, schedule: Sequence[ScheduleStep]) -
 
         after = _state(world, step.node, before)
         states[step.node] = after
-        described = _formatted_step(world, taken, first_row, storage, before, after)
+        described = _formatted_step(world, taken, first_row, storage_before, before, after)
         formatted.append(replace(described, leaders_before=leaders, leaders_after=_leaders(states)))
-        moments.append(Moment(len(formatted), first_row, step.node, after))
+        moments.append(Moment(step=len(formatted), row=first_row, node=step.node, state=after))
         last = (taken, before)
 
     violation = experiment.verdict(world)
@@ -70,6 +71,7 @@ def annotated_replay(experiment: Experiment, schedule: Sequence[ScheduleStep]) -
 
 
 def _state(world: World, member_id: str, previous: Snapshot) -> Snapshot:
+    """Return the current state of a node or client, or its `previous` state if it is down."""
     return snapshot_of(world.handle(member_id), previous) if world.is_up(member_id) else previous
 
 
@@ -81,7 +83,7 @@ def _formatted_step(
     world: World,
     step: ScheduleStep,
     first_row: int,
-    storage: Mapping[str, Any],
+    storage_before: Mapping[str, Any],
     before: Snapshot,
     after: Snapshot,
 ) -> FormattedStep:
@@ -96,10 +98,11 @@ def _formatted_step(
     else:
         changes = state_changes(before, after, received=step.message)
 
-    lines = effect_lines(effects, Describer(storage, after.attributes))
+    lines = effect_lines(effects, Describer(storage_before, after.attributes))
     message_id = handler_calls[0].event.id if step.kind == "deliver" else 0
     printed = bounded(effect.data for effect in effects if effect.kind == "print")
-    note = skipped_note(skipped_effects(world.interrupted, handler_calls[0].cut, step.node))
+    lost_in_crash = skipped_effects(intended=world.interrupted, cut=handler_calls[0].cut, node=step.node)
+    note = skipped_note(lost_in_crash)
     return replace(FormattedStep.of(step, lines, changes, message_id), note=note, printed=printed)
 
 

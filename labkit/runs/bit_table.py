@@ -83,11 +83,12 @@ class BitTable:
     def add_step(self, member_id: NodeId, step: ScheduleStep, effects: list[Effect]) -> int:
         """Add the messages that a step sends, and the facts that it states or implies. Return their bits.
 
-        `effects` are the handler's actions: tuples that begin with their kind.
+        `effects` are the handler's actions: tuples that begin with their kind. The kinds in ENDS end a
+        client operation.
         """
         emitted = 0
-        derive = self._derive
-        if step.kind in derive:
+        derive_by_kind = self._derive
+        if step.kind in derive_by_kind:
             trace_row: Row = (None, step.kind, member_id, step.source, step.data, 0)  # no time and no id
             emitted = self._add_derived_facts(trace_row)
         for effect in effects:
@@ -97,7 +98,7 @@ class BitTable:
             elif effect[0] == "fact":
                 _, key, value = effect
                 emitted |= self.add_fact(key, value, member_id)
-            if effect[0] in derive and effect[0] in ("send", "save", *ENDS):
+            if effect[0] in derive_by_kind and effect[0] in ("send", "save", *ENDS):
                 emitted |= self._add_derived_facts(row_of(effect, member_id))
         return emitted
 

@@ -29,7 +29,10 @@ StatePredicate = Callable[[Mapping[NodeId, Mapping[str, Any]]], bool]
 
 
 Covers = dict[int, int]
-"""The ``emitted`` sets seen with one tuple of local states, each with its index in ``Search.states``."""
+"""The ``emitted`` sets seen with one tuple of local states, each with its index in ``Search.states``.
+
+Each of them *covers* its subsets: a new state with such a subset is subsumed.
+"""
 
 COVERS_MAX = 32
 """The size at which a ``Covers`` stops growing, since each new state scans one. It affects only speed."""
@@ -65,7 +68,8 @@ class Search:
     ) -> bool:
         """Search for `goal` and return whether it was reached. Stop early at a violation or a limit.
 
-        If `only` lists any members, only those take steps. `work_max` limits ``Space.work``.
+        If `only` lists any members, only those take steps. `work_max` limits the number of handler calls
+        plus their effects.
         """
         members = enumerate(self.space.members)
         active_members = [index for index, member in members if not only or member.id in only]
@@ -103,7 +107,7 @@ class Search:
         This is the model checker's inner loop, so its two stages are not separate functions.
         """
         local_states, emitted = state
-        covers = self._covers
+        covers_by_locals = self._covers
 
         # Collect the enabled edges. A *loop*, such as a heartbeat, leaves its member's state unchanged. If it
         # emits anything new, its successor subsumes this state, so only that successor is explored.
@@ -113,7 +117,7 @@ class Search:
             for edge in loops:
                 emitted_after = emitted | edge.emitted
                 if emitted_after != emitted:
-                    is_new = self._register_unless_subsumed(covers[local_states], emitted_after)
+                    is_new = self._register_unless_subsumed(covers_by_locals[local_states], emitted_after)
                     return is_new and self._add_successor(index, edge, (local_states, emitted_after), goal)
             if edges:
                 enabled.append((member_index, edges))
@@ -133,10 +137,10 @@ class Search:
                 locals_after = tuple(draft)
                 emitted_after = edge.emitted | (after_restart if edge.cost else emitted)
 
-                seen = covers[locals_after]
-                if emitted_after in seen and not edge.violation:
+                covers = covers_by_locals[locals_after]
+                if emitted_after in covers and not edge.violation:
                     continue  # fast path: most revisited states are exact duplicates
-                should_add = self._register_unless_subsumed(seen, emitted_after) or edge.violation
+                should_add = self._register_unless_subsumed(covers, emitted_after) or edge.violation
                 if should_add and self._add_successor(index, edge, (locals_after, emitted_after), goal):
                     return True
         return False
@@ -202,7 +206,7 @@ class FifoSearch(Search):
 
         for member_index in active_members:
             for edge in self.space.enabled_edges(member_index, local_states[member_index], queues):
-                if edge.cost and not restarts:
+                if edge.cost and not restarts:  # the edge needs a restart, and none remains
                     continue
                 queues_after: Any = fifo.queues_after(queues, edge.step, edge.queued)
                 if not edge.after.is_within or any(len(queue) > self.queue_max for _, queue in queues_after):

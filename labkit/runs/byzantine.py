@@ -46,15 +46,15 @@ class Byzantine:
         behaviour = self._behaviours.get(id)
         if behaviour is None:
             return correct
-        liar = _Liar(correct, behaviour, Stream(seed, f"{id} lies"), system)
-        return cast(Handle, liar)  # it has a handle's methods through ``__getattr__``
+        wrapper = _ByzantineHandle(correct, behaviour, Stream(seed, f"{id} lies"), system)
+        return cast(Handle, wrapper)  # it has a handle's methods through ``__getattr__``
 
     def call(self, function: str, *given: Any) -> Any:
         """Call the named top-level function of the program. Its result is never altered."""
         return self._program.call(function, *given)
 
 
-class _Liar:
+class _ByzantineHandle:
     """A handle wrapper that passes each ``send`` effect through a Byzantine behaviour.
 
     A *handle* calls a node's handlers. Each returns *effects*: tuples that begin with their kind, such as
@@ -65,7 +65,7 @@ class _Liar:
         self._correct = correct
         self._behaviour = _BEHAVIOURS[behaviour]
         self.rng = rng
-        self.system = tuple(system)
+        self.system = tuple(system)  # the ids of all nodes and clients
         self.sent: list[Effect] = []  # the sends that it can replay
         self.versions: dict[Any, Any] = {}  # what it sends in place of each message, in this handler call
 
@@ -87,36 +87,36 @@ class _Liar:
         return changed
 
 
-def _silent(_: _Liar, _effect: Send) -> list[Effect]:
+def _silent(_: _ByzantineHandle, _effect: Send) -> list[Effect]:
     return [("fault", "byzantine: silent")]
 
 
-def _lying(liar: _Liar, effect: Send) -> list[Effect]:
+def _lying(sender: _ByzantineHandle, effect: Send) -> list[Effect]:
     """Possibly corrupt a message. All its recipients in one handler call get the same version."""
     _, peer, message = effect
-    if message not in liar.versions:
-        lies = liar.rng.chance(TAMPER_RATE)
-        liar.versions[message] = corrupted(message, liar.rng, liar.system) if lies else message
-    return _sending(peer, message, liar.versions[message], "lying")
+    if message not in sender.versions:
+        lies = sender.rng.chance(TAMPER_RATE)
+        sender.versions[message] = corrupted(message, sender.rng, sender.system) if lies else message
+    return _send_effects(peer, message, sender.versions[message], "lying")
 
 
-def _equivocating(liar: _Liar, effect: Send) -> list[Effect]:
+def _equivocating(sender: _ByzantineHandle, effect: Send) -> list[Effect]:
     _, peer, message = effect
-    version = corrupted(message, liar.rng, liar.system) if liar.rng.chance(TAMPER_RATE) else message
-    return _sending(peer, message, version, "equivocating")
+    version = corrupted(message, sender.rng, sender.system) if sender.rng.chance(TAMPER_RATE) else message
+    return _send_effects(peer, message, version, "equivocating")
 
 
-def _replaying(liar: _Liar, effect: Send) -> list[Effect]:
+def _replaying(sender: _ByzantineHandle, effect: Send) -> list[Effect]:
     """Send the message, and possibly repeat an earlier send."""
     effects: list[Effect] = [effect]
-    if liar.sent and liar.rng.chance(TAMPER_RATE):
-        effects.append(liar.rng.choice(liar.sent))
+    if sender.sent and sender.rng.chance(TAMPER_RATE):
+        effects.append(sender.rng.choice(sender.sent))
         effects.append(("fault", "byzantine: replaying"))
-    liar.sent.append(effect)
+    sender.sent.append(effect)
     return effects
 
 
-def _sending(peer: NodeId, correct: Any, version: Any, name: str) -> list[Effect]:
+def _send_effects(peer: NodeId, correct: Any, version: Any, name: str) -> list[Effect]:
     """Send `version`. If it is not the `correct` message, also count a fault of the behaviour `name`."""
     effects: list[Effect] = [("send", peer, version)]
     if version != correct:

@@ -1,4 +1,7 @@
-"""Count the messages that a run duplicated, so that shrinking and replay do not duplicate any others."""
+"""Count the messages that a run duplicated, so that shrinking and replay do not duplicate any others.
+
+*Shrinking* deletes steps from a failing run, and replays the rest to see whether it still fails.
+"""
 
 from __future__ import annotations
 
@@ -17,11 +20,11 @@ def duplicates_of(trace: Trace) -> Duplicates:
     """Count the deliveries of messages that had already been delivered. A retry is not a duplicate."""
     delivered: set[tuple[Any, ...]] = set()
     counts = Counter[tuple[Any, NodeId, str]]()
-    for _, kind, node, source, message, message_id in trace.rows:
+    for _, kind, destination, source, message, message_id in trace.rows:
         if kind == "deliver":
-            if (source, node, message_id) in delivered:
-                counts[source, node, type(message).__name__] += 1
-            delivered.add((source, node, message_id))
+            if (source, destination, message_id) in delivered:
+                counts[source, destination, type(message).__name__] += 1
+            delivered.add((source, destination, message_id))
     return tuple((*key, count) for key, count in sorted(counts.items()))
 
 

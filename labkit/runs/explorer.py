@@ -138,6 +138,7 @@ class Walk:
 
 
 Choose = Callable[[list[Option]], Option]
+"""Picks one of the enabled events. Each ``Option`` is a (kind, node, source, data) tuple."""
 
 
 def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[World, list[ScheduleStep]]:
@@ -163,7 +164,8 @@ def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[Wor
     for _ in range(limits.steps_max):
         options = world.options(timers=timers_left != 0)
         is_duplicate = limits.duplicates and bits(DRAW_BITS) < duplicate_threshold and world.has_copies
-        if world.violation or not (options or restarts_left):
+        is_stuck = not options and not restarts_left
+        if world.violation or is_stuck:
             break
 
         if restarts_left and (bits(DRAW_BITS) < restart_threshold or not options):
@@ -242,7 +244,7 @@ def schedule_of(trace: Trace) -> list[ScheduleStep]:
     crashed_in_handler: set[NodeId] = set()
     for event in trace:
         is_first_boot = event.kind == "start" and event.id <= 1  # the id of a start is the incarnation
-        if event.kind == "crash" and event.data == "within":
+        if event.kind == "crash" and event.data == "within":  # inside a handler
             if event.node in latest_step:
                 index = latest_step[event.node]
                 steps[index] = replace(steps[index], cut=event.id)  # the number of effects before the crash

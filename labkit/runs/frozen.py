@@ -4,7 +4,7 @@
 
 >>> snapshot = freeze({"term": 3, "log": ["a"]}, owner=None)
 >>> snapshot
-(('log', _Made(kind=<class 'list'>, parts=('a',))), ('term', 3))
+(('log', _Flat(kind=<class 'list'>, parts=('a',))), ('term', 3))
 >>> thaw(snapshot)
 {'log': ['a'], 'term': 3}
 
@@ -36,7 +36,7 @@ class NotComparable(TypeError):
     """Raised if a node holds a value that the model checker cannot snapshot."""
 
 
-class _Made(NamedTuple):
+class _Flat(NamedTuple):
     """The snapshot of a list, set or dict of immutable values. ``kind(parts)`` rebuilds it."""
 
     kind: Any
@@ -65,7 +65,7 @@ def thaw(frozen: Iterable[tuple[str, Any]]) -> dict[str, Any]:
     attributes = {}
     for name, value in frozen:
         kind = type(value)
-        if kind is _Made:
+        if kind is _Flat:
             attributes[name] = value.kind(value.parts)
         elif kind is _Nested:
             attributes[name] = _thaw(value)
@@ -94,7 +94,7 @@ def _freeze(value: Any, name: str, seen: dict[int, object]) -> Any:
 
     if kind is dict:
         if not value or (_are_immutable(value.values()) and _are_immutable(value)):
-            return _new_record(_Made, (dict, tuple(value.items())))
+            return _new_record(_Flat, (dict, tuple(value.items())))
         keys = _freeze_all(value, name, seen)
         values = _freeze_all(value.values(), name, seen)
         return _new_record(_Nested, (dict, tuple(zip(keys, values, strict=True))))
@@ -103,7 +103,7 @@ def _freeze(value: Any, name: str, seen: dict[int, object]) -> Any:
 
     immutable_type = tuple if kind is list else frozenset
     if _are_immutable(value):
-        return _new_record(_Made, (kind, immutable_type(value)))
+        return _new_record(_Flat, (kind, immutable_type(value)))
     return _new_record(_Nested, (kind, immutable_type(_freeze_all(value, name, seen))))
 
 
@@ -148,7 +148,7 @@ def _freeze_object(value: Any, name: str, seen: dict[int, object]) -> _Nested:
 
 def _thaw(value: Any) -> Any:
     kind = type(value)
-    if kind is _Made:
+    if kind is _Flat:
         return value.kind(value.parts)
     if kind is not _Nested:
         return value

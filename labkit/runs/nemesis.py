@@ -75,7 +75,7 @@ class Nemesis:
         self.kinds = sorted(kinds)
         self.target = target
         self.aim = aim
-        self.chance = Stream(run.seed, "nemesis")  # its random number generator
+        self.chance = Stream(run.seed, "nemesis")  # a random generator; ``some`` draws a shuffled subset
         self._every_ms = every_ms
         self._lasting_ms = lasting_ms
         self._until_ms = until_ms
@@ -124,7 +124,8 @@ class Nemesis:
         """Cut some of a node's links in one direction only."""
         node = self._victim()
         outwards = self.chance.chance(0.5)
-        for other in self.chance.some(self._others(node) or [node]):
+        peers = self._others(node) or [node]  # ``some`` needs an option, even in a system of one node
+        for other in self.chance.some(peers):
             if outwards:
                 self.run.cut(node, other)
             else:
@@ -263,12 +264,12 @@ def calm(run: Simulation, only: Sequence[NodeId] = ()) -> None:
     If `only` lists any nodes, recover those nodes and crash all others. This tests that a system stays live
     with just a majority.
     """
-    nodes = only or run.system.node_ids
+    survivors = only or run.system.node_ids
     run.network.set_link(loss=0, duplication=0, tail=0, corruption=0)
     run.heal()
     for node in run.system.node_ids:
-        run.crash_within(node, None)
-        if node in nodes:
+        run.crash_within(node, None)  # cancel a pending crash
+        if node in survivors:
             run.resume(node)
             run.restart(node)
         else:

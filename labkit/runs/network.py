@@ -128,7 +128,7 @@ class Channel:
         self.least_us, self.most_us, self.tail_us = delays_us
         self.span_us = self.most_us - self.least_us + 1  # the number of possible delays
         self.loss, self.duplication, self.corruption, self.tail = thresholds
-        self.is_plain = not (self.is_fifo or any(rates))  # the link does nothing but delay messages
+        self.is_plain = not self.is_fifo and not any(rates)  # the link does nothing but delay messages
 
 
 @lru_cache(maxsize=256)
@@ -312,11 +312,14 @@ def corrupted(value: Any, stream: Stream, names: Sequence[NodeId] = ()) -> Any:
 
 
 def _corrupted_scalar(value: Any, stream: Stream) -> Any:
+    """Return a nearby value, or a random member of an enum. Values of other types stay unchanged."""
     kind = type(value)
     if kind is bool:
         return not value
     if kind is int:
-        return max(0, value + stream.choice((-1, 1))) if value else 1
+        if value == 0:
+            return 1
+        return max(0, value + stream.choice((-1, 1)))
     if kind is float:
         return value + 1
     if kind is bytes:

@@ -47,6 +47,10 @@ class Puzzle:
     solution: list[list[Any]]
 
     @property
+    def is_safe(self) -> bool:
+        return not self.solution
+
+    @property
     def fingerprint(self) -> str:
         """The puzzle's key in the student's history. Unlike its number, it survives a reordering."""
         return hashlib.sha256(self.model.code.encode()).hexdigest()[:16]
@@ -86,7 +90,10 @@ def _decode_puzzle(stored: dict[str, Any]) -> Puzzle:
 
 
 class SchedulePractice(QuestionSequence):
-    """The current puzzle and the student's schedule. The methods for students can be chained."""
+    """The current puzzle and the student's schedule. The methods for students can be chained.
+
+    The base class keeps the student's history, and the current puzzle's ``number``, counted from 1.
+    """
 
     def __init__(self, lab: Lab) -> None:
         self.questions = read_puzzles(lab)
@@ -136,17 +143,17 @@ class SchedulePractice(QuestionSequence):
 
     def safe(self) -> Self:
         """Answer that no schedule violates a property."""
-        if self.question.solution:
-            self.feedback = "✗ Some schedule violates a property. Keep looking, or see the solution."
-        else:
+        if self.question.is_safe:
             self._reveal_explanation(
                 "✓ Correct: the change is harmless. Compare your argument with this one."
             )
+        else:
+            self.feedback = "✗ Some schedule violates a property. Keep looking, or see the solution."
         return self
 
     def solution(self) -> Self:
         """Show a shortest failing schedule in place of yours, or else the reason why none exists."""
-        if not self.question.solution:
+        if self.question.is_safe:
             self._reveal_explanation("The change is harmless.")
             return self
         self.reset()
@@ -223,10 +230,10 @@ class SchedulePractice(QuestionSequence):
     def _usage(self) -> str:
         """List the possible calls for a student without widgets."""
         lines = [f'With q = practice("{self.lab.id}", {self.number}, schedules=True), you can now call:']
-        for subject, buttons in button_rows(self.schedule).items():
+        for row_label, buttons in button_rows(self.schedule).items():
             calls = "  ".join(call_source(call) for _label, call in buttons)
-            is_message = subject.startswith("#")
-            remark = subject if is_message else ""
+            is_message = row_label.startswith("#")  # as in "#3 S1 → S2: Ping(1)"
+            remark = row_label if is_message else ""
             lines.append(f"  {calls:<28} {remark}".rstrip())
         return "\n".join(lines)
 
@@ -243,7 +250,7 @@ class SchedulePractice(QuestionSequence):
         style = f"{WRAP_STYLE}; font-size: 90%"
         page = f'<pre class="tex2jax_ignore mathjax_ignore" style="{style}">{escape(repr(self))}</pre>'
         static = {"text/plain": repr(self), "text/html": page}
-        if is_strict():
+        if is_strict():  # an automated run, in which nobody clicks
             return static
         from labkit.figures.widgets import practice_view  # imported late: only a notebook needs widgets
 

@@ -46,7 +46,8 @@ class PosedQuestion:
     def guess(self) -> Any:
         """Return the saved guess, or None if there is no guess or its option has been removed."""
         guess = _read_guess(self.lab, self.key)
-        if self._has_stable_key and self.options and guess not in list(self.options):
+        must_be_option = self._has_stable_key and bool(self.options)
+        if must_be_option and guess not in list(self.options):  # a list, since a guess may be unhashable
             return None
         return guess
 
@@ -93,7 +94,8 @@ def predict(
     within its lab, so that ``reveal`` can find it. `options` is a list of labels, or a mapping from option
     keys to labels.
     """
-    if key is not None and not (isinstance(key, str) and re.fullmatch(r"[A-Za-z_]\w*", key, re.ASCII)):
+    is_name = isinstance(key, str) and re.fullmatch(r"[A-Za-z_]\w*", key, re.ASCII)
+    if key is not None and not is_name:
         raise ValueError(f'key={key!r} is not a name; use letters, digits and _, such as "stale_read"')
 
     if not isinstance(options, Mapping):

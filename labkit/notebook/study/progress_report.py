@@ -36,27 +36,27 @@ class _Progress(VerbatimText):
 
     def _repr_html_(self) -> str:
         notebook = running_notebook()
-        base = notebook.parent.resolve() if notebook else Path.cwd()
-        return render_overview(self._overview, base, is_home_page=False)
+        link_base = notebook.parent.resolve() if notebook else Path.cwd()
+        return render_overview(self._overview, link_base, is_home_page=False)
 
 
 def _as_text(overview: Overview) -> str:
     if overview.suggested:
-        first = overview.suggested[0]
-        lines = [f"Next: {first.progress.next_question}, in {first.entry.name}", ""]
+        next_lab = overview.suggested[0]
+        lines = [f"Next: {next_lab.progress.next_question}, in {next_lab.entry.name}", ""]
     else:
         lines = ["You have finished your labs.", ""]
 
     if overview.settings.title:
         lines.append(overview.settings.title)
-    for lab in overview.labs:
-        bar = "".join("●" if has_passed else "○" for has_passed in lab.results)
-        lines.append(f"{lab.lab.folder.name:<32} {bar} {sum(lab.results)} of {len(bar)}")
+    for row in overview.labs:
+        bar = "".join("●" if has_passed else "○" for has_passed in row.results)
+        lines.append(f"{row.lab.folder.name:<32} {bar} {sum(row.results)} of {len(bar)}")
     lines += overview.grading_notes
 
     if others := overview.suggested[1:]:
         lines.append("\nOther labs that you are ready for:")
-        lines += [f"  {lab.lab.id} {lab.progress.listing.title}" for lab in others]
+        lines += [f"  {row.lab.id} {row.progress.listing.title}" for row in others]
     lines.append("\nTo submit a lab, save its notebooks and run: from labkit import hand_in; hand_in()")
     return "\n".join(lines)
 

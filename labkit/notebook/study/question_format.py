@@ -75,7 +75,7 @@ class Listing:
     def lines(self) -> list[str]:
         """Return the numbered lines as plain text, with ">" in front of each marked line."""
         lines = []
-        for number, line in enumerate(self.code.splitlines(), 1):
+        for number, line in enumerate(self.code.splitlines(), start=1):
             marker = ">" if number in self.marked else " "
             lines.append(f"{marker}{number:3}  {line}")
         return lines
@@ -173,7 +173,8 @@ def is_correct(part: Part, typed: str) -> bool:
     """
     if len(typed) > MAX_ANSWER_LENGTH:
         raise UnreadableAnswer(f"An answer may have at most {MAX_ANSWER_LENGTH} characters.")
-    text = unicodedata.normalize("NFKC", typed).replace("−", "-").replace("–", "-").strip()
+    text = unicodedata.normalize("NFKC", typed)
+    text = text.replace("\N{MINUS SIGN}", "-").replace("\N{EN DASH}", "-").strip()
 
     if part.type in ("integer", "vector"):
         expected = part.answer if isinstance(part.answer, tuple) else (part.answer,)

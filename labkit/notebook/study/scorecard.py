@@ -45,13 +45,15 @@ class Scorecard:
         problems = []
         for measurement in measurements:
             try:
-                with watched():
+                with watched():  # stops a program that hangs
                     for row, value in measurement():
                         highest = max(value, yours.get(row, value))
                         yours[row] = round(highest, 1)
             except CheckViolation as failure:
-                problems.append(failure.what.partition("\n")[0])
-        return cls(yours, reference_figures(recording, yours), problems, limits or {})
+                first_line = failure.what.partition("\n")[0]
+                problems.append(first_line)
+        reference = reference_figures(recording, measured=yours)  # with --record, this first saves `yours`
+        return cls(yours, reference, problems, limits or {})
 
     def __repr__(self) -> str:
         return scorecard_table(self.yours, self.reference, self.problems, self.limits)

@@ -1,5 +1,7 @@
 """Warn that a tour runs answers that have not passed their checks, since one run can miss their bugs.
 
+A *tour* is a narrated run of the learner's program on real processes.
+
 A *bundle* is the learner's program as source text, and its *bases* are the programs of the earlier labs that
 it builds on. An exercise's *standing* says whether the answer in the bundle has passed its check.
 """
@@ -28,14 +30,14 @@ def caveat(lab: Lab, bundle: Bundle, exercises: Sequence[str]) -> str:
     if is_under_nbgrader():  # no results are saved there
         return ""
     standings = {exercise: _standing(lab, bundle, exercise) for exercise in exercises}
-    doubtful = [exercise for exercise in exercises if standings[exercise] is not Standing.PASSED]
-    if not doubtful:
+    not_passed = [exercise for exercise in exercises if standings[exercise] is not Standing.PASSED]
+    if not not_passed:
         return ""
     sentences = []
     for kind, sentence in SENTENCES.items():
-        if affected := [exercise for exercise in doubtful if standings[exercise] is kind]:
+        if affected := [exercise for exercise in not_passed if standings[exercise] is kind]:
             sentences.append(sentence.format(listed(affected)))
-    sentences.append(f'A tour can miss bugs that the checks find, so start with check("{doubtful[0]}").')
+    sentences.append(f'A tour can miss bugs that the checks find, so start with check("{not_passed[0]}").')
     return " ".join(sentences)
 
 
@@ -65,6 +67,7 @@ def _standing(lab: Lab, bundle: Bundle, exercise: str) -> Standing:
 
 
 def _is_from_earlier_notebook(exercise: str) -> bool:
+    """Whether a cell that has run loads this exercise's answer with ``use_answers``."""
     return any(exercise in used_answers(cell.source) for cell in recorder.cells())
 
 

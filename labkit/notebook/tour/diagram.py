@@ -1,4 +1,8 @@
-"""Draw an excerpt of a tour's trace as a space-time diagram."""
+"""Draw an excerpt of a tour's trace as a space-time diagram.
+
+A *tour* is a narrated run of the learner's program, in steps. Its *trace* has one *row* for each event: a
+tuple that TIME, KIND and NODE index.
+"""
 
 from __future__ import annotations
 
@@ -15,12 +19,13 @@ EVENTS_MAX = 500
 
 def before_violation(trace: Trace, violation: Violation) -> SpaceTime:
     """Draw the events that led to a violation."""
-    end = violation.at + 1
+    violation_index = violation.at
+    end = violation_index + 1
     return _excerpt(trace, max(0, end - EVENTS_MAX), end, "The events before the violation")
 
 
 def start_of_step(trace: Trace, began_us: float) -> SpaceTime:
-    """Draw the first events of the latest step."""
+    """Draw the first events of the latest step, which began at `began_us` on the trace's clock."""
     start = bisect_left(trace.rows, began_us, key=itemgetter(TIME))
     return _excerpt(trace, start, start + EVENTS_MAX, "The beginning of the latest step")
 

@@ -1,4 +1,7 @@
-"""How a step of a tour fails, and how the guide words the failure."""
+"""The exceptions with which a step of a tour fails, and their messages.
+
+A *tour* is a narrated run of the learner's program, in steps. A *check* is the test of one exercise.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +12,7 @@ from labkit.nodes.facts import RAISED, Violation
 from labkit.state.conflicts import Mark
 from labkit.state.text import cut_message
 
-ERROR_MAX = 400
+ERROR_LENGTH_MAX = 400
 NAMED_MAX = 4
 """A list of more checks or exercises than this is shortened to its first and last."""
 
@@ -17,8 +20,8 @@ NAMED_MAX = 4
 class StepFailed(Exception):
     """A step did not have the outcome that a correct program has. The message is the step's narration.
 
-    `marks` names the displayed values that are wrong, and `checks` replaces the step's own `checks`. If the
-    tour `continues`, its later steps can show the harm, but it can no longer pass.
+    `marks` names the displayed values that are wrong. `checks` has the ids of the checks to suggest, in place
+    of the step's own. If the tour `continues`, its later steps can show the harm, but it can no longer pass.
     """
 
     def __init__(
@@ -36,15 +39,15 @@ class ClusterStopped(StepFailed):
 
 def raised(error: str) -> StepFailed:
     """Return the failure for an exception in a handler."""
-    return StepFailed(f"A handler raised an exception. {cut_message(error, ERROR_MAX)}")
+    return StepFailed(f"A handler raised an exception. {cut_message(error, ERROR_LENGTH_MAX)}")
 
 
 def violated(violation: Violation) -> StepFailed:
-    """Return the failure for a violation that the script does not explain in its own words."""
+    """Return the failure for a violation that the tour does not explain in its own words."""
     if violation.rule == RAISED:
         return raised(violation.what)
-    message = cut_message(violation.what, ERROR_MAX)
-    if violation.is_unwritten:
+    message = cut_message(violation.what, ERROR_LENGTH_MAX)
+    if violation.is_unwritten:  # the run reached an exercise that has no answer yet
         return StepFailed(message)
     return StepFailed(f"An invariant was violated: {message}", marks=violation.marks)
 

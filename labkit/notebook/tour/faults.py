@@ -26,7 +26,7 @@ class Faults(NamedTuple):
 
     status: dict[NodeId, str]
     pids: dict[NodeId, int]
-    link_changes: int  # how many there have been
+    link_change_count: int
     cuts: frozenset[tuple[NodeId, NodeId]]
 
     @classmethod
@@ -43,7 +43,7 @@ class Faults(NamedTuple):
         for member, status in self.status.items():
             if status != before.status[member] or self.pids[member] != before.pids[member]:
                 clauses.append(f"{member} (process {self.pids[member]}) {STATUS_PHRASES[status]}")
-        if self.link_changes != before.link_changes:
+        if self.link_change_count != before.link_change_count:
             clauses.append("the links have changed")
         return clauses
 
@@ -78,7 +78,7 @@ class ScriptedFaults:
         """Undo the changes since the last step. Return a clause for each action, such as "restarted n2"."""
         now = Faults.of(self._cluster)
         clauses = []
-        if now.link_changes != self._expected.link_changes:
+        if now.link_change_count != self._expected.link_change_count:
             self._restore_links()
             clauses.append("restored the links")
         for member, status in self._expected.status.items():
@@ -88,7 +88,7 @@ class ScriptedFaults:
 
     def _restore_links(self) -> None:
         cluster = self._cluster
-        learner_changes = cluster.link_changes[self._expected.link_changes :]
+        learner_changes = cluster.link_changes[self._expected.link_change_count :]
 
         # Healing all links briefly opens a step's partition, so prefer to heal only the learner's cuts.
         must_heal_all = any(method in ("heal", "slow") for method, *_ in learner_changes)
@@ -112,6 +112,7 @@ def _status(cluster: Cluster, member: NodeId) -> str:
 
 
 def _restore_member(cluster: Cluster, member: NodeId, status: str) -> str:
+    """Bring a member back to `status` from a different one. Return a clause such as "restarted n2"."""
     if status == "down":
         cluster.crash(member)
         return f"killed {member}"

@@ -72,7 +72,7 @@ class LiveTour(TourPanel):
         caveat = self._caveat_for(self.cluster.bundle)
         self._guide = script.new_guide(Narration(script.title, script.introduction), caveat)
         self._needs_new_cluster = False
-        self._shows_recording = False
+        self._shows_recording = False  # after ``play``, the finished run is displayed as slides
         self._runner = StepRunner(script, self, self._guide)
         self.clear_failures()
         self.snapshots: list[dict[str, Any]] = [{"panel": self.snapshot(), "caveat": caveat}]
@@ -133,7 +133,8 @@ class LiveTour(TourPanel):
             return
         self.cluster.used_at = time.monotonic()
         self._update_narration()
-        if self._guide.is_running or (self._click_task and not self._click_task.done()):
+        is_handling_click = self._click_task is not None and not self._click_task.done()
+        if self._guide.is_running or is_handling_click:
             return
 
         if name == "diagram":
@@ -177,7 +178,7 @@ class LiveTour(TourPanel):
             self._attach(_start_cluster(self._script, self._load_program()))
             self._reset()
         except Exception as error:
-            self._guide.abandon(Narration("The processes did not start", str(error), "failed"))
+            self._guide.abandon(Narration("The processes did not start", str(error), tone="failed"))
         self._hide_diagram_and_refresh()
 
     def _close_when_idle(self, cluster: Cluster) -> None:
@@ -197,7 +198,7 @@ class LiveTour(TourPanel):
             guide.shown = Narration(script.title, script.introduction, notes=(note,))
         else:
             text = f"{reason} Restart the tour to get new processes."
-            guide.abandon(Narration("The processes have stopped", text, "notice"))
+            guide.abandon(Narration("The processes have stopped", text, tone="notice"))
 
     # -- display --------------------------------------------------------------------------------
 
@@ -233,7 +234,7 @@ class LiveTour(TourPanel):
         """Between steps, replace a narration that no longer describes the cluster."""
         if self._guide.is_running or self._shows_recording or self._needs_new_cluster:
             return
-        if self.is_over:
+        if self.is_over:  # the cluster is closed
             self._announce_stop("The cluster was closed, or another cell started a new one.")
         else:
             self._runner.narrate_free_play()
@@ -248,7 +249,7 @@ class LiveTour(TourPanel):
     def _hide_diagram_and_refresh(self) -> None:
         if self._widget is not None:
             self._widget.diagram = {}
-            self.start()
+            self.start()  # the periodic refresh of the panel
 
     def _update_widget(self) -> None:
         """Send the current state to the widget, and update the static output that the notebook saves."""

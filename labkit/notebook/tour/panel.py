@@ -47,17 +47,18 @@ class TourPanel(Panel):
         self._marked_cells += marked_cells(marks, self._replicas())
 
     def states(self, ids: Iterable[NodeId] = ()) -> dict[NodeId, State]:
-        """Return the state of the members that are up, from the monitor if there is one."""
+        """Return the state of those `ids` (by default, all shown) that are up, from the monitor if any."""
         up = [node_id for node_id in ids or self.nodes if self.cluster.is_up(node_id)]
         monitor = self._script.monitor
         observed = monitor(self.cluster) if monitor else self.cluster.observations(*up)
         return {node_id: observed[node_id] for node_id in up if observed.get(node_id)}
 
     def slider_values(self) -> dict[str, float]:
-        """Return the current delay and loss rate of the links. Steps change them too, not only sliders."""
+        """Return the mean delay and loss rate of the links. Steps change them too, not only sliders."""
         link = asdict(self._script.link)
         for method, endpoints, settings in self.cluster.link_changes:
-            if method == "set_link" and not all(endpoints):  # with both endpoints, it sets just one link
+            sets_all_links = method == "set_link" and not all(endpoints)  # an omitted endpoint is None
+            if sets_all_links:
                 link |= settings
         return {"delay_ms": sum(link["delay_ms"]) / 2, "loss": link["loss"]}
 
@@ -71,9 +72,10 @@ class TourPanel(Panel):
         return state | {"lines": [], "flights": [], "actions": [], "link": {**self.link}, "isOver": False}
 
     def _shown_replicas(self, with_own_state: bool) -> dict[str, Replica]:
+        """Return the nodes' current states, after the script's ``monitor`` and then its ``display``."""
         self._read_trace()
         script = self._script
-        empty = {node_id: Replica({}, status=self.status[node_id]) for node_id in self.nodes}
+        empty = {node_id: Replica(attributes={}, status=self.status[node_id]) for node_id in self.nodes}
         replicas = super()._replicas() if with_own_state else empty
         if script.monitor:
             derived = script.monitor(self.cluster)

@@ -37,7 +37,7 @@ class RecordedTour(Slides):
         self, script: Script, snapshots: Sequence[dict[str, Any]], cluster: Any, notice: str
     ) -> None:
         self.cluster = cluster
-        introduction = Narration(f"{script.title} (a recording)", script.introduction, "", (notice,))
+        introduction = Narration(f"{script.title} (a recording)", script.introduction, notes=(notice,))
         guide = script.new_guide(introduction, snapshots[0].get("caveat", ""))
         first_sentence = notice.partition(". ")[0].rstrip(".")
         recording_fields = {"isRecorded": True, "isRunning": False, "caption": first_sentence}
@@ -49,9 +49,10 @@ class RecordedTour(Slides):
             if stage > 0:  # the first snapshot is from before the first step
                 guide.begin()
                 notes = revealed(snapshot["reveals"])
-                guide.finish(snapshot["text"], snapshot["tone"], notes, continues=stage + 1 < len(snapshots))
+                has_next = stage + 1 < len(snapshots)
+                guide.finish(snapshot["text"], snapshot["tone"], notes, continues=has_next)
                 extra_buttons.append(("Back", "back"))
-            bar = guide.bar("Replay the recording", extra_buttons)
+            bar = guide.bar(restart="Replay the recording", others=extra_buttons)
             slides.append({**snapshot["panel"], **recording_fields, "guide": bar, "stage": stage})
 
         self.steps = guide.steps
@@ -64,7 +65,8 @@ class RecordedTour(Slides):
 
 def revealed(reveals: Iterable[Sequence[Any]]) -> list[str]:
     """Return a line for each (prediction key, outcome), with the question and the learner's guess."""
-    outcomes = [reveal(*arguments) for arguments in reveals]
+    outcomes = [reveal(*key_and_outcome) for key_and_outcome in reveals]
+    # If the question's cell has not run, ``reveal`` returns only a reminder, which has no ``paragraph``.
     texts = [getattr(outcome, "paragraph", outcome.text) for outcome in outcomes]
     return [" ".join(text.split()).removesuffix(".") + "." for text in texts]
 

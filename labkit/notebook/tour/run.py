@@ -93,8 +93,8 @@ class Run:
         self._tour = view
         self._latest_batches: dict[tuple[NodeId, int], Batch] = {}  # by (client, process id)
         self._link_changes_seen = 0
-        self._step_start_ms = 0.0  # on the cluster's clock
-        self._step_started_at = time.monotonic()
+        self._step_start_cluster_ms = 0.0
+        self._step_start_monotonic_s = time.monotonic()
         self._reveals: list[tuple[str, Any]] = []
 
     def __getattr__(self, name: str) -> Any:
@@ -120,7 +120,9 @@ class Run:
 
     def events(self, *kinds: str) -> list[Event]:
         """Return this step's events of these kinds, such as "deliver" and "drop"."""
-        return [event for event in self.cluster.events_since(self._step_start_ms) if event.kind in kinds]
+        return [
+            event for event in self.cluster.events_since(self._step_start_cluster_ms) if event.kind in kinds
+        ]
 
     def sent(self, *names: str) -> list[Event]:
         """Return this step's sends: of the message classes with these names, or else all."""
@@ -129,7 +131,7 @@ class Run:
     @property
     def elapsed_ms(self) -> float:
         """The time since this step began, including any pause of the kernel. See also ``ms_until``."""
-        return (time.monotonic() - self._step_started_at) * 1000
+        return (time.monotonic() - self._step_start_monotonic_s) * 1000
 
     def ms_until(self, end: Event | Operation, *, since: Event | None = None) -> float:
         """Return the time from this step's start, or from `since`, to an event or an operation's end.
@@ -137,7 +139,7 @@ class Run:
         The times come from the trace, so it does not matter how late the step notices the outcome.
         """
         end_us = end.returned_us if isinstance(end, Operation) else end.time_us
-        start_us = since.time_us if since else self._step_start_ms * 1000 * self.cluster.time_scale
+        start_us = since.time_us if since else self._step_start_cluster_ms * 1000 * self.cluster.time_scale
         if end_us is None or start_us is None:
             raise ValueError(f"{end} has not ended; wait for it first")
         return max(0, end_us - start_us) / 1000
@@ -156,7 +158,7 @@ class Run:
             time.sleep(LINK_CHANGE_S)  # otherwise, a request could cross a link that was just cut
 
         # A System pads the calls of its workload to (f, key, value).
-        full_calls = System.of(1, workload={"client": list(calls)}).calls("client")
+        full_calls = System.of(nodes=1, workload={"client": list(calls)}).calls("client")
 
         # Skip the client's earlier operations, so that an equal call is not mistaken for one of these.
         position = len(_operations_of(self.cluster, client))
@@ -172,7 +174,10 @@ class Run:
     async def finish(self, *batches: Batch, timeout_s: float = TIMEOUT_S) -> list[Operation]:
         """Wait until the batches are done, and return their operations, whether they succeeded or not."""
         for batch in batches:
-            first_call = call_text(Operation(0, batch.client, None, *batch.calls[0]))
+            f, key, value = batch.calls[0]
+            first_call = call_text(
+                Operation(id=0, client=batch.client, process=None, f=f, key=key, value=value)
+            )
             requests = first_call if len(batch.calls) == 1 else f"{len(batch.calls)} requests"
             await self._wait_for_batch(batch, f"the client {batch.client} to complete {requests}", timeout_s)
         return [operation for batch in batches for operation in batch.operations]
@@ -231,8 +236,8 @@ class Run:
 
     def begin_step(self) -> list[tuple[str, Any]]:
         """Start a step's clock. Return the list that collects its reveals. Only the tour calls this."""
-        self._step_start_ms = self.cluster.now_ms
-        self._step_started_at = time.monotonic()
+        self._step_start_cluster_ms = self.cluster.now_ms
+        self._step_start_monotonic_s = time.monotonic()
         self._reveals = []
         return self._reveals
 

@@ -1,4 +1,8 @@
-"""``Tour``: a script that a notebook can start, on real processes or as a recording."""
+"""``Tour``: a script that a notebook can start, on real processes or as a recording.
+
+A tour is a narrated run of the learner's program, which the learner clicks through step by step. The base
+class ``Script`` holds its declaration, and the *guide* is the bar with the narration and the button.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +45,7 @@ class Tour(Script):
     - `example`: the operation with which the panel's client form is filled in.
     - `heading`: the title of the members' tables, such as "Shards".
     - `monitor_reads_disks`: the monitor's state of a crashed node is what the node has on its disk.
-    - `explain`: a function of (run, violation) that returns a ``StepFailed`` in the story's terms, or None.
+    - `explain`: a function of (run, violation) that returns a ``StepFailed`` that rewords it, or None.
     - `shows_flaw`: the protocol is wrong on purpose, so the last step is not shown as a success.
     """
 
@@ -63,7 +67,7 @@ class Tour(Script):
         warn = partial(caveat, lab, exercises=self.exercises)
         was_edited = partial(is_outdated, lab, exercises=self.exercises)
         with interruptible():
-            tour = LiveTour(self, lambda: current_program(lab).bundle(), warn, was_edited)
+            tour = LiveTour(self, lambda: current_program(lab).bundle(), caveat=warn, is_outdated=was_edited)
 
         is_recording = os.environ.get("LABKIT_RECORD") == "1"
         if is_strict() or is_recording:  # an automated run, in which nobody clicks
@@ -79,10 +83,11 @@ class Tour(Script):
     def _missing_code_notice(self, lab: Lab) -> str:
         """Return a sentence about the code that is still missing, or ""."""
         program = current_program(lab)
-        if program.code and program.code.unwritten:
+        is_unstarted_project = program.code and program.code.unwritten
+        if is_unstarted_project:
             return "Once you have written and run your program, run this cell again to watch it instead."
-        written = set(_answered_exercises(program.bundle()))
-        missing = [exercise for exercise in self.needs if exercise not in written]
+        answered = set(_answered_exercises(program.bundle()))
+        missing = [exercise for exercise in self.needs if exercise not in answered]
         if not missing:
             return ""
 

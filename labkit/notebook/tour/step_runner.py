@@ -77,7 +77,7 @@ class StepRunner:
                 notes += revealed(reveals)
             self._narrate_failure(step, self._as_failure(error), notes)
         except BaseException:
-            self.guide.abandon(Narration(self.guide.shown.title, "This step was interrupted.", "notice"))
+            self.guide.abandon(Narration(self.guide.shown.title, "This step was interrupted.", tone="notice"))
             raise
         return reveals
 
@@ -98,18 +98,20 @@ class StepRunner:
     def _narrate_success(self, text: str, notes: list[str]) -> None:
         is_last = len(self.guide.steps) + 1 == len(self._script.steps)
         if not is_last:
-            self.guide.finish(text, "", notes)
+            self.guide.finish(text, notes=notes)
         elif self._first_failure:
             earlier = _with_advice(self._first_failure)
             self.guide.finish(
-                f"This step found no further harm, but an earlier one failed. {earlier}", "failed", notes
+                f"This step found no further harm, but an earlier one failed. {earlier}",
+                tone="failed",
+                notes=notes,
             )
         else:
-            self.guide.finish(text, "passed", notes)
+            self.guide.finish(text, tone="passed", notes=notes)
 
     def _narrate_failure(self, step: TourStep, failure: StepFailed, notes: list[str]) -> None:
         if isinstance(failure, ClusterStopped):  # the learner's program is not to blame
-            self.guide.finish(str(failure), "failed", notes)
+            self.guide.finish(str(failure), tone="failed", notes=notes)
             return
         failure.checks = failure.checks or step.checks or self._script.exercises
         self._first_failure = self._first_failure or failure
@@ -117,7 +119,7 @@ class StepRunner:
         self._panel.show_failure(failure.marks)
         if self._learner_interfered:
             notes.append("Your own faults may have caused this. Restart the tour to run it without them.")
-        self.guide.finish(_with_advice(failure), "failed", notes, continues=failure.continues)
+        self.guide.finish(_with_advice(failure), tone="failed", notes=notes, continues=failure.continues)
 
     def _as_failure(self, error: Exception) -> StepFailed:
         """Explain an exception from a step by its most basic cause."""

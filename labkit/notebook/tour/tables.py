@@ -22,8 +22,11 @@ def monitored(replica: Replica, derived: State) -> Replica:
     show = Show()
     for name in derived:
         show.field(name)
-    show.leads(derived.get("role") in LEADERS)
-    return Replica({**replica.attributes, **derived}, {}, replica.status, display=show.display())
+    is_leader = derived.get("role") in LEADERS
+    show.leads(is_leader)
+    return Replica(
+        {**replica.attributes, **derived}, storage={}, status=replica.status, display=show.display()
+    )
 
 
 def labelled_as_disk(replica: Replica) -> Replica:
@@ -32,9 +35,15 @@ def labelled_as_disk(replica: Replica) -> Replica:
 
 
 def marked_cells(marks: Iterable[Mark], replicas: Mapping[NodeId, Replica]) -> list[Conflict]:
-    """Return the cells that `marks` name, with the values that they hold now."""
+    """Return the table cells to highlight as wrong, which `marks` name, with their current values."""
+    # ``evidence_for`` searches a history of states. Give it one that consists of only the current states.
     moments = [
-        Moment(0, 0, node_id, Snapshot({**replica.storage, **replica.attributes}, replica.display))
+        Moment(
+            step=0,
+            row=0,
+            node=node_id,
+            state=Snapshot({**replica.storage, **replica.attributes}, replica.display),
+        )
         for node_id, replica in replicas.items()
     ]
     return list(evidence_for(list(marks), moments).conflicts)
