@@ -16,12 +16,15 @@ from labkit.runs.network import Link
 
 
 async def tour(launcher: str = "either", say: Callable[[str], Any] = print) -> None:
-    """Run the demonstration of lab 00 on real processes, and pass each line of commentary to `say`."""
+    """Run the demonstration of lab 00 on real processes, and pass each line of commentary to `say`.
+
+    `launcher` says how to start the processes: "ray", "subprocess", or "either" to let ``Cluster`` choose.
+    """
     lab = load_lab("00", installed_course())
     program = Bundle(lab.given_source)
     say("Five processes elect a leader (the captain): the live node with the lowest id.")
     await _run_cluster(program, launcher, say)
-    report = check_bundle(lab, program, "0.C")
+    report = check_bundle(lab, program, exercise="0.C")
     say(str(report))
     for verdict in report.verdicts:
         say("\n" + str(spacetime(verdict.counterexample)))
@@ -33,14 +36,17 @@ async def _run_cluster(program: Bundle, launcher: str, say: Callable[[str], Any]
     with Cluster(program, system, launcher=launcher, link=Link(delay_ms=(2, 12))) as cluster:
         await _until_all_follow(cluster, "n1", system.node_ids)
         say(_who_follows_whom(cluster))
+
         say("\nWe kill n1's process.")
         cluster.crash("n1")
         await _until_all_follow(cluster, "n2", ("n2", "n3", "n4", "n5"))
         say(_who_follows_whom(cluster))
+
         say("\nn1 restarts in a new process.")
         cluster.restart("n1")
         await _until_all_follow(cluster, "n1", system.node_ids)
         say(_who_follows_whom(cluster))
+
         say("\nWe partition the network: n1 n2 | n3 n4 n5.")
         cluster.partition(("n1", "n2"), ("n3", "n4", "n5"))
         await _until_all_follow(cluster, "n3", ("n3", "n4", "n5"))

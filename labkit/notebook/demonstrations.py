@@ -1,4 +1,8 @@
-"""For lab authors: draw a protocol before it is implemented, and run demonstrations on a learner's code."""
+"""For lab authors: draw a protocol before it is implemented, and run demonstrations on a learner's code.
+
+A *demonstration* is an experiment in a notebook, whose outcome the learner predicts first. It may reach an
+*unwritten* exercise, one that still raises NotImplementedError. The cell then shows a notice, not an error.
+"""
 
 from __future__ import annotations
 
@@ -34,10 +38,13 @@ def reveal_from(key: str, demo: Callable[[], Outcome]) -> Any:
 
 def scripted(nodes: tuple[str, ...], messages: list[tuple[int, str, str, Any]]) -> Trace:
     """Build a trace from (send time in ms, sender, receiver, message) tuples, with a latency of 5 ms."""
+    latency_ms = 5
     rows: list[Row] = []
     for message_id, (sent_ms, sender, receiver, message) in enumerate(messages, 1):
-        rows.append((sent_ms * 1000, "send", sender, receiver, message, message_id))
-        rows.append(((sent_ms + 5) * 1000, "deliver", receiver, sender, message, message_id))
+        sent_us = sent_ms * 1000
+        delivered_us = (sent_ms + latency_ms) * 1000
+        rows.append((sent_us, "send", sender, receiver, message, message_id))
+        rows.append((delivered_us, "deliver", receiver, sender, message, message_id))
     # At equal times, a delivery comes before the send that it may have caused.
     return Trace(nodes, sorted(rows, key=lambda row: (row[TIME], row[KIND] == "send")))
 
@@ -102,6 +109,7 @@ class Scripted(Node):
         self.follow((source, message))
 
     def follow(self, trigger: tuple[NodeId, Any] | None) -> None:
+        """Send this node's messages for `trigger`: a received (source, message), or None at startup."""
         for step in self.script:
             if (step.sender, step.trigger) == (self.id, trigger):
                 for receiver in step.receivers:

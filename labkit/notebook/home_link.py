@@ -46,17 +46,20 @@ def install(manager: Any) -> None:
 
 
 def _link_to_home(model: Model, root: str) -> Model:
-    cells = _link_cells(model)
-    if cells and (Path(root, model["path"]).parent.parent / HOME_PAGE.name).is_file():
+    cells = _navigation_cells(model)
+    if not cells:
+        return model
+    labs_folder = Path(root, model["path"]).parent.parent
+    if (labs_folder / HOME_PAGE.name).is_file():
         _replace(cells, MAP_LINK, HOME_LINK)
     return model
 
 
 def _link_to_map(model: Model, **_: Any) -> None:
-    _replace(_link_cells(model), HOME_LINK, MAP_LINK)
+    _replace(_navigation_cells(model), HOME_LINK, MAP_LINK)
 
 
-def _link_cells(model: Model) -> list[dict[str, Any]]:
+def _navigation_cells(model: Model) -> list[dict[str, Any]]:
     notebook = model.get("content")
     if model.get("type") != "notebook" or not isinstance(notebook, dict):
         return []

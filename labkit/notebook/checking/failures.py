@@ -1,5 +1,6 @@
 """Save, find and load counterexamples, and identify the check that produced each one.
 
+A *counterexample* is a recorded run in which the learner's program fails a check.
 When ``check("9.1")`` fails, it writes these files in the learner's ``.labkit`` folder, where
 ``replay("9.1")`` and ``debug("9.1")`` find them::
 
@@ -65,10 +66,10 @@ def path_of(lab: Lab, exercise: str, name: str, file: str | Path | None) -> Path
             name = _latest_file(lab, exercise).read_text(encoding="utf-8").strip()
         except (OSError, ValueError):
             return _newest(lab, exercise)
-    if not name:
-        raise CourseError(
-            f"the latest failure of {exercise} has no counterexample, so there is no run to show"
-        )
+        if not name:
+            raise CourseError(
+                f"the latest failure of {exercise} has no counterexample, so there is no run to show"
+            )
     if str(name).endswith(".json"):
         raise CourseError(f"{name!r} is a file, not the id of a failure; pass it as file={name!r}")
     return _require_exercise(folder(lab) / f"{name}.json", exercise)
@@ -81,11 +82,13 @@ def _require_exercise(path: Path, exercise: str) -> Path:
     """
     raw = _read_json(path)
     owner = raw.get("check") if isinstance(raw, dict) else None
-    if owner == "":
+    is_from_own_test = owner == ""  # ``verify`` saves its counterexamples without an exercise id
+    if is_from_own_test:
         raise CourseError(
             f"{path.name} is from one of your own tests; open it with debug(file={str(path)!r})"
         )
-    if isinstance(owner, str) and owner != exercise and re.fullmatch(r"\d+\.\w+", owner):
+    is_from_exercise = isinstance(owner, str) and re.fullmatch(r"\d+\.\w+", owner)  # "9.1" or "9.E"
+    if is_from_exercise and owner != exercise:
         raise CourseError(f'{path.name} is a failure of {owner}, not of {exercise}; pass "{owner}" instead')
     return path
 
@@ -144,7 +147,8 @@ def read_counterexample(path: Path, program: LocalProgram) -> Counterexample:
     try:
         example = Counterexample.from_encoded(raw, program.classes)
     except ValueError:
-        if not (isinstance(raw, dict) and is_timed(raw.get("setup"))):
+        is_simulation = isinstance(raw, dict) and is_timed(raw.get("setup"))
+        if not is_simulation:
             raise
         # A message class has changed. Drop the stored steps: a simulation can be rerun from its seed alone.
         example = Counterexample.from_encoded(raw | {"steps": [], "results": []}, program.classes)

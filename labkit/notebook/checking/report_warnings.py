@@ -22,7 +22,7 @@ from labkit.notebook.program.warnings import data_file_warnings
 
 
 def all_warnings(suite: Suite, report: Report, verdicts: Sequence[Verdict]) -> Iterator[str]:
-    """Yield all warnings for the executor's `report`, whose final verdicts are `verdicts`."""
+    """Yield all warnings for `report`. `verdicts` are its verdicts after ``run_job`` has revised them."""
     job = suite.job
     yield from suite.loaded.omissions  # statements that the loader skipped, although an answer needs them
     is_load_error_reported = any(Cause.NOT_LOADED in verdict.causes for verdict in verdicts)
@@ -50,7 +50,8 @@ def _cause_warnings(verdicts: Sequence[Verdict]) -> Iterator[str]:
     A problem that is already reported as the main cause of a failure is left out.
     """
     main_causes = [main_cause(verdict) for verdict in verdicts]
-    for cause in (*EXPLAIN, *ONLY_WARN):
+    non_fatal_causes = (*EXPLAIN, *ONLY_WARN)  # a check can pass in spite of these
+    for cause in non_fatal_causes:
         descriptions = [verdict.causes[cause] for verdict in verdicts if cause in verdict.causes]
         if descriptions and cause not in main_causes:
             yield descriptions[0]

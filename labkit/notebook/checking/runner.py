@@ -85,11 +85,12 @@ def in_process(suite: Suite, ticker: Ticker) -> Report:
 
     If the learner's code hangs, the remaining checks are skipped, because each could wait for a timeout too.
     """
-    report = Report(suite.job.exercise, (), left=len(suite.checks))
+    report = Report(suite.job.exercise, verdicts=(), left=len(suite.checks))
     for number, check in enumerate(suite.checks, 1):
         ticker.running(number, len(suite.checks), check.title)
         needs_counterexample = not any(verdict.counterexample for verdict in report.verdicts)
-        verdict = suite.run(check, minimize=needs_counterexample or seeks_cause_of_storm(report.verdicts))
+        may_be_explained = needs_counterexample or seeks_cause_of_storm(report.verdicts)
+        verdict = suite.run(check, minimize=may_be_explained)
         report = _with_verdict(report, verdict)
         if report.never_returned:
             break
@@ -100,10 +101,10 @@ def in_workers(suite: Suite, ticker: Ticker) -> Report:
     """Run the checks in worker processes up to the first failure, and show each verdict as it arrives."""
     checks = suite.checks
     tasks = [(check, suite.job.seed) for check in checks]
-    report = Report(suite.job.exercise, (), left=len(checks))
+    report = Report(suite.job.exercise, verdicts=(), left=len(checks))
     printed = ""
 
-    ticker.running(1, len(checks), checks[0].title)
+    ticker.running(number=1, total=len(checks), title=checks[0].title)
     for verdict, output in workers.verdicts(suite, tasks):
         report = _with_verdict(report, verdict)
         printed += output
@@ -164,7 +165,7 @@ def replaying(path: Path) -> Executor:
         check = failures.originating_check(suite.checks, suite.program, example)
         if check is None:
             return Report(suite.job.exercise, (_replay_hidden(suite.program, example),))
-        ticker.running(1, 1, check.title)
+        ticker.running(number=1, total=1, title=check.title)
         return Report(suite.job.exercise, (suite.run(check, replaying=example),))
 
     return execute

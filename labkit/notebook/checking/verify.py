@@ -129,7 +129,7 @@ def _without_kit_frames(error: Exception) -> Exception:
         return error
 
     shortened = None
-    for entry in reversed(entries):
+    for entry in reversed(entries):  # a traceback is a linked list, which is built from its tail
         is_learner_code = not entry.tb_frame.f_code.co_filename.startswith(NON_LEARNER_PREFIXES)
         if is_learner_code:
             shortened = TracebackType(shortened, entry.tb_frame, entry.tb_lasti, entry.tb_lineno)
@@ -148,5 +148,6 @@ def _require_exploration() -> None:
 
     harness_steps = current.taken
     has_used_seed = current.drawn  # the only sign of ``model_based_test``, which records nothing else
-    if not (current.evidence or harness_steps or has_used_seed):
+    has_run_something = current.evidence or harness_steps or has_used_seed
+    if not has_run_something:
         raise NotExercised("the check ran nothing; call drive, walks, scenarios or model_check in it")

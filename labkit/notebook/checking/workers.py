@@ -62,7 +62,8 @@ def verdicts(
     On Windows, in a browser, or if a check needs a real cluster (which this process must manage), no workers
     are started, and the checks run in this process.
     """
-    if sys.platform in ("win32", "emscripten") or any(check.runtime != "simulation" for check, _ in tasks):
+    needs_cluster = any(check.runtime != "simulation" for check, _ in tasks)
+    if sys.platform in ("win32", "emscripten") or needs_cluster:
         processes = 0
     elif processes is None:
         processes = PROCESSES
@@ -107,7 +108,7 @@ class _WorkerPool:
         self._results: dict[int, dict[str, Any]] = {}
         self._busy: dict[Popen[str], int | None] = {}  # each worker's task index; None while it loads
         self._selector = stack.enter_context(DefaultSelector())
-        for _ in requests[:processes]:
+        for _ in requests[:processes]:  # no more workers than tasks
             process = stack.enter_context(_started())
             stack.callback(process.kill)
             assert process.stdout is not None
@@ -118,7 +119,7 @@ class _WorkerPool:
         """Wait for a task and return its encoded verdict, or None if no workers remain."""
         while task_index not in self._results and self._busy:
             for key, _ in self._selector.select():
-                self._receive(key.data, task_index)
+                self._receive(process=key.data, awaited=task_index)
         return self._results.pop(task_index, None)
 
     def _receive(self, process: Popen[str], awaited: int) -> None:

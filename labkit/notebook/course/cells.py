@@ -90,6 +90,8 @@ def is_part(exercise: str) -> bool:
 def answered_in(source: str) -> list[str]:
     """Return the exercise ids in a cell's ``@exercise`` decorators, without parsing the cell.
 
+    Unlike ``written_in``, this includes exercises that are still stubs.
+
     >>> answered_in('@exercise("1.3", into=Echo)\\ndef on_echo(self): ...'), answered_in("x = 1")
     (['1.3'], [])
     """
@@ -171,7 +173,8 @@ def program_cells(cells: Iterable[Cell], released: Mapping[str, str] | None = No
                 kind = OWN
             elif kind in ("setup", "given"):
                 source = released[cell.id]
-        if kind not in PROGRAM_KINDS and not answered_in(cell.source):
+        belongs_to_program = kind in PROGRAM_KINDS or answered_in(cell.source)
+        if not belongs_to_program:
             continue
 
         name = _section_name(kind, cell.id, number)
@@ -248,7 +251,8 @@ def _parse(data: bytes, path: Path) -> Any:
     try:
         return json.loads(data)
     except (json.JSONDecodeError, UnicodeDecodeError, RecursionError) as error:
-        if first_marker(data.decode(errors="replace")):
+        conflict_line = first_marker(data.decode(errors="replace"))
+        if conflict_line:
             raise MergeConflict(
                 f"{path.name} has an unresolved git merge conflict.",
                 "Resolve it in a text editor, or keep one version with git checkout --ours or --theirs.",

@@ -92,7 +92,8 @@ def changed_requirements(lab_folder: Path, exercise: str) -> str:
     """If the exercise's requirements changed, return a pointer to the changes page. Otherwise, return ""."""
     for page in sorted(lab_folder.glob(f"*{SUFFIX}")):
         with suppress(OSError):
-            if _heading(exercise) in page.read_text(encoding="utf-8", errors="replace").splitlines():
+            lines = page.read_text(encoding="utf-8", errors="replace").splitlines()
+            if _heading(exercise) in lines:  # a heading that ends in "(reworded)" or "(relaxed)" is no match
                 return f"the requirements of exercise {exercise} changed after you wrote it: see {page.name}."
     return ""
 

@@ -62,8 +62,9 @@ def _is_edited(lab: Lab, path: Path) -> bool:
     originals = [file.read_bytes() for file in installed_course().glob(f"labs/{lab.id}_*/{path.name}")]
     if source in originals or _matches_any(source, originals):
         return False
+    differs_from_installed = bool(originals)
     if lab.is_standalone:  # outside a course folder, there is nothing else to compare it with
-        return bool(originals)
+        return differs_from_installed
 
     # The course folder may be from another release than the installed package. So also compare the file with
     # the SHA-256 prefixes that ``labkit lab`` recorded when it copied the course.

@@ -54,6 +54,7 @@ PACKED = Path(__file__).resolve().parents[2] / "course"
 SOLUTIONS = PACKED.parents[1] / "labkit_solutions"
 """The reference solutions, if a self-study learner has installed them (grading/pyproject.toml)."""
 PROJECT_FILE = "project.json"
+"""The file that describes a *project*, a lab in which the learner writes one whole program."""
 HINTS_FILE = "hints.json"
 WITHHELD_KEY = "withheld"
 """Under this key, the hints file lists the numbers of the hints that an instructor has withheld."""
@@ -79,7 +80,8 @@ class Lab:
         self._require_recent_kit()
         texts = {path.name: path.read_text(encoding="utf-8") for path in self.files("given")}
         for name, text in texts.items():
-            if first_marker(text):
+            conflict_line = first_marker(text)
+            if conflict_line:
                 raise CourseError(f"{self.folder / name} has an unresolved git merge conflict. Resolve it.")
 
         source = texts.pop("given.py", "")
@@ -173,7 +175,8 @@ class Lab:
         if len(paths) <= 1:
             return []
         released = self._released_names()
-        if "given.py" not in released:
+        has_file_list = "given.py" in released
+        if not has_file_list:
             return []
 
         main_file = self.folder / "given.py"
@@ -315,6 +318,7 @@ def is_strict() -> bool:
     if setting is not None:
         return setting == "1"
     # Detect nbval from pytest's test name, which works even if labkit's pytest plugin is not loaded.
+    # Such a name looks like "lab.ipynb::Cell 3 (call)".
     under_nbval = re.search(r"::Cell \d+ \(", os.environ.get("PYTEST_CURRENT_TEST", ""))
     return is_under_nbgrader() or bool(under_nbval)
 
@@ -380,7 +384,8 @@ def lab_at(folder: Path) -> Lab | None:
     lab = Lab(folder.name[:2], folder)
     if not lab.id.isdecimal() or lab.is_standalone:  # the path is not of the form labs/NN_name
         return _standalone_lab_at(folder)
-    return lab if uses_labkit(folder) or released_files(folder) else None
+    belongs_to_course = uses_labkit(folder) or released_files(folder)
+    return lab if belongs_to_course else None
 
 
 def _standalone_lab_at(folder: Path) -> Lab | None:
@@ -424,7 +429,7 @@ def current_lab_id() -> str:
     """Return the number of the lab in the working directory, from its files or else its name, or ""."""
     if lab := lab_around(Path.cwd()):
         return lab.id
-    leading_number = re.match(r"\d\d(?!\d)", Path.cwd().name)
+    leading_number = re.match(r"\d\d(?!\d)", Path.cwd().name)  # "09" in "09_raft", but not in "0930"
     return leading_number[0] if leading_number else ""
 
 

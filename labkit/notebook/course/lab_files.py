@@ -18,6 +18,7 @@ CHECKS = "checks"
 UNRELATED_TO_CHECKS = re.compile(r"checks[^\W\d_]")
 """Matches a name such as ``checksum``, in which a letter follows "checks"."""
 DECLARATION = re.compile(rb"(?m)^[ \t]*@checks\(")
+"""Matches the start of a decorator such as ``@checks("9.1", ...)``."""
 _DUPLICATE_NAME = re.compile(r"(?P<original>\w+)(?: \(.*\)| \d+| copy(?: \d+)?| - .+|-Copy\d+)")
 """Matches "given (1)", "given 2", "given copy", "given - Copy" and "given-Copy1"."""
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 MARKER = re.compile(r"^(<{7}|\|{7}|={7}|>{7})(?: [^\n]*|\r)?(?:\n|\Z)", re.MULTILINE)
-"""Matches a whole marker line, and captures the marker without its label."""
+"""Matches a whole marker line, such as ``<<<<<<< HEAD``, and captures the marker without its label."""
 START = "<" * 7  # before the first version
 MIDDLE = "=" * 7  # before the second version
 END = ">" * 7  # after both

@@ -1,5 +1,7 @@
 """Find each question of a lab in the learner's notebooks, which may have been renamed or copied.
 
+A *question* is an id that ``check`` takes, such as "9.1". Its *place* is the cell that makes this call.
+
 This runs for every lab after every check, so files are searched as text. Parsing them would take seconds.
 """
 
@@ -40,7 +42,8 @@ def places_of(lab: Lab, preferred: str = "") -> dict[str, Place]:
     notebooks = sorted(notebooks_of(lab.id, lab.folder), key=lambda path: path.name != preferred)
     questions = _search(DECLARATION, lab.files(CHECKS))
     places = _search(CELL_ID, notebooks)
-    if questions.keys() - places.keys():  # some editors replace cell ids
+    not_found = questions.keys() - places.keys()
+    if not_found:  # some editors replace cell ids
         places = _search(CALL, notebooks) | places
     return _in_order({question: places.get(question, Place(lab.folder)) for question in questions})
 
@@ -72,7 +75,8 @@ def _search(pattern: re.Pattern[bytes], paths: list[Path]) -> dict[str, Place]:
     for path in paths:
         with suppress(OSError):  # skip unreadable files, such as an editor's dangling lock symlink
             status = path.stat()
-            for question, offset in _matches(pattern, path, (status.st_mtime_ns, status.st_size)):
+            file_version = (status.st_mtime_ns, status.st_size)
+            for question, offset in _matches(pattern, path, file_version):
                 places.setdefault(question, Place(path, offset))
     return places
 

@@ -1,4 +1,10 @@
-"""Format a report as HTML. It needs no script or kernel, and stays readable if its styles are removed."""
+"""Format the report of ``check(...)`` as HTML, for a notebook. ``Outline`` decides what the report says.
+
+A report has a *verdict*, or result, for each check. It explains the first failure, and only lists the
+*further* ones. A *whole* report is not shortened.
+
+The HTML needs no script or kernel, and stays readable if its styles are removed.
+"""
 
 from __future__ import annotations
 
@@ -35,6 +41,7 @@ FIELD_CLASSES = {
     REFERENCE: "lk-hint",
 }
 TEST_NAME = re.compile(r"\([A-Z]\w+\)$")
+"""Matches a name such as "(BasicAgree)" at the end of a check's title."""
 REPORT_CLASSES = "lk lk-report mathjax_ignore tex2jax_ignore"
 """The last two turn MathJax off: a dollar sign in a learner's value must not start a formula."""
 
@@ -45,15 +52,15 @@ def as_html(report: Outline, button: str = "") -> str:
     if report.example:
         style += stylesheet("replicas")
     parts = _with_failures(report, button) if report.has_failed else _without_failures(report)
-    plain = "" if report.has_failed else " lk-plain"
-    return f'<style>{style}</style><div class="{REPORT_CLASSES}{plain}">{"".join(parts)}</div>'
+    plain_class = "" if report.has_failed else " lk-plain"
+    return f'<style>{style}</style><div class="{REPORT_CLASSES}{plain_class}">{"".join(parts)}</div>'
 
 
 def _without_failures(report: Outline) -> Iterator[str]:
     """Yield a report without failures: one line, which unfolds to list the passed checks."""
     line = f"{_mark(report.mark)} {escape(report.result)}"
     if report.passes:
-        yield f'<details class="lk-result"><summary>{line}</summary>{_passes(report)}</details>'
+        yield f'<details class="lk-result"><summary>{line}</summary>{_list_of_passes(report)}</details>'
     else:
         yield f'<div class="lk-result">{line}</div>'
     yield from map(_note, report.footnotes)
@@ -73,13 +80,14 @@ def _with_failures(report: Outline, button: str) -> Iterator[str]:
         calls = " or ".join(f"<code>{escape(call)}</code>" for _, call in report.commands)
         yield f'<div class="lk-next">{button}<span class="lk-hint">In a cell: {calls}</span></div>'
     yield from map(_warning, report.other_warnings)
-    if report.example:
-        yield failure_html(report.example, report.last, show_steps=report.whole or report.steps_have_output)
+    if counterexample := report.example:
+        step_limit = report.last
+        yield failure_html(counterexample, step_limit, show_steps=report.whole or report.steps_have_output)
     yield _handler_output(report)
     if report.further:
         yield folded(_further_heading(report), _list(map(_listed_failure, report.further)))
     if report.passes:
-        yield folded(f"{counted(len(report.passes), 'check')} passed", _passes(report))
+        yield folded(f"{counted(len(report.passes), 'check')} passed", _list_of_passes(report))
     yield from map(_note, report.footnotes)
 
 
@@ -103,7 +111,9 @@ def _message(text: str, *, is_whole: bool = False) -> str:
 def _further_heading(report: Outline) -> str:
     failed = sum(verdict.status == "failed" for verdict in report.further)
     counts = {"failed": failed, "had no result": len(report.further) - failed}
-    return ", and ".join(f"{counted(count, 'more check')} {end}" for end, count in counts.items() if count)
+    return ", and ".join(
+        f"{counted(count, 'more check')} {outcome}" for outcome, count in counts.items() if count
+    )
 
 
 def _listed_failure(verdict: Verdict) -> str:
@@ -113,7 +123,7 @@ def _listed_failure(verdict: Verdict) -> str:
     return f"<li>{title}<div>{_message(verdict.what)}</div>{replay}</li>"
 
 
-def _passes(report: Outline) -> str:
+def _list_of_passes(report: Outline) -> str:
     def item(verdict: Verdict) -> str:
         notes = "".join(map(_note, evidence_of(verdict)))
         return f"<li>{_mark('✓')} {escape(verdict.check.title)}{notes}</li>"

@@ -1,7 +1,8 @@
 """Format the report of a timed run for a terminal, so that its first lines are enough to act on.
 
-A timed run is too long to list, so its counterexample is an *excerpt*: a selection of its steps (handler
-calls). The *key steps* are the few most relevant ones. They come first, and the others follow further down.
+A *timed run* is a simulation in virtual time. If it fails a check, it is too long to list, so its
+counterexample is an *excerpt*: a selection of its steps (handler calls). The *key steps* are the few most
+relevant ones. They come first, and the others follow further down.
 """
 
 from __future__ import annotations
@@ -14,14 +15,14 @@ from labkit.nodes.step_listing import DETAILS_MAX, Numbered, index, listing
 FIRST_LINES = 30
 """The key steps end within this many lines of a report, if two of them can."""
 KEY_SIZES = (5, 2), (4, DETAILS_MAX), (4, 2), (4, 1), (3, DETAILS_MAX), (3, 2), (3, 1), (2, 2), (2, 1)
-"""The numbers of key steps to try, each with the room for its details."""
+"""(number of key steps, lines for each step's state changes). The first that fits is used, or the last."""
 
 
 def first_steps(example: Counterexample, top: Sequence[str]) -> tuple[Numbered, list[str]]:
     """Return the key steps that fit below the `top` of a report, and their lines. Only excerpts have any."""
     for count, detail_lines in KEY_SIZES:
         steps = example.key_steps(count)
-        lines = [f"  {example.key_heading}", *listing(steps, detail_lines, None)] if steps else []
+        lines = [f"  {example.key_heading}", *listing(steps, detail_lines, focus=None)] if steps else []
         if height(top) + len(lines) <= FIRST_LINES:
             break
     return steps, lines
@@ -31,13 +32,14 @@ def other_steps(example: Counterexample, key_steps: Numbered, room: int) -> list
     """List as many of the remaining steps as fit in `room` lines, with the most relevant ones preferred."""
     for count in range(len(example.steps), 0, -1):
         others = [numbered for numbered in example.numbered(count) if numbered not in key_steps]
-        detailed = listing(others, DETAILS_MAX, None)
-        compact = listing(others, 1, None)
-        for body in (detailed, compact, index(others)):
-            lines = [_heading(example, len(key_steps), len(others)), *body]
+        detailed = listing(others, details=DETAILS_MAX, focus=None)
+        compact = listing(others, details=1, focus=None)
+        summarized = index(others)
+        for body in (detailed, compact, summarized):
+            lines = [_heading(example, above=len(key_steps), below=len(others)), *body]
             if len(lines) <= room:
                 return lines
-    return [_heading(example, len(key_steps), 0)]
+    return [_heading(example, above=len(key_steps), below=0)]
 
 
 def _heading(example: Counterexample, above: int, below: int) -> str:

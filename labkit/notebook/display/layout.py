@@ -1,4 +1,4 @@
-"""Format a report as text for a terminal.
+"""Format the report of ``check(...)`` as text for a terminal. ``Outline`` decides what the report says.
 
 From the top, a report has its result and explanation, the key steps (handler calls) of a long run, the
 commands and the replicas' state, the counterexample's steps, and notes on the other checks. A *whole* report
@@ -37,7 +37,7 @@ def as_text(report: Outline) -> str:
     key_steps, key_lines = first_steps(example, top)
     above = [*top, *key_lines, *middle]
     if report.whole:
-        return "\n".join([*above, example.steps_text(None, WHOLE_DETAILS_MAX), *below])
+        return "\n".join([*above, example.steps_text(last=None, details=WHOLE_DETAILS_MAX), *below])
     if key_steps:  # a long run: its other steps get the remaining lines
         room = LINES_MAX - height(above) - height(below)
         return "\n".join([*above, *other_steps(example, key_steps, room), *below])
@@ -75,7 +75,8 @@ def _above_steps(report: Outline) -> Iterator[str]:
     yield from (_wrapped(_label_column(label), text) for label, text in report.commands)
     if example := report.example:
         yield from _summary(example, is_before_steps=True)
-        yield from _replicas(example, brief=not report.whole and len(example.ranking) > SHOWN)
+        steps_need_room = not report.whole and len(example.ranking) > SHOWN
+        yield from _replicas(example, brief=steps_need_room)
 
 
 def _below_steps(report: Outline) -> Iterator[str]:
@@ -91,10 +92,12 @@ def _below_steps(report: Outline) -> Iterator[str]:
 
 
 def _further_failures(report: Outline) -> Iterator[str]:
+    """List the failures that the report does not explain. A collapsed one gets the option that selects it."""
     for verdict in report.further:
         option = f"  (-k {verdict.check.name})" if verdict.check.name in report.collapsed else ""
         yield f"  {MARKS[verdict.status]} {broken_rule(verdict)}{option}"
-        if verdict.status != "failed":
+        is_inconclusive = verdict.status != "failed"
+        if is_inconclusive:
             yield _wrapped("    ", cut_message(verdict.what, WHAT_MAX))
 
 
@@ -112,11 +115,8 @@ def _summary(example: Counterexample, *, is_before_steps: bool) -> Iterator[str]
         belongs_before_steps = label in (MINIMIZED, FAULTS)
         if belongs_before_steps != is_before_steps:
             continue
-        yield (
-            _unwrapped(label, text)
-            if label in (FAULTS, FINAL_STATE)
-            else _wrapped(_label_column(label), text)
-        )
+        is_list = label in (FAULTS, FINAL_STATE)
+        yield _unwrapped(label, text) if is_list else _wrapped(_label_column(label), text)
 
 
 def _unwrapped(label: str, text: str) -> str:

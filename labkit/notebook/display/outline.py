@@ -136,8 +136,10 @@ class Outline:
 
     def _repeats_exception(self, verdict: Verdict) -> bool:
         """Whether another check raised the same type of exception, on the same line, as the first failure."""
-        exception = origin(self.first.what) if self.first else ""
-        return bool(exception) and verdict is not self.first and origin(verdict.what) == exception
+        if self.first is None or verdict is self.first:
+            return False
+        type_and_line = origin(self.first.what)  # "" if the failure was not an exception
+        return bool(type_and_line) and origin(verdict.what) == type_and_line
 
     @property
     def example(self) -> Counterexample | None:
@@ -171,12 +173,12 @@ class Outline:
             return self.first.check.title
         if self.passed:
             count = "the check" if total == 1 else f"all {total} checks"
-            return " · ".join([f"{count} passed", *self._coverage()])
+            return " · ".join([f"{count} passed", *self._coverage_notes()])
         if total == 1 and self.failures:
             return "the check failed" if self.mark == MARKS["failed"] else "the check was inconclusive"
         return f"{len(self.passes)} of {counted(total, 'check')} passed"
 
-    def _coverage(self) -> Iterator[str]:
+    def _coverage_notes(self) -> Iterator[str]:
         for outcome, text in COVERAGE.items():
             if count := sum(outcome in verdict.outcomes for verdict in self.verdicts):
                 yield text if count == len(self.verdicts) else f"{text} in {counted(count, 'check')}"
@@ -267,7 +269,8 @@ class Outline:
 def _label_of_title(verdict: Verdict) -> str:
     if verdict.status != "failed":
         return NOT_TESTED
-    return PROBLEM if problem(verdict) else BROKEN_RULE
+    was_stopped = bool(problem(verdict))  # by an exception, for example, before it could judge its rule
+    return PROBLEM if was_stopped else BROKEN_RULE
 
 
 def command(function: str, verdict: Verdict) -> str:

@@ -53,7 +53,7 @@ def _lab_number(cell: str, notebook: Path | None) -> str:
     if match := RELEASED_ID.fullmatch(cell):
         _kind, lab, _name = match.groups()
         return lab
-    return notebook.name[:2] if notebook else "no lab"
+    return notebook.name[:2] if notebook else "no lab"  # a placeholder that matches no lab's folder
 
 
 def _where_given_is(name: str) -> str:
@@ -68,9 +68,13 @@ def _where_given_is(name: str) -> str:
         labs = course_root() / "labs"
     except CourseError as error:
         return f"{missing}, and {error}"
-    if enclosing_lab is None and is_in_package(labs):
+    has_only_packaged_course = enclosing_lab is None and is_in_package(labs)
+    if has_only_packaged_course:
         return f"{missing}. Move this notebook into its lab's folder, which labkit lab creates in a terminal."
-    originals = (folder for folder in sorted(labs.glob(f"{lab}_*")) if (folder / f"{name}.py").exists())
-    folder = enclosing_lab.folder if enclosing_lab else next(originals, labs / "YOUR_LAB")
+
+    folders_with_module = (
+        folder for folder in sorted(labs.glob(f"{lab}_*")) if (folder / f"{name}.py").exists()
+    )
+    folder = enclosing_lab.folder if enclosing_lab else next(folders_with_module, labs / "YOUR_LAB")
     command = f"import os; os.chdir({str(folder)!r})"
     return f"{missing}; it is in {folder}. Run this in a new cell, then rerun this cell: {command}"

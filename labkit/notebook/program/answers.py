@@ -22,7 +22,7 @@ from typing import Any, TypeVar
 
 from labkit.loading.bundle import Bundle
 from labkit.nodes.atomic_file import open_atomic
-from labkit.notebook.course.cells import Cell, answered_in, program_cells
+from labkit.notebook.course.cells import Cell, answered_in, is_part, program_cells
 from labkit.notebook.course.lab import (
     SOLUTIONS,
     Lab,
@@ -102,7 +102,7 @@ def remember(lab: Lab, what: str, name: str, value: Any) -> None:
 def keep_answers(lab: Lab, bundle: Bundle, exercise: str) -> None:
     """Save the answer to `exercise`, which has passed its checks, for use in later notebooks.
 
-    An id such as "9.E" checks all answers together, so all of them are saved.
+    A *part*, such as "9.E", checks all answers together, so all of them are saved.
 
     The cells that the learner added are saved with each answer, because an answer may call helpers in those
     cells.
@@ -115,11 +115,11 @@ def keep_answers(lab: Lab, bundle: Bundle, exercise: str) -> None:
         elif section.name != "setup":
             helper_cells.append(section.source)
 
-    covers_all = not exercise[-1].isdigit()
+    covers_all = is_part(exercise)
     passed = {
-        number: {"source": source, "own": helper_cells}
-        for number, source in answer_cells.items()
-        if covers_all or number == exercise
+        answered_id: {"source": source, "own": helper_cells}
+        for answered_id, source in answer_cells.items()
+        if covers_all or answered_id == exercise
     }
 
     def put(record: dict[str, Any]) -> None:
@@ -191,7 +191,7 @@ def program(lab: Lab) -> Bundle:
     """Bundle a lab's provided code with the answers that ``find`` selects, for later labs to build on."""
     cells = []
     for question in lab.questions():
-        if question[-1].isdigit():  # an id such as "9.E" has no answer of its own
+        if not is_part(question):  # a part such as "9.E" has no answer of its own
             _, answer_cells = find(lab, question)
             cells += answer_cells
     sections = program_cells([Cell(f"setup-{lab.id}-0", SETUP), *cells])
@@ -227,7 +227,7 @@ def _read(lab: Lab) -> dict[str, Any]:
     if is_under_nbgrader() or not os.path.exists(path):
         return dict(EMPTY)
     try:
-        stored = {**json.loads(path.read_text(encoding="utf-8"))}
+        stored = {**json.loads(path.read_text(encoding="utf-8"))}  # TypeError unless it is a JSON object
         if not isinstance(stored.get("practice", {}), dict):  # drop a corrupt section; keep the answers
             del stored["practice"]
         return EMPTY | stored

@@ -1,5 +1,6 @@
 """Decide which of the student's modules belong to a project whose program is in notebook cells.
 
+A *project* is a lab in which the student writes one whole program, which may import the student's own files.
 The modules that belong are handed in and loaded with the *answers*, the classes that the project asks for::
 
     from log import Log    # belongs, if an answer uses Log
@@ -48,6 +49,7 @@ from labkit.notebook.program.imports import (
 from labkit.notebook.program.project_source import file_syntax_error
 
 RUN_MAGIC = re.compile(r"\s*%run\s+(?:-i\s+)?(\w+)")
+"""Matches ``%run helpers.py`` or ``%run -i helpers.py``, and captures the module's name."""
 
 
 def modules_of_cells(cells: Sequence[Section], read: ReadModule) -> tuple[ImportedModules, list[Omission]]:
@@ -60,14 +62,16 @@ def modules_of_cells(cells: Sequence[Section], read: ReadModule) -> tuple[Import
     # No answer needs the remaining imports. Add those that may matter anyway, if they are safe to load.
     omissions = []
     for cell, use, candidate in _executed_imports(cells):
-        if any(module.name == f"{candidate.name}.py" for module in program.modules):
+        is_included = any(module.name == f"{candidate.name}.py" for module in program.modules)
+        if is_included:
             continue
         # Treat import_module("x") as ``import x`` here: the call would be rejected without reading x.
         imported = find_modules([candidate._replace(is_call=False)], read, cells=cells)
         can_change_program = _can_change(
             imported, program, for_side_effects=_is_for_side_effects(use, cell, cells)
         )
-        if not (can_change_program or _is_used_by_loaded_code(use, cells, imported)):
+        may_matter = can_change_program or _is_used_by_loaded_code(use, cells, imported)
+        if not may_matter:
             continue
 
         extended = find_modules([*imports, candidate], read, cells=cells)
@@ -85,7 +89,8 @@ def modules_of_cells(cells: Sequence[Section], read: ReadModule) -> tuple[Import
 
 def without_optional_modules(bundle: Bundle) -> tuple[Bundle, list[str]]:
     """Remove the modules that no answer needs, and their imports. Also return a quotation of each import."""
-    if not bundle.modules or main_file(bundle.sections):
+    has_cells_with_modules = bundle.modules and main_file(bundle.sections) is None
+    if not has_cells_with_modules:
         return bundle, []
     sources = sources_by_module(bundle.modules)
     needed = find_modules(needed_imports(bundle.sections, sources.get), sources.get, cells=bundle.sections)
@@ -108,14 +113,14 @@ def without_optional_modules(bundle: Bundle) -> tuple[Bundle, list[str]]:
 
 def needed_imports(sections: Sequence[Section], read: ReadModule) -> Iterator[Import]:
     """Yield the imports that the answers in cells depend on."""
-    needed = select(tuple(cell.source for cell in sections)).needed
+    needed_names = select(tuple(cell.source for cell in sections)).needed
     for cell in sections:
-        used = (
+        needed_statements = (
             use.statement
             for use in parsed(cell.source).statements
-            if use.defined_names & needed or answers_within(use)
+            if use.defined_names & needed_names or answers_within(use)
         )
-        for import_ in imports_in(cell.name, cell.source, used):
+        for import_ in imports_in(cell.name, cell.source, needed_statements):
             # A setup cell imports the lab's own modules, but students add their imports to it too.
             if not cell.name.startswith("setup") or is_students(import_.name, read):
                 yield import_
@@ -129,7 +134,8 @@ def _executed_imports(cells: Sequence[Section]) -> Iterator[tuple[Section, Uses,
 
     for cell in cells:
         for use in parsed(cell.source).statements:
-            if isinstance(use.statement, DEFINITIONS) and not use.defined_names & called:
+            is_uncalled_definition = isinstance(use.statement, DEFINITIONS) and not use.defined_names & called
+            if is_uncalled_definition:
                 continue
             for import_ in imports_in(cell.name, cell.source, [use.statement]):
                 yield cell, use, import_
@@ -144,7 +150,11 @@ def _is_for_side_effects(use: Uses, cell: Section, cells: Sequence[Section]) -> 
 
 
 def _can_change(imported: ImportedModules, program: ImportedModules, *, for_side_effects: bool) -> bool:
-    """Whether importing these modules may change the program's. If they cannot be read, it may."""
+    """Whether importing these modules may change the program's.
+
+    It may if a new module changes one on import, or has a syntax error and so cannot be analyzed. An import
+    that is only `for_side_effects` also counts if it has any error, or imports one of the program's modules.
+    """
     added = added_modules(imported, program)
     changeable = [*program.modules, Section(GIVEN, "")]  # the lab's given.py can be changed too
     if any(changes_on_import(module, changeable) for module in added):
@@ -159,12 +169,12 @@ def _can_change(imported: ImportedModules, program: ImportedModules, *, for_side
     return for_side_effects and shares_a_module
 
 
-def _is_used_by_loaded_code(statement: Uses, cells: Sequence[Section], imported: ImportedModules) -> bool:
+def _is_used_by_loaded_code(import_use: Uses, cells: Sequence[Section], imported: ImportedModules) -> bool:
     """Whether a definition or assignment uses an import, or a statement calls it for its side effects."""
     if not imported.modules:
         return False
     is_read = any(
-        statement.defined_names & use.read for cell in cells for use in parsed(cell.source).always_loaded
+        import_use.defined_names & use.read for cell in cells for use in parsed(cell.source).always_loaded
     )
     return is_read or any(left_out_calls(cells, imported.modules))
 
@@ -176,7 +186,9 @@ def _left_out_magics(
     for cell in cells:
         for number, line in enumerate(lines_of(cell.source), 1):
             magic = RUN_MAGIC.match(line)
-            name = magic[1] if magic else ""
+            if magic is None:
+                continue
+            name = magic[1]
             if not is_students(name, read):
                 continue
             if changes_on_import(Section(name, read(name) or ""), program.modules):
