@@ -123,7 +123,7 @@ class Policy:
         lab = lab_of(model)
         blank = without_policy(model)
         blank.update({"timestamp": None, "questions": {}, "score": 0.0, "flags": [], "origin": {}})
-        blank.update({"code": [], "failed": False})
+        blank.update({"code": [], "prose": [], "figures": [], "failed": False})
 
         for student, adjustment in self._entries.adjustments(lab):
             if student not in self._submissions.get(lab, {}):

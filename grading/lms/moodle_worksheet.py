@@ -19,7 +19,7 @@ from datetime import datetime
 from grading.classroom.record import Record, has_grade, lab_of
 from grading.classroom.report import comments, policy_notes
 from grading.classroom.tables import Table, Verbatim, number
-from grading.lms.export import Export, parse_maximum
+from grading.lms.export import THOUSANDS_SEPARATOR, Export, parse_maximum
 from grading.lms.roster import Roster
 from grading.lms.times import due_in, moment
 from labkit.notebook.course.lab import CourseError
@@ -94,7 +94,7 @@ class MoodleWorksheet:
         maximum = parse_maximum(self._table, maximum_text)
         points = self._export.new_grade(record, name, row[self._grade_column], maximum)
         if points is not None:
-            decimal_mark = "," if "," in maximum_text else "."
+            decimal_mark = "," if "," in THOUSANDS_SEPARATOR.sub("", maximum_text) else "."
             row[self._grade_column] = f"{points:.2f}".replace(".", decimal_mark)
 
         is_grade_withheld = points is None and has_grade(record)

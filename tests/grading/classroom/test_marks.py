@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from grading.classroom.results import RunDetails
 from tests.support.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
 from tests.support.tiny import ADD
 
@@ -497,3 +498,26 @@ def test_diff_lists_every_mark_that_replaced_another(teacher):
     printed = teacher.run("diff", "grades")
     assert ("17.5 -> 19 -> excused" in printed, "3 -> not marked" in printed) == (True, True)
     assert "->" not in teacher.run("diff", "grades", "--lab", "1")
+
+
+@pytest.mark.parametrize(
+    ("maximum", "grade"), [("1,000.00", "17.50"), ("1.000,00", "17,50"), ("1000,00", "17,50")]
+)
+def test_a_thousands_separator_in_moodles_maximum_is_not_its_decimal_mark(teacher, maximum, grade):
+    write_files(".", {"course.toml": ITEMS.replace("max = 20", "max = 1000")})
+    fill("ada,,17.5,1000,\nZoë,,1,1000,\n")
+    teacher.grade()
+    worksheet = MOODLE.replace("20.00", f'"{maximum}"')
+    _, rows = export(teacher, "moodle", worksheet, "--item", "design")
+    assert rows[1][3] == grade
+
+
+def test_the_record_of_a_student_without_a_submission_has_nobody_elses_document(teacher):
+    write_files(".", {"course.toml": ITEMS + "[labs.90.adjustments]\ncem = { points = 1 }\n"})
+    shutil.rmtree("submitted/Zoë")
+    Path("submitted/cem").mkdir()
+    submit_document(teacher, "Ada's own design.")
+    teacher.grade()
+    (record,) = RunDetails.read(Path("grades")).without_submission
+    assert record["student"] == "cem"
+    assert "Ada's own design." not in json.dumps(record)
