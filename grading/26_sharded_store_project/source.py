@@ -464,7 +464,7 @@ check("26.4")
 #
 # 1. **Strict serializability.** Transactions and single-key commands appear to take effect atomically, one at a time, each between its invocation and its response. The kit's isolation checker judges histories of gets and appends.
 #    In a bank, every transaction that reads all accounts sees the same total. A step that changes nothing, such as a put of the current value or a refused transfer, is ordered like any other.
-# 2. **Atomicity, exactly once.** A transaction takes effect in all of its groups or in none, and at most once, however its request is retried and its shards move. Every `ClientReply` for it has the same result, unless it only reads.
+# 2. **Atomicity, exactly once.** A transaction takes effect in all of its groups or in none, and at most once, however its request is retried and its shards move. Every `ClientReply` for it has the same result, unless all its steps are gets.
 #    No sequence number gets both `Aborted` and a `ClientReply`, and an aborted attempt leaves no visible write.
 # 3. **No deadlock or livelock.** In a healthy system with a settled configuration, a transaction completes within **5 s**, counting all its attempts, if no other operation is pending. With up to 5 clients contending for the same keys, in any order,
 #    *some* pending operation completes at least every **10 s**. Wherever transactions contend, this is the only time limit, even for single-key commands: an individual operation may starve while others complete. After a configuration change, add the settling time to both limits.

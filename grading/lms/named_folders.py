@@ -141,7 +141,7 @@ def _nbgrader_times(folder: SubmittedFolder) -> dict[Parts, str]:
 
 def _time_in(file: File) -> str:
     """Return the text of a timestamp file. An empty or unreadable one gives "?", which ``grade`` flags."""
-    truncate = True  # ``read`` takes only positional arguments
+    truncate = True  # not every reader takes keywords
     try:
         return file.read(TIMESTAMP_BYTES_MAX, truncate).decode("utf-8-sig").strip() or "?"
     except ValueError:

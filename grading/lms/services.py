@@ -191,7 +191,7 @@ def _brightspace_upload(file: File, match: re.Match[str]) -> Upload:
 
 
 def _receipt_start(file: File) -> str:
-    truncate = True  # ``read`` takes only positional arguments
+    truncate = True  # not every reader takes keywords
     try:
         return file.read(RECEIPT_START_BYTES, truncate).decode(errors="replace")
     except ValueError:

@@ -40,7 +40,7 @@ class Chooser:
 
     labs: Mapping[str, CourseLab]
     only: str
-    """The value of ``--lab``, or "" for all labs."""
+    """The lab from ``--lab``, or else the one inferred from the download, or "" for all labs."""
     ledger: Ledger
     """Records what happens to each file, for the report that ``collect`` prints."""
     zone: tzinfo | None

@@ -157,7 +157,7 @@ def explain_start_failures() -> Iterator[None]:
         raise ClusterError(f"Ray {_explain_failure(error)}", alternative=WITHOUT) from None
 
 
-def _explain_failure(error: Exception) -> str:
+def _explain_failure(error: BaseException) -> str:
     """Explain why Ray failed to start. Ray raises generic exceptions, so this has to match their text."""
     text = " ".join(str(error).split())
     for pattern, explanation in _KNOWN_FAILURES:

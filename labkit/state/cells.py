@@ -267,7 +267,7 @@ def _keys_that_fit(keys: Sequence[Any], columns: Mapping[Any, Sequence[Cell]]) -
 
 
 def _with_neighbours(keys: Sequence[Any], important: Sequence[Any], limit: int) -> list[Any]:
-    """Choose up to `limit` keys: the `important` ones, (or else the first), and then those beside them."""
+    """Choose up to `limit` keys: the `important` ones (or else the first), and then those beside them."""
     index_of = {key: index for index, key in enumerate(keys)}
     centres = [index_of[key] for key in important if key in index_of] or [0]
 
