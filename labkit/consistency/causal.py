@@ -82,33 +82,41 @@ def _check_causal(relation: ReadsFrom) -> None:
 
 
 def _check_pram(relation: ReadsFrom) -> None:
-    for session in relation.sessions:
+    only_writes = _without_reads(relation)
+    for index, session in enumerate(relation.sessions):
         reads = [op for op in session if op.f in READS]
         if reads:
-            order = _causal_order(_without_other_reads(relation, session))
+            order = _causal_order(_view_of(index, relation, only_writes))
             _saturate(order, reads, relation)
 
 
-def _without_other_reads(relation: ReadsFrom, observer: list[Operation]) -> ReadsFrom:
-    """Remove the reads of all sessions but `observer`, since under PRAM they do not constrain its view."""
+def _without_reads(relation: ReadsFrom) -> ReadsFrom:
+    """Remove all reads. An indeterminate write that followed a read still follows the earlier writes."""
     sessions = []
-    latest_remaining: dict[int, Operation] = {}  # by id: the operation itself, or the last write before it
+    latest_write: dict[int, Operation] = {}  # by id: the operation itself, or the last write before it
     for session in relation.sessions:
-        remaining = []
+        writes = []
         for op in session:
-            if session is observer or op.f not in READS:
-                remaining.append(op)
-            if remaining:
-                latest_remaining[op.id] = remaining[-1]
-        sessions.append(remaining)
+            if op.f not in READS:
+                writes.append(op)
+            if writes:
+                latest_write[op.id] = writes[-1]
+        sessions.append(writes)
 
-    # A write without a response has a session of its own, and `previous` links it to its process's preceding
-    # operation. If that was a removed read, link it to the last write before that read instead.
     previous = {}
     for write_id, op in relation.previous.items():
-        if op.id in latest_remaining:
-            previous[write_id] = latest_remaining[op.id]
+        if op.id in latest_write:
+            previous[write_id] = latest_write[op.id]
     return replace(relation, sessions=sessions, previous=previous)
+
+
+def _view_of(index: int, relation: ReadsFrom, only_writes: ReadsFrom) -> ReadsFrom:
+    """Return what constrains the session at `index` under PRAM: everybody's writes, and its own reads."""
+    sessions = list(only_writes.sessions)
+    sessions[index] = relation.sessions[index]
+    own_ids = {op.id for op in sessions[index]}
+    own_previous = {write_id: op for write_id, op in relation.previous.items() if op.id in own_ids}
+    return replace(relation, sessions=sessions, previous=only_writes.previous | own_previous)
 
 
 def _saturate(order: Order, reads: Sequence[Operation], relation: ReadsFrom) -> None:
