@@ -27,7 +27,7 @@ from labkit.runs.scripted import ScriptedSimulation
 HARM_EVENTS = 15_000
 """No further continuation of a failure starts after this many events."""
 HARMLESS_MAX = 2
-"""After this many violations of a property, further ones get only the first continuation."""
+"""Once ``_harmless`` counts this many violations of a property, only the first continuation is tried."""
 
 
 @dataclass

@@ -154,6 +154,7 @@ def _can_change(imported: ImportedModules, program: ImportedModules, *, for_side
 
     It may if a new module changes one on import, or has a syntax error and so cannot be analyzed. An import
     that is only `for_side_effects` also counts if it has any error, or imports one of the program's modules.
+    Errors count only if the program has modules.
     """
     added = added_modules(imported, program)
     changeable = [*program.modules, Section(GIVEN, "")]  # the lab's given.py can be changed too
