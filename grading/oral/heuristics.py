@@ -86,7 +86,7 @@ def _chain_of_senders(timeline: FailureTimeline, step: RunStep) -> Iterator[RunS
     arrival = entries[-1].submitted if entries else step
     if arrival is None or arrival.cause is None:
         return
-    if arrival.input.kind == "deliver" and arrival.event.peer in timeline.servers:
+    if arrival.visible_event.kind == "deliver" and arrival.event.peer in timeline.servers:
         yield arrival.cause
         yield from _chain_of_senders(timeline, arrival.cause)
 
@@ -206,4 +206,4 @@ def _faults_before_failure(timeline: FailureTimeline) -> list[FaultGroup]:
 
 
 def _has_visible_changes(step: RunStep) -> bool:
-    return bool(changed_attributes(step) and state_changes(step.state_before, step.state).listed)
+    return bool(changed_attributes(step) and state_changes(step.state_before, step.state_after).listed)

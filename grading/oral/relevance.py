@@ -99,6 +99,6 @@ class EventRanking:
         cannot be used here, because not all states were recorded.
         """
         background = self._timeline.background
-        if background is None or not background.owns(step.input):
+        if background is None or not background.owns(step.visible_event):
             return False
         return step is not self._timeline.decisive and not step.effects and not changed_attributes(step)

@@ -46,7 +46,7 @@ def results_of(
     `clients`, changes to `attributes`, the written `value`, and these `entries` of a replicated log.
     """
     wording = SheetWording(value)
-    effects = list(filter(is_action, own_effects(step.input, step.effects)))
+    effects = list(filter(is_action, own_effects(step.visible_event, step.effects)))
     wanted = list(_wanted_effects(effects, clients, entries, wording))
     lines = wording.lines(effects, wanted)
     changes, unlisted = _ranked_changes(step, attributes, wording)
@@ -66,7 +66,7 @@ def results_of(
 
 def has_states(step: RunStep) -> bool:
     """Whether the states before and after a step were recorded."""
-    return bool(step.before and step.after)
+    return bool(step.attributes_before and step.attributes_after)
 
 
 def changes_to_write(step: RunStep, wording: SheetWording) -> list[StateChange]:
@@ -77,8 +77,8 @@ def changes_to_write(step: RunStep, wording: SheetWording) -> list[StateChange]:
     """
     if not (wording.written and has_states(step)):
         return []
-    changes = filter(wording.occurrences_gained, differences(step.state_before, step.state))
-    write_changes = [change for change in changes if not is_private(step.after, change.path)]
+    changes = filter(wording.occurrences_gained, differences(step.state_before, step.state_after))
+    write_changes = [change for change in changes if not is_private(step.attributes_after, change.path)]
     stored = [change for change in write_changes if _is_stored_string(change, step)]
     if stored:
         return stored
@@ -89,12 +89,15 @@ def changes_to_write(step: RunStep, wording: SheetWording) -> list[StateChange]:
 
 def _keeps_write(step: RunStep, wording: SheetWording) -> bool:
     """Whether the node has the written value somewhere, both before and after the step."""
-    return wording.occurrences_in(dict(step.before)) > 0 and wording.occurrences_in(dict(step.after)) > 0
+    return (
+        wording.occurrences_in(dict(step.attributes_before)) > 0
+        and wording.occurrences_in(dict(step.attributes_after)) > 0
+    )
 
 
 def _is_stored_string(change: StateChange, step: RunStep) -> bool:
     """Whether a change is to a string in a dict, as the values of a key-value store are."""
-    is_in_map = type(lookup(step.after, change.path[:-1])) is dict
+    is_in_map = type(lookup(step.attributes_after, change.path[:-1])) is dict
     return is_in_map and str in (type(change.old), type(change.new))
 
 
@@ -128,7 +131,7 @@ def _ranked_changes(
     def affects_write(change: StateChange) -> bool:
         return wording.occurrences_gained(change) != 0
 
-    summary = state_changes(step.state_before, step.state, is_hidden=affects_write)
+    summary = state_changes(step.state_before, step.state_after, is_hidden=affects_write)
     unlisted = summary.hidden - len(write_changes)  # those are described separately below
     preferred = []
     others = []
@@ -155,7 +158,7 @@ def _describe_write_change(change: StateChange, wording: SheetWording) -> str:
 
 
 def _describe_faults(step: RunStep) -> Iterator[str]:
-    crashes_in_handler = step.cut is not None
+    crashes_in_handler = step.crash_after_effects is not None
     if crashes_in_handler:
         yield "crashes"
     receivers_by_class: dict[str, list[str]] = {}

@@ -25,7 +25,7 @@ from grading.oral.results import has_states, results_of
 from grading.oral.state_contrast import lasting_differences
 from grading.oral.switch import RECEIVED_MAX
 from grading.oral.timeline import FailureTimeline
-from labkit.diagnosis.excerpt_steps import described, timing_notes
+from labkit.diagnosis.excerpt_steps import format_step, timing_notes
 from labkit.diagnosis.run_step import RunStep
 from labkit.nodes.counterexample import FormattedStep
 from labkit.nodes.facts import Violation
@@ -62,7 +62,7 @@ class Story:
         self._ranking = EventRanking(timeline)
         self._chosen = self._ranking.ranked(ROWS_MAX)
 
-        self.violates_at_once = timeline.violating is timeline.decisive
+        self.violates_at_once = timeline.invariant_violation is timeline.decisive
         """Whether the decisive step itself violates the invariant."""
         self.length = len(set(timeline.outline)) + len(self._ranking.faults)
         """The number of steps and faults that a complete explanation needs."""
@@ -87,8 +87,8 @@ class Story:
         node = timeline.decisive.node
         if not (timeline.is_stalled and timeline.simulation and timeline.simulation.is_up(node)):
             return ""
-        final = next(step.state for step in reversed(timeline.steps) if step.node == node)
-        values = lasting_differences(timeline.cause.submitted_state, timeline.decisive.state, final)
+        final = next(step.state_after for step in reversed(timeline.steps) if step.node == node)
+        values = lasting_differences(timeline.cause.submitted_state, timeline.decisive.state_after, final)
         if not values:
             return ""
         listed = " and ".join(values[:FINAL_VALUES_MAX])
@@ -119,7 +119,7 @@ class Story:
     def _mark(self, step: RunStep) -> str:
         if step is self._timeline.decisive:
             return "decisive"
-        if step is self._timeline.violating:
+        if step is self._timeline.invariant_violation:
             return "violation"
         if step is self._timeline.first_affected:
             return "first"
@@ -132,7 +132,7 @@ class Story:
             return self._decisive_input()
         if step.is_restart and step not in timeline.outline:  # a row of faults has the restart itself
             return f"{step.node} runs on_start after its restart"
-        return timeline.wording.input(step.input, timeline.background)
+        return timeline.wording.input(step.visible_event, timeline.background)
 
     def _decisive_input(self) -> str:
         """Name the message that the changed code received or, on a replicated log, the entries."""
@@ -144,19 +144,19 @@ class Story:
             return wording.input(step.event)
         applies_single_entry = len(step.applied) == 1
         if applies_single_entry and not step.is_restart:
-            return wording.input(step.input)
+            return wording.input(step.visible_event)
 
         names = ", then ".join(wording.message(applied.entry) for applied in entries)
         omitted = len(timeline.cause.entries) - len(entries)
         if omitted:
             names += f" (and {omitted} more)"
-        return f"{wording.input(step.input)}; the changed code runs for {names}"
+        return f"{wording.input(step.visible_event)}; the changed code runs for {names}"
 
     def _timing_note(self, step: RunStep) -> str:
         """Note a duplicate or late input only where it does harm. Elsewhere it suggests a wrong cause."""
         timeline = self._timeline
         moves_write_later = step in self._ranking.losses_and_gains and step.number > timeline.decisive.number
-        does_harm = step in (timeline.decisive, timeline.violating) or moves_write_later
+        does_harm = step in (timeline.decisive, timeline.invariant_violation) or moves_write_later
         if not does_harm:
             return ""
 
@@ -188,5 +188,5 @@ def _milliseconds(time_us: int | None) -> str:
 
 
 def _formatted(step: RunStep) -> FormattedStep:
-    state = state_changes(step.state_before, step.state) if has_states(step) else None
-    return described(step, state)
+    state = state_changes(step.state_before, step.state_after) if has_states(step) else None
+    return format_step(step, state)

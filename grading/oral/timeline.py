@@ -51,7 +51,7 @@ class FailureTimeline:
         self.steps = _steps_of(cause.run)
         self.decisive = self.steps[cause.place]
         self.first_affected = self.steps[cause.first_place]
-        self.violating = self._step_at(violation.at) if violation and violation.at else None
+        self.invariant_violation = self._step_at(violation.at) if violation and violation.at else None
         self.witness = self._end_of(self.harm.witness) if self.harm else None
 
     @property
@@ -59,8 +59,8 @@ class FailureTimeline:
         """The step with which the explanation ends."""
         if self.witness:
             return self.witness
-        if self.violating and not self.harm:
-            return self.violating
+        if self.invariant_violation and not self.harm:
+            return self.invariant_violation
         return self.steps[-1]
 
     @property
@@ -88,15 +88,15 @@ class FailureTimeline:
         """The decisive step, then the steps that show the failure, the affected write, and a restart."""
         outline = [self.decisive]
         outline += _replying_step(self.witness)
-        if self.violating and self.violating.number <= self.last.number:
-            outline.append(self.violating)
+        if self.invariant_violation and self.invariant_violation.number <= self.last.number:
+            outline.append(self.invariant_violation)
         if self.harm:
             outline += _replying_step(self._end_of(self.harm.write))
         if self.unsaved:  # a missing save shows only after a restart
             restarts = [step for step in self.later_steps_of_node() if step.is_restart]
             outline += restarts[:1]
         outline += self.stalled_attempts()[:2]
-        if not self.harm and not self.violating:
+        if not self.harm and not self.invariant_violation:
             outline.append(self.last)
         return outline
 
@@ -206,8 +206,8 @@ def _steps_without_trace(calls: Sequence[HandlerCall]) -> list[RunStep]:
             number=index + 1,
             row=index,
             event=call.event,
-            intended=call.effects,
-            state=call.state,
+            requested_effects=call.effects,
+            state_after=call.state,
             previous=latest.get(node),
         )
         step.effects = events_of(call.effects, node)

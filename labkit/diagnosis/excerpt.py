@@ -52,16 +52,16 @@ class Excerpt:
         return in_order(self.ranked)
 
     @property
-    def focus(self) -> RunStep:
+    def headline_step(self) -> RunStep:
         """The one step that the report points to."""
         if self.cycle:
             return self.cycle[0]
-        if self.violating:
-            return self.violating
-        fault_step = self.failure.faults.at_last
+        if self.invariant_violation:
+            return self.invariant_violation
+        fault_step = self.failure.faults.main_step_of_last_fault
         if fault_step and not fault_step.is_first_boot:  # a first boot shows nothing
             return fault_step
-        return self.failure.symptom
+        return self.failure.last_symptom
 
     def add_key_steps(self, steps: Sequence[RunStep]) -> None:
         """Insert `steps` after the first key step."""
@@ -69,7 +69,7 @@ class Excerpt:
         self._include_key_steps()
 
     def _rank_steps(self, suspicion: Suspicion) -> list[RunStep]:
-        ranking = StepRanking(self.failure, suspicion, self.focus)
+        ranking = StepRanking(self.failure, suspicion, self.headline_step)
         if self.cycle:
             ranking.add_storm_steps(self.cycle)
         else:
@@ -79,15 +79,15 @@ class Excerpt:
     def _choose_key_steps(self, suspicion: Suspicion) -> list[RunStep]:
         if self.cycle:
             return self.cycle
-        return key_steps(self._first_key_step(), suspicion, self.ranked) or [self.focus]
+        return key_steps(self._first_key_step(), suspicion, self.ranked) or [self.headline_step]
 
     def _first_key_step(self) -> RunStep | None:
         if self.has_stalled:
             return None  # no single step shows a lack of progress
-        if self.focus.node in self.servers or self.violating:
-            return self.focus
+        if self.headline_step.node in self.servers or self.invariant_violation:
+            return self.headline_step
         # The focus is at a client. The server's step that sent the reply shows that reply, and more.
-        return self.focus.cause or self.focus
+        return self.headline_step.cause or self.headline_step
 
     def _include_key_steps(self) -> None:
         """Put each key step into ``ranked``. If that gets too long, remove its least relevant other steps."""
@@ -110,14 +110,14 @@ class Excerpt:
         return self.failure.operations
 
     @property
-    def violating(self) -> RunStep | None:
+    def invariant_violation(self) -> RunStep | None:
         """The step that violated an invariant, if one did."""
-        return self.failure.violating_step
+        return self.failure.invariant_violation
 
     @property
-    def is_unsafe(self) -> bool:
+    def is_safety_failure(self) -> bool:
         """Whether a safety property failed, as opposed to a lack of progress."""
-        return self.failure.is_unsafe
+        return self.failure.is_safety_failure
 
     @cached_property
     def has_stalled(self) -> bool:

@@ -1,6 +1,6 @@
 """Describe a step (handler call) for a failure report: its effects, its state changes, and its faults.
 
-``formatted_step`` is called for each step of an ``Excerpt``, the few steps that explain a failed run. Faults
+``format_with_notes`` formats each step of an ``Excerpt``, the few steps that explain a failed run. Faults
 become notes beside the step, such as:
 
     LATE DUPLICATE (sent in step 12); LOST: its Ack to n1
@@ -20,7 +20,14 @@ from labkit.diagnosis.run_step import Applied, RunStep
 from labkit.nodes.background import own_effects
 from labkit.nodes.counterexample import FormattedStep
 from labkit.nodes.effect_lines import BRIEF, Describer, EffectLine, effect_lines, shortened, skipped_note
-from labkit.nodes.formatting import Change, StateChanges, attribute_of, first_state, state_changes
+from labkit.nodes.formatting import (
+    ChangeSummary,
+    ChangeText,
+    attribute_of,
+    change_phrase,
+    first_state,
+    state_changes,
+)
 from labkit.nodes.plain import counted
 from labkit.nodes.printing import printed_by
 from labkit.nodes.wording import STORES_SNAPSHOT
@@ -35,35 +42,41 @@ NOTE_VALUE_MAX = 40
 """The number of characters for an entry or a list of nodes in a note."""
 
 
-def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
-    """Describe one of the excerpt's steps."""
+def format_with_notes(step: RunStep, excerpt: Excerpt) -> FormattedStep:
+    """Like ``format_step``, with notes on faults, the printed output and the leaders."""
     return replace(
-        described(step, _changes(step, excerpt), partial(_has_priority, step, excerpt)),
+        format_step(step, _changes(step, excerpt), partial(_has_priority, step, excerpt)),
         note="; ".join(_notes(step, excerpt)),
-        printed=printed_by(step.intended),
+        printed=printed_by(step.requested_effects),
         leaders_before=step.leaders_before,
         leaders_after=step.leaders_after,
     )
 
 
-def described(
-    step: RunStep, state: StateChanges | None, is_wanted: Callable[[EffectLine], bool] = lambda _: False
+def format_step(
+    step: RunStep, state: ChangeSummary | None, is_wanted: Callable[[EffectLine], bool] = lambda _: False
 ) -> FormattedStep:
     """Describe a step's input, effects and time, together with these changes of its `state`.
 
     If there are too many effects to show, those for which `is_wanted` is true are preferred.
     """
-    effects = own_effects(step.input, step.effects)
+    effects = own_effects(step.visible_event, step.effects)
     # The step's use of a supplied log, if any: it applies entries, or stores a snapshot.
-    log_action = BRIEF.effect(step.input) if step.input.kind == "apply" else ""
-    if step.is_background and step.snapshot:
-        effects = [step.snapshot]
+    log_action = BRIEF.effect(step.visible_event) if step.visible_event.kind == "apply" else ""
+    if step.is_background and step.snapshot_save:
+        effects = [step.snapshot_save]
         log_action = STORES_SNAPSHOT
-    lines = effect_lines(effects, Describer(attributes=step.after), is_wanted=is_wanted)
-    formatted = FormattedStep.of(step.call, shortened(lines, EFFECTS_SHOWN), state, step.message_id)
-    assert formatted.results
-    results = replace(formatted.results, application=log_action, background=step.hidden_effects)
-    return replace(formatted, results=results, at_ms=step.at_ms, number=step.number)
+    lines = effect_lines(effects, Describer(attributes=step.attributes_after), is_wanted=is_wanted)
+    return FormattedStep.of(
+        step.schedule_step,
+        shortened(lines, EFFECTS_SHOWN),
+        state,
+        step.message_id,
+        application=log_action,
+        background=step.background_effect_count,
+        at_ms=step.at_ms,
+        number=step.number,
+    )
 
 
 def _has_priority(step: RunStep, excerpt: Excerpt, line: EffectLine) -> bool:
@@ -71,41 +84,44 @@ def _has_priority(step: RunStep, excerpt: Excerpt, line: EffectLine) -> bool:
     if line.kind == "apply":  # prefer the entries that changed the state
         return any(line.text == BRIEF.application([applied.entry]) for applied in step.main_entries)
     if line.kind == "set_timer":  # a timer may explain a lack of progress
-        is_liveness_failure = not excerpt.is_unsafe
+        is_liveness_failure = not excerpt.is_safety_failure
         timers_never_fired = not step.timeouts
-        postpones_timeout = step.input.kind == "deliver" and timers_never_fired
+        postpones_timeout = step.visible_event.kind == "deliver" and timers_never_fired
         return is_liveness_failure and (step.is_restart or postpones_timeout)
     is_reply = step.event.peer in line.peers
     is_delivered_in_excerpt = any(shown.message_id in line.ids for shown in excerpt.steps)
     return is_reply or is_delivered_in_excerpt
 
 
-def _changes(step: RunStep, excerpt: Excerpt) -> StateChanges | None:
+def _changes(step: RunStep, excerpt: Excerpt) -> ChangeSummary | None:
     """List a step's changes: first those of values that the failure is about, and mere counters last."""
     if not step.has_state:
         return None
     if not step.previous:
-        return first_state(step.state)
+        return first_state(step.state_after)
     subjects = excerpt.subjects
-    subject_attributes = subjects.held_in(step.before) | subjects.held_in(step.after)
+    subject_attributes = subjects.held_in(step.attributes_before) | subjects.held_in(step.attributes_after)
 
     def is_private_to_client(change: diff.StateChange) -> bool:
         return step.node not in excerpt.servers and str(change.path[0]).startswith("_")
 
-    def most_relevant_first(change: Change) -> tuple[bool, bool]:
+    def most_relevant_first(change: ChangeText) -> tuple[bool, bool]:
         path, _, _ = change
         is_unrelated = attribute_of(path) not in subject_attributes
         is_counter = path in excerpt.tick_counters
         return is_unrelated, is_counter
 
     changes = state_changes(
-        step.state_before, step.state, subjects.values, is_private_to_client, received=step.call.message
+        step.state_before,
+        step.state_after,
+        subjects.values,
+        is_private_to_client,
+        received=step.schedule_step.message,
     )
-    # A change is (path, old text, new text). A value that the node lost is announced in the same form.
-    gone = [
-        (brief(value), "", f"is gone from {step.node}") for value in excerpt.failure.moves.dropped_by(step)
-    ]
-    return changes._replace(listed=(*gone, *sorted(changes.listed, key=most_relevant_first)))
+    lost_values = excerpt.failure.moves.dropped_by(step)
+    losses = [change_phrase(brief(value), f"is gone from {step.node}") for value in lost_values]
+    by_relevance = sorted(changes.listed, key=most_relevant_first)
+    return ChangeSummary(listed=(*losses, *by_relevance), hidden=changes.hidden)
 
 
 def _notes(step: RunStep, excerpt: Excerpt) -> Iterator[str]:
@@ -114,10 +130,10 @@ def _notes(step: RunStep, excerpt: Excerpt) -> Iterator[str]:
         yield f"CYCLE {excerpt.cycle.index(step) + 1} of {len(excerpt.cycle)}"
     yield from timing_notes(step)
     yield from _loss_notes(step)
-    if skipped := skipped_note(step.skipped):
+    if skipped := skipped_note(step.effects_lost_in_crash):
         yield skipped
     elif step.is_restart and all(effect.kind != "set_timer" for effect in step.effects):
-        yield "sets no timer of its own" if step.hidden_effects else "sets no timer"
+        yield "sets no timer of its own" if step.background_effect_count else "sets no timer"
 
 
 def timing_notes(step: RunStep, limit: int = ENTRY_NOTES_SHOWN) -> Iterator[str]:

@@ -37,15 +37,15 @@ class FailureSite:
         """The steps that a crash, a partition or a message fault affected directly."""
 
     @property
-    def violating_step(self) -> RunStep | None:
+    def invariant_violation(self) -> RunStep | None:
         """The step that violated an invariant, or None if the failure was found only after the run."""
         violation = self.run.violation
         return step_at_row(self.steps, violation.at) if violation else None
 
     @property
-    def is_unsafe(self) -> bool:
+    def is_safety_failure(self) -> bool:
         """Whether a safety property failed, as opposed to a lack of progress."""
-        return bool(self.violating_step or self.subjects.is_safety)
+        return bool(self.invariant_violation or self.subjects.is_safety)
 
     def conflicting_steps(self) -> list[RunStep]:
         """Return the step that violated an invariant, and the steps that set the conflicting values."""
@@ -79,10 +79,10 @@ class FailureSite:
         return [server_steps(path, self.servers) or path for path in paths if path]
 
     @cached_property
-    def symptom(self) -> RunStep:
+    def last_symptom(self) -> RunStep:
         """The last step that shows the failure or, if there is none, the last change of state."""
-        if self.violating_step:
-            return self.violating_step
+        if self.invariant_violation:
+            return self.invariant_violation
         last_steps = [path[-1] for path in self.operation_paths] + self.moves.steps[-1:]
         if last_steps:
             return in_order(last_steps)[-1]
@@ -97,7 +97,7 @@ class FailureSite:
 
         They have stopped if, in the last quarter of the run, only periodic timers (*ticks*) updated counters.
         """
-        if self.is_unsafe:
+        if self.is_safety_failure:
             return False
         if self.operations:
             return any(operation.outcome != "ok" for operation in self.operations)
@@ -112,8 +112,8 @@ class FailureSite:
 
         A wrong result may depend on an operation that overlaps with it, and that ends much later.
         """
-        if self.violating_step:
-            return self.violating_step
+        if self.invariant_violation:
+            return self.invariant_violation
         return_times = [operation.returned for operation in self.operations if operation.returned is not None]
         if not return_times or not self.subjects.is_safety:
             return self.steps[-1]

@@ -33,39 +33,39 @@ class FaultSteps:
         faults_by_time = {fault.time_us: fault for fault in run.injected_of(FAULTS)}
         self._faults = list(faults_by_time.values()) if len(faults_by_time) <= FEW_FAULTS else []
 
-        affected = self._around(self._faults[-1]) if self._faults else []
-        self.around_last = affected if any(map(moves.is_relevant, affected)) else []
+        affected = self._affected_by(self._faults[-1]) if self._faults else []
+        self.affected_by_last_fault = affected if any(map(moves.is_relevant, affected)) else []
         """The steps around the last fault, unless they have nothing to do with the subject values."""
 
     @property
-    def at_last(self) -> RunStep | None:
+    def main_step_of_last_fault(self) -> RunStep | None:
         """The step that best shows the last fault."""
-        return self.around_last[0] if self.around_last else None
+        return self.affected_by_last_fault[0] if self.affected_by_last_fault else None
 
-    def around_all(self) -> Iterator[RunStep]:
+    def affected_by_any_fault(self) -> Iterator[RunStep]:
         """Yield the relevant steps around the last fault, and then those around each fault."""
-        steps = list(self.around_last)
+        steps = list(self.affected_by_last_fault)
         for fault in self._faults:
-            steps += self._around(fault)[:STEPS_PER_FAULT]
+            steps += self._affected_by(fault)[:STEPS_PER_FAULT]
         return filter(self._moves.is_relevant, steps)
 
-    def _around(self, fault: Injected) -> list[RunStep]:
+    def _affected_by(self, fault: Injected) -> list[RunStep]:
         """Return the steps that a fault affected directly, most relevant first."""
         if fault.kind in MESSAGE_FAULTS:
-            return self._around_message(fault)
+            return self._affected_by_message_fault(fault)
 
         position = bisect_right(self._steps, fault.row, key=lambda step: step.row)
         earlier = self._steps[:position]
         later = self._steps[position:]
         if fault.kind == "crash":
-            return _around_crash(self._trace[fault.row].node, earlier, later)
+            return _affected_by_crash(self._trace[fault.row].node, earlier, later)
         if fault.kind == "partition":
             losses = [step for step in later if step.lost]
             subject_losses = [step for step in losses if self._moves.carried_by(step.lost)]
             return subject_losses[:1] or losses[:1]
         return []
 
-    def _around_message(self, fault: Injected) -> list[RunStep]:
+    def _affected_by_message_fault(self, fault: Injected) -> list[RunStep]:
         """Return a message's arrivals, its sending and, if it was late, the steps that overtook it."""
         sender = step_at_row(self._steps, fault.row)
         message_id = self._trace[fault.row].id
@@ -77,7 +77,7 @@ class FaultSteps:
         return steps
 
 
-def _around_crash(node: str, earlier: Sequence[RunStep], later: Sequence[RunStep]) -> list[RunStep]:
+def _affected_by_crash(node: str, earlier: Sequence[RunStep], later: Sequence[RunStep]) -> list[RunStep]:
     """Return the node's last change of state among the `earlier` steps, and its restart."""
     before_crash = (step for step in reversed(earlier) if step.node == node)
     changes = (step for step in before_crash if step.changes_state or step.crashes)

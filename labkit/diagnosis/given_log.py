@@ -38,14 +38,16 @@ def hide_given_log(steps: Sequence[RunStep], background: Background) -> None:
 
 def _hide_background(step: RunStep, background: Background) -> None:
     """Strip the log's own events and state from `step`. If nothing remains, mark it as background."""
-    step.input, step.effects, step.hidden_effects = background.foreground(step.event, step.effects)
-    step.skipped = background.foreground(step.input, step.skipped).effects
+    step.visible_event, step.effects, step.background_effect_count = background.foreground(
+        step.event, step.effects
+    )
+    step.effects_lost_in_crash = background.foreground(step.visible_event, step.effects_lost_in_crash).effects
     step.lost = [drop for drop in step.lost if not background.owns(drop)]
     step.deliveries = [later for later in step.deliveries if not background.owns(later.event)]
     step.timeouts = [later for later in step.timeouts if not background.owns(later.event)]
 
-    attributes = _without_log(step.after, background, DEPTH_MAX)
-    step.state = step.state._replace(attributes=attributes)
+    attributes = _without_log(step.attributes_after, background, DEPTH_MAX)
+    step.state_after = step.state_after._replace(attributes=attributes)
 
     if background.owns(step.event):
         step.is_duplicate = False
@@ -71,7 +73,7 @@ class _Entries:
                 continue
             self._storage[step.node].update(effect.data)
             if saved := effect.data.get(self._background.snapshot):
-                step.snapshot = effect._replace(data={"snapshot": getattr(saved, "state", saved)})
+                step.snapshot_save = effect._replace(data={"snapshot": getattr(saved, "state", saved)})
 
     def link(self, step: RunStep) -> None:
         """Record the entries that `step` submits, and link those that it applies to their submissions."""
@@ -89,13 +91,13 @@ class _Entries:
 
     def _whether_entries_keep_state(self, step: RunStep) -> Iterator[bool]:
         """Yield, for each entry that a step applies, whether it is known to change no state."""
-        before = step.before
+        before = step.attributes_before
         for state in step.entry_states:
             after = _without_log(state.attributes, self._background, DEPTH_MAX)
             yield not changed_keys(before, after)
             before = after
         # Without a state for each entry, only the effect of the whole step is known.
-        yield from repeat(bool(step.before) and step.keeps_state)
+        yield from repeat(bool(step.attributes_before) and step.keeps_state)
 
     def _link_application(self, step: RunStep, group: str, application: Event, keeps_state: bool) -> None:
         """Add an entry to ``step.applied``, and make its submission the cause of `step`."""

@@ -84,7 +84,7 @@ class Ignored:
         count = f"{len(self.steps):,} times, last in step {self.last.number}"
         if is_backup:
             count += f"; {self.last.node} does not lead its group"
-        lines = [f"{SHORT_WORDING.sentence(self.last.input)}: {self.result} ({count})"]
+        lines = [f"{SHORT_WORDING.sentence(self.last.visible_event)}: {self.result} ({count})"]
         for file, line, text, is_true, _ in self.last_conditions(evaluated):
             value = "true" if is_true else "false"
             lines.append(f"  {file}, line {line}: `{cut(text, CONDITION_MAX)}` was {value}")
@@ -95,7 +95,7 @@ def ignored_in(steps: Sequence[RunStep], since_us: int) -> list[Ignored]:
     """Return the inputs that these steps ignore at least REPEATS_MIN times after `since_us`."""
     groups: dict[tuple[Any, str], list[RunStep]] = defaultdict(list)
     for step in filter(changes_nothing, steps):
-        timeless_input = step.input._replace(time_us=None, id=0)
+        timeless_input = step.visible_event._replace(time_us=None, id=0)
         groups[timeless_input, _describe_result(step)].append(step)
     return [
         Ignored(group, result, steps)
@@ -107,7 +107,7 @@ def ignored_in(steps: Sequence[RunStep], since_us: int) -> list[Ignored]:
 def _last_accepted(steps: Sequence[RunStep], ignoring: RunStep) -> RunStep | None:
     """Return the latest step with the same kind of input as `ignoring` that changed or sent more."""
     for step in reversed(steps):
-        if step.input.kind == ignoring.input.kind and step.trigger == ignoring.trigger:
+        if step.visible_event.kind == ignoring.visible_event.kind and step.trigger == ignoring.trigger:
             sends_more = not set(_sent_classes(step)) <= set(_sent_classes(ignoring))
             has_single_input = len(step.applied) <= 1  # a step may apply a batch of log entries
             if has_single_input and (sends_more or not changes_nothing(step)):
@@ -134,11 +134,11 @@ def changes_nothing(step: RunStep) -> bool:
     is_internal_to_supplied_log = step.is_background
     if is_internal_to_supplied_log or step.crashes:
         return False
-    if step.input.kind == "start" or len(step.applied) > 1:
+    if step.visible_event.kind == "start" or len(step.applied) > 1:
         return False
     if any(effect.kind not in STATELESS_EFFECTS for effect in step.effects):
         return False
-    return step.keeps_state or (step.input.kind == "timer" and step.changes_only_numbers)
+    return step.keeps_state or (step.visible_event.kind == "timer" and step.changes_only_numbers)
 
 
 def _describe_result(step: RunStep) -> str:

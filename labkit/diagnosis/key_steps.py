@@ -5,10 +5,11 @@ They are the *symptom*, which is the step in which the failure became visible, a
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import islice
 
 from labkit.diagnosis.run_step import RunStep
+from labkit.diagnosis.step_selection import StepSelection
 from labkit.diagnosis.suspicion import Suspicion
 from labkit.state.diff import StateChange, differences
 from labkit.state.values import MISSING, Path, lookup
@@ -23,37 +24,32 @@ def key_steps(symptom: RunStep | None, suspicion: Suspicion, others: Sequence[Ru
 
     A run that merely stopped making progress has no `symptom`. `others` fill any places that remain.
     """
-    chosen = [symptom] if symptom else []
-
-    def is_informative(step: RunStep) -> bool:
-        """Skip timers that only update counters, and steps that repeat a chosen one on another replica."""
-        return not step.is_tick and not any(map(step.is_replica_of, chosen))
-
-    def add(steps: Iterable[RunStep], count: int) -> None:
-        room = KEY_STEPS_MAX - len(chosen)
-        for step in islice(filter(is_informative, steps), min(count, room)):
-            chosen.append(step)  # one by one, because the ranking looks at the steps chosen so far
-
-    suspicious = suspicion.ranked(chosen)
+    selection = StepSelection(suspicion.queue(), capacity=KEY_STEPS_MAX, accepts=_is_informative)
     if symptom:
+        selection.chosen.append(symptom)
         # Alternate between the general ranking and the signs of three particular bugs: a lost append,
         # a faulty state transfer, and state that was not persisted.
         first_lost_append = islice(filter(_loses_appended_text, suspicion.steps), 1)
-        add(first_lost_append, count=1)
-        add(suspicious, count=1)
-        add(_origin_of_changed_value(symptom), count=1)
-        add(suspicious, count=1)
-        add(_last_lossy_restart(suspicion.steps), count=1)
-    add(suspicious, count=KEY_STEPS_MAX)
-    add(others, count=KEY_STEPS_MAX)
-    return [step if step is symptom else _at_leader(step) for step in chosen]
+        selection.add(first_lost_append, quota=1)
+        selection.add_suspicious(quota=1)
+        selection.add(_origin_of_changed_value(symptom), quota=1)
+        selection.add_suspicious(quota=1)
+        selection.add(_last_lossy_restart(suspicion.steps), quota=1)
+    selection.add_suspicious(quota=KEY_STEPS_MAX)
+    selection.add(others, quota=KEY_STEPS_MAX)
+    return [step if step is symptom else _at_leader(step) for step in selection.chosen]
+
+
+def _is_informative(step: RunStep, chosen: Sequence[RunStep]) -> bool:
+    """Skip timers that only update counters, and steps that repeat a chosen one on another replica."""
+    return not step.is_tick and not any(step.is_replica_of(other) for other in chosen)
 
 
 def _loses_appended_text(step: RunStep) -> bool:
     """Whether a step replaces a string by an older version of it, or by one that has diverged from it."""
     if step.is_restart or step.keeps_state:
         return False
-    return any(map(_is_reverted, differences(step.state_before, step.state)))
+    return any(map(_is_reverted, differences(step.state_before, step.state_after)))
 
 
 def _is_reverted(change: StateChange) -> bool:
@@ -66,7 +62,7 @@ def _is_reverted(change: StateChange) -> bool:
 
 def _origin_of_changed_value(step: RunStep) -> Iterator[RunStep]:
     """Yield the node's latest step that created a value that `step` changes, as a state transfer does."""
-    paths = [change.path for change in differences(step.state_before, step.state)]
+    paths = [change.path for change in differences(step.state_before, step.state_after)]
     earlier = step.previous
     while earlier and not earlier.is_first_boot:
         if any(_creates(earlier, path) for path in paths):
@@ -76,7 +72,9 @@ def _origin_of_changed_value(step: RunStep) -> Iterator[RunStep]:
 
 
 def _creates(step: RunStep, path: Path) -> bool:
-    return lookup(step.before, path) is MISSING and lookup(step.after, path) is not MISSING
+    return (
+        lookup(step.attributes_before, path) is MISSING and lookup(step.attributes_after, path) is not MISSING
+    )
 
 
 def _last_lossy_restart(steps: Sequence[RunStep]) -> list[RunStep]:

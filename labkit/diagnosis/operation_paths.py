@@ -65,7 +65,7 @@ def server_steps(path: Sequence[RunStep], servers: Collection[str]) -> list[RunS
 
 
 def _may_matter(step: RunStep) -> bool:
-    is_state_unknown = not step.after
+    is_state_unknown = not step.attributes_after
     return step.changes_state or bool(step.lost) or is_state_unknown
 
 

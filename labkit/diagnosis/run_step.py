@@ -53,10 +53,10 @@ class RunStep:
     row: int
     """The index of `event` in the trace."""
     event: Event
-    intended: list[Effect]
+    requested_effects: list[Effect]
     """All effects (sends, saves, ...) that the handler returned, even those that a crash prevented."""
-    state: Snapshot
-    """The node's state after the step. It is empty unless the step `has_state`."""
+    state_after: Snapshot
+    """Empty unless the step `has_state`."""
     cause: RunStep | None = None
     """The step that sent the message, or set the timer, that triggered this step."""
     previous: RunStep | None = None
@@ -73,8 +73,9 @@ class RunStep:
     """Whether the step's message has been delivered before."""
     is_tick: bool = False
     """Whether this is a *tick*: a periodic timer that does nothing but change numbers."""
-    cut: int | None = None
+    crash_after_effects: int | None = None
     """If the node crashed in this step, the number of effects that took place."""
+    effects_lost_in_crash: Sequence[Event] = ()
     leaders_before: tuple[NodeId, ...] = ()
     leaders_after: tuple[NodeId, ...] = ()
     """The running nodes that call themselves leader, before and after the step."""
@@ -82,32 +83,29 @@ class RunStep:
     """Whether node states were recorded in this run."""
     is_late: bool = False
     """Whether the step's message took much longer than most."""
-    skipped: Sequence[Event] = ()
-    """The effects that a crash prevented."""
 
     # On a given log, the fields above leave out its background, and an entry's submission is the cause of its
     # application.
-    input: Event = field(init=False)
+    visible_event: Event = field(init=False)
     """The `event` or, if the step applies entries, an "apply" event."""
     applied: list[Applied] = field(default_factory=list)
     entry_states: Sequence[Snapshot] = ()
     """The node's state after each applied entry, if it was recorded."""
-    hidden_effects: int = 0
-    """The number of effects that belong to the background."""
+    background_effect_count: int = 0
     is_background: bool = False
     """Whether the step consists of nothing but background."""
-    snapshot: Event | None = None
+    snapshot_save: Event | None = None
     """The save of the student's state, if the log takes or adopts a snapshot."""
 
     def __post_init__(self) -> None:
-        self.input = self.event
+        self.visible_event = self.event
 
     @property
     def trigger(self) -> str:
         """The kind of the step's input without its values, such as "Ping" or "(timer election)"."""
-        if self.input.kind == "apply":
+        if self.visible_event.kind == "apply":
             return f"(apply {shape_of(self.main_entries[-1].entry)})"
-        return kind_of(self.input)
+        return kind_of(self.visible_event)
 
     @property
     def main_entries(self) -> list[Applied]:
@@ -132,12 +130,12 @@ class RunStep:
         return self.event.time_us or 0
 
     @property
-    def call(self) -> ScheduleStep:
+    def schedule_step(self) -> ScheduleStep:
         """The handler call, as a step of a counterexample."""
         event = self.event
         is_first_boot = event.kind == "start" and not self.is_restart
         data = () if is_first_boot else event.data
-        return ScheduleStep(event.kind, event.node, event.peer, data, self.cut)
+        return ScheduleStep(event.kind, event.node, event.peer, data, self.crash_after_effects)
 
     @property
     def message_id(self) -> int:
@@ -157,33 +155,33 @@ class RunStep:
     @property
     def state_before(self) -> Snapshot:
         """The node's state before the step or, if the step is a restart, before the crash."""
-        return self.previous.state if self.previous else Snapshot()
+        return self.previous.state_after if self.previous else Snapshot()
 
     @property
-    def before(self) -> State:
+    def attributes_before(self) -> State:
         """The attributes in ``state_before``."""
         return self.state_before.attributes
 
     @property
-    def after(self) -> State:
-        """The attributes in ``state``."""
-        return self.state.attributes
+    def attributes_after(self) -> State:
+        """The attributes in ``state_after``."""
+        return self.state_after.attributes
 
     @property
     def keeps_state(self) -> bool:
         """Whether the step leaves the node's attributes as they were."""
-        return not changed_keys(self.before, self.after)
+        return not changed_keys(self.attributes_before, self.attributes_after)
 
     @property
     def changes_only_numbers(self) -> bool:
         """Whether every change of the state replaces a number by another."""
-        changes = differences(self.state_before, self.state)
+        changes = differences(self.state_before, self.state_after)
         return all({type(change.old), type(change.new)} <= {int, float} for change in changes)
 
     @property
     def crashes(self) -> bool:
         """Whether the node crashed in this step."""
-        return self.cut is not None
+        return self.crash_after_effects is not None
 
     @property
     def is_first_boot(self) -> bool:
@@ -205,8 +203,8 @@ class RunStep:
     @property
     def changed(self) -> frozenset[str]:
         """The names of the attributes that this step changed."""
-        before = self.before
-        return frozenset(name for name in changed_keys(before, self.after) if name in self.after)
+        names = changed_keys(self.attributes_before, self.attributes_after)
+        return frozenset(name for name in names if name in self.attributes_after)
 
     def sets_timer(self, name: Any) -> bool:
         """Whether this step sets the timer called `name`."""

@@ -63,7 +63,7 @@ class Stall:
     @property
     def origins(self) -> list[RunStep]:
         """The step that added the oldest of the entries that are shown as left over, if there are any."""
-        added = [leftover.added for leftover in self._best_leftovers(tested_names=())]
+        added = [leftover.added_in for leftover in self._best_leftovers(tested_names=())]
         return sorted(added, key=lambda step: step.number)[:1]
 
     def rows(self, conditions: Evaluated) -> Iterator[tuple[str, str]]:
@@ -88,7 +88,7 @@ class Stall:
         best: dict[tuple[str | None, str], Ignored] = {}
         for ignored in sorted(filter(self._may_matter, candidates), key=self._score_ignored, reverse=True):
             step = ignored.last
-            timer_owner = step.node if step.input.kind == "timer" else None
+            timer_owner = step.node if step.visible_event.kind == "timer" else None
             best.setdefault((timer_owner, step.trigger), ignored)
         return list(best.values())[:IGNORED_SHOWN]
 
@@ -101,7 +101,7 @@ class Stall:
 
         is_blocked = step.node in context.blocked_servers
         is_suspect = step.node in context.suspects
-        if step.input.kind == "timer":  # an idle timer is normal, unless there is work to do
+        if step.visible_event.kind == "timer":  # an idle timer is normal, unless there is work to do
             return is_blocked or (is_suspect and bool(context.stuck_clients))
         if ignored.is_answered:  # the reply may be a refusal, or just the result of a read
             return is_blocked or self._is_about_stuck(ignored)
@@ -110,8 +110,8 @@ class Stall:
 
     def _never_reaches_leader(self, step: RunStep) -> bool:
         """Whether a message goes only to backups, as when its sender has the wrong leader."""
-        is_message_to_backup = step.input.kind == "deliver" and step.node in self._context.backups
-        return is_message_to_backup and step.input.data not in self._context.delivered_to_active
+        is_message_to_backup = step.visible_event.kind == "deliver" and step.node in self._context.backups
+        return is_message_to_backup and step.visible_event.data not in self._context.delivered_to_active
 
     def _score_ignored(self, ignored: Ignored) -> int:
         step = ignored.last
@@ -128,7 +128,7 @@ class Stall:
 
     def _is_about_stuck(self, ignored: Ignored) -> bool:
         """Whether the input mentions the client or a key of a stuck operation."""
-        event = ignored.last.input
+        event = ignored.last.visible_event
         return _mentions((event.peer, event.data), self._context.stuck_clients | self._context.stuck_keys)
 
     # -- leftovers ------------------------------------------------------------------------------
@@ -156,11 +156,11 @@ class Stall:
         if self._context.blocked_servers:
             return leftover.is_unusual
         # No leftover is unusual, so fall back on weaker evidence.
-        has_never_changed = leftover.added is leftover.changed
+        has_never_changed = leftover.added_in is leftover.last_changed_in
         return self._has_stuck_key(leftover) and has_never_changed
 
     def _score_leftover(self, leftover: Leftover, tested_names: Collection[str]) -> int:
-        nesting_depth = len(leftover.entry.table)
+        nesting_depth = len(leftover.entry.pattern)
         score = -nesting_depth
         if leftover.entry.attribute in tested_names:
             score += TESTED_BY_HANDLER

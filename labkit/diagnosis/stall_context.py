@@ -76,7 +76,7 @@ def stall_context(run: ScriptedSimulation, excerpt: Excerpt, given_nodes: Collec
 
 
 def _held_since(since_us: int, nodes: Collection[str], leftovers: Sequence[Leftover]) -> list[Leftover]:
-    return [held for held in leftovers if held.node in nodes and held.added.time_us < since_us]
+    return [held for held in leftovers if held.node in nodes and held.added_in.time_us < since_us]
 
 
 def _keys_of(operations: Sequence[Operation]) -> set[str]:
@@ -98,7 +98,7 @@ def _ignored_before(steps: Sequence[RunStep], time_us: int) -> set[str]:
 
 def _messages_to(nodes: Collection[str], steps: Sequence[RunStep], since_us: int) -> set[Any]:
     recent = (step for step in steps if step.node in nodes and step.time_us >= since_us)
-    return {step.input.data for step in recent if step.input.kind == "deliver"}
+    return {step.visible_event.data for step in recent if step.visible_event.kind == "deliver"}
 
 
 def _backups(steps: Sequence[RunStep], since_us: int) -> set[str]:
@@ -106,5 +106,7 @@ def _backups(steps: Sequence[RunStep], since_us: int) -> set[str]:
     log_steps = [step for step in steps if step.is_background and step.time_us >= since_us]
     receivers = {step.node for step in log_steps if step.event.kind == "deliver"}
     # One effect only sets the timer again, so any further ones are heartbeats.
-    senders = {step.node for step in log_steps if step.event.kind == "timer" and step.hidden_effects > 1}
+    senders = {
+        step.node for step in log_steps if step.event.kind == "timer" and step.background_effect_count > 1
+    }
     return receivers - senders

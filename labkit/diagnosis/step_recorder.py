@@ -122,10 +122,10 @@ class _Recorder:
 def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
     """Build the steps of a run from its trace and the handler calls that `watched` recorded."""
     steps = linked_steps(trace, len(watched.calls))  # the last handler may not have returned
-    for step, (intended, state) in zip(steps, watched.calls, strict=False):
-        step.intended = intended
-        step.skipped = skipped_effects(intended, step.cut, step.node)
-        step.state = state
+    for step, (requested_effects, state) in zip(steps, watched.calls, strict=False):
+        step.requested_effects = requested_effects
+        step.effects_lost_in_crash = skipped_effects(requested_effects, step.crash_after_effects, step.node)
+        step.state_after = state
         step.entry_states = watched.entry_states.get(step.number - 1, ())
         step.has_state = watched.with_states
     annotate(steps, trace)
@@ -144,7 +144,13 @@ def linked_steps(trace: Trace, count: int | None = None) -> list[RunStep]:
     for number, call in enumerate(calls, 1):
         effects = [event for event in call.effects if event.kind in EFFECTS and event.kind != "print"]
         step = RunStep(
-            number, call.row, call.event, intended=[], state=unknown_state, effects=effects, cut=call.cut
+            number,
+            call.row,
+            call.event,
+            requested_effects=[],
+            state_after=unknown_state,
+            effects=effects,
+            crash_after_effects=call.cut,
         )
         links.add(step)
         steps.append(step)
@@ -217,7 +223,7 @@ def _add_leaders(steps: list[RunStep], trace: Trace) -> None:
         if step := steps_by_row.get(row):
             step.leaders_before = leaders
             leaders = _without(leaders, node)
-            if step.state.display.leads:
+            if step.state_after.display.leads:
                 leaders = (*leaders, node)
             step.leaders_after = leaders
         elif kind == "crash":

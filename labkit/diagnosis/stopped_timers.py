@@ -22,7 +22,7 @@ def missing_timer_lines(run: ScriptedSimulation, stall: StallContext) -> Iterato
     pending = {node: run.timers(node) for node in stall.active_servers}
     running_somewhere = set(chain.from_iterable(pending.values()))
     for step in _last_timeouts(stall.steps):
-        timer = step.input.data
+        timer = step.visible_event.data
         is_stopped = step.node in pending and timer not in pending[step.node]
         if is_stopped and timer in running_somewhere and _stops_periodic_timer(step):
             name = readable(timer, VALUE_MAX)
@@ -33,14 +33,16 @@ def missing_timer_lines(run: ScriptedSimulation, stall: StallContext) -> Iterato
 
 def _last_timeouts(steps: Sequence[RunStep]) -> list[RunStep]:
     """Return the last firing of each of the student's timers at each node."""
-    timeouts = (step for step in steps if step.input.kind == "timer" and not step.is_background)
-    last_firings = {(step.node, step.input.data): step for step in timeouts}
+    timeouts = (step for step in steps if step.visible_event.kind == "timer" and not step.is_background)
+    last_firings = {(step.node, step.visible_event.data): step for step in timeouts}
     return list(last_firings.values())
 
 
 def _stops_periodic_timer(timeout: RunStep) -> bool:
     """Whether a timer that was set at boot, or by its own last firing, is not set again when it fires."""
-    timer = timeout.input.data
+    timer = timeout.visible_event.data
     setter = timeout.cause
-    is_periodic = setter is not None and (setter.input.kind == "start" or setter.input.data == timer)
+    is_periodic = setter is not None and (
+        setter.visible_event.kind == "start" or setter.visible_event.data == timer
+    )
     return is_periodic and not timeout.sets_timer(timer)

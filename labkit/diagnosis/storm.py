@@ -52,7 +52,9 @@ class Storm(NamedTuple):
             f"began at step {first.number}, at {first.time_us / 1000:,.0f} ms, and such steps "
             f"are {self.share:.0%} of all later ones:"
         )
-        steps = [replace(step.call, cut=None) for step in self.round]  # without any crash in the handler
+        steps = [
+            replace(step.schedule_step, cut=None) for step in self.round
+        ]  # without any crash in the handler
         nodes = tuple(dict.fromkeys(step.node for step in steps))
         return replace(violation, what="\n".join([summary, *map(str, steps)]), about=nodes)
 

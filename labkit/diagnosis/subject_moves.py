@@ -45,7 +45,7 @@ class SubjectMoves:
 
     def _find_moves(self) -> dict[RunStep, frozenset[object]]:
         """Map each step that moves subject values to those values."""
-        has_states = any(step.after for step in self._all_steps)
+        has_states = any(step.attributes_after for step in self._all_steps)
         values_by_step = {}
         for step in self._all_steps:
             if values := self._moved_by(step, has_states):
@@ -61,8 +61,8 @@ class SubjectMoves:
         if step.keeps_state:
             return NO_VALUES
 
-        before = self._subjects.held_in(step.before)
-        after = self._subjects.held_in(step.after)
+        before = self._subjects.held_in(step.attributes_before)
+        after = self._subjects.held_in(step.attributes_after)
         moved = NO_VALUES
         for attribute in before | after:
             moved |= before.get(attribute, NO_VALUES) ^ after.get(attribute, NO_VALUES)
@@ -78,8 +78,8 @@ class SubjectMoves:
             return []
 
         subjects = self._subjects
-        before = NO_VALUES.union(*subjects.held_in(step.before).values())
-        after = NO_VALUES.union(*subjects.held_in(step.after).values())
+        before = NO_VALUES.union(*subjects.held_in(step.attributes_before).values())
+        after = NO_VALUES.union(*subjects.held_in(step.attributes_after).values())
         dropped = before - after
         if dropped and not step.is_restart:
             # A value that is in storage at the end was only moved there, as into a snapshot.
@@ -91,7 +91,7 @@ class SubjectMoves:
         """Whether `step` involves a subject value. If no value moves, every step is relevant."""
         if not self.steps or step in self.steps:
             return True
-        return bool(self.carried_by([step.input, *step.effects]))
+        return bool(self.carried_by([step.visible_event, *step.effects]))
 
     def by_relevance(self, last_fault: RunStep | None) -> Iterator[RunStep]:
         """Yield the turning points in the history of the subject values, and then their other moves.
@@ -123,7 +123,7 @@ class SubjectMoves:
     def _other_receipts(self, server_moves: Sequence[RunStep]) -> Iterator[RunStep]:
         """Yield the steps in which a server receives a subject value and changes state, but moves none."""
         for step in self._all_steps:
-            acts_on_value = step.changes_state and self.carried_by([step.input])
+            acts_on_value = step.changes_state and self.carried_by([step.visible_event])
             if acts_on_value and step.node in self._servers and step not in server_moves:
                 yield step
 

@@ -87,7 +87,11 @@ def _by_relevance(state: State, excerpt: Excerpt) -> list[str]:
     names = list(excerpt.subjects.held_in(state))
     for step in excerpt.ranked:
         if not step.is_first_boot:
-            names += [name for name in step.after if not is_same(step.before.get(name), step.after[name])]
+            names += [
+                name
+                for name in step.attributes_after
+                if not is_same(step.attributes_before.get(name), step.attributes_after[name])
+            ]
     names.extend(state)
 
     def is_tick_counter(name: str) -> bool:

@@ -59,6 +59,27 @@ class Form(NamedTuple):
     has_losses: bool
 
 
+class SuspiciousSteps:
+    """A priority queue of steps, in which a step loses priority if it resembles those already chosen."""
+
+    def __init__(self, scores: dict[RunStep, float], forms: dict[RunStep, Form]) -> None:
+        self._scores = scores
+        self._forms = forms
+
+    def pop_best(self, chosen: Sequence[RunStep]) -> RunStep | None:
+        """Remove and return the step that adds most to `chosen`, or None if no step adds enough."""
+        chosen_forms = [self._forms[step] for step in chosen if step in self._forms]
+
+        def gain(step: RunStep) -> float:
+            return self._scores[step] - _redundancy(self._forms[step], chosen_forms)
+
+        best = max(self._scores, key=gain, default=None)
+        if best is None or gain(best) < GAIN_MIN:
+            return None
+        del self._scores[best]
+        return best
+
+
 class Suspicion:
     """Scores the servers' steps up to `horizon`, the last step that can have contributed to the failure."""
 
@@ -83,21 +104,11 @@ class Suspicion:
         self._last_saves = self._find_last_saves()
         self._recency = self._find_recency()
 
-    def ranked(self, chosen: Sequence[RunStep]) -> Iterator[RunStep]:
-        """Yield the most suspicious steps first, with a penalty for resembling those in `chosen`.
-
-        The caller appends the steps that it accepts to `chosen`, which is read again before each yield.
-        """
+    def queue(self) -> SuspiciousSteps:
+        """Return a new queue of the steps with the best scores."""
         scores = _spread_along_messages({step: self._score(step) for step in self.steps})
-        candidates = self._best_of_each_form(scores)
-        while candidates:
-            forms = [self._forms[step] for step in chosen if step in self._forms]
-            gains = {step: scores[step] - _redundancy(self._forms[step], forms) for step in candidates}
-            best = max(candidates, key=gains.__getitem__)
-            if gains[best] < GAIN_MIN:
-                return
-            candidates.remove(best)
-            yield best
+        best_scores = {step: scores[step] for step in self._best_of_each_form(scores)}
+        return SuspiciousSteps(best_scores, self._forms)
 
     def final_loop(self) -> Iterator[RunStep]:
         """Show what a run without progress did in its last quarter: its retries, and its timers.
@@ -109,7 +120,7 @@ class Suspicion:
             step for step in self.steps if step.time_us >= start_us and self._suspect_weight(step) > 0
         ]
         timeouts = [
-            step for step in final_steps if step.input.kind == "timer" and step.node in self._suspects
+            step for step in final_steps if step.visible_event.kind == "timer" and step.node in self._suspects
         ]
         return interleaved(
             [self._retries(final_steps), self._stopped_timers(start_us), self._latest_by_frequency(timeouts)]
@@ -132,7 +143,7 @@ class Suspicion:
     def _stopped_timers(self, before_us: int) -> list[RunStep]:
         """Return the steps in which a timer fired for the last time at its node, and had no effects."""
         last_firings = {
-            self._node_and_trigger(step): step for step in self.steps if step.input.kind == "timer"
+            self._node_and_trigger(step): step for step in self.steps if step.visible_event.kind == "timer"
         }
         idle = [step for step in last_firings.values() if not step.effects and step.time_us < before_us]
         closest_by_timer = {
@@ -162,7 +173,7 @@ class Suspicion:
         form = self._forms[step]
         signs = [
             (CHANGES_SUBJECT, self._changes_subject(step)),
-            (CARRIES_SUBJECT, bool(self._mentions.within(step.input.data))),
+            (CARRIES_SUBJECT, bool(self._mentions.within(step.visible_event.data))),
             (NAMED_MESSAGE, bool(self._failure_words & {form.trigger, *form.effects})),
             (LAST_CHANGE, step in self._last_changes),
             (LAST_SAVE, step in self._last_saves),
@@ -185,7 +196,8 @@ class Suspicion:
     def _changes_subject(self, step: RunStep) -> bool:
         """Whether the step changed what its node stores about the failing keys and values."""
         return any(
-            self._mentions.within(step.before.get(name)) != self._mentions.within(step.after[name])
+            self._mentions.within(step.attributes_before.get(name))
+            != self._mentions.within(step.attributes_after[name])
             for name in self._forms[step].changed
         )
 
@@ -222,7 +234,7 @@ class Suspicion:
 
     def _find_last_receipts(self) -> set[RunStep]:
         """Return the steps in which each server last received each class of message."""
-        receipts = (step for step in self.steps if step.input.kind in ("deliver", "apply"))
+        receipts = (step for step in self.steps if step.visible_event.kind in ("deliver", "apply"))
         last_receipts = {self._node_and_trigger(step): step for step in receipts}
         return set(last_receipts.values())
 

@@ -1,8 +1,8 @@
 """Convert a counterexample, the numbered steps that made a check fail, to a space-time diagram's ``Scene``.
 
-Each step is one handler call, and becomes a ``SceneEvent`` (a dot) whose time is the step's number. If step 2
-sends a message that step 5 delivers, an ``Arrow`` runs from time 2 to time 5. Anything that happens between
-two steps gets a fractional time.
+Each step is one handler call, and becomes a ``SceneEvent`` in ``Scene.moments``. Its time is the step's
+number. If step 2 sends a message that step 5 delivers, an ``Arrow`` runs from time 2 to time 5.
+Anything that happens between two steps gets a fractional time.
 
 A ``FormattedStep`` has the call as ``step``, and its results as text. Some labs provide a replicated log
 for the learner's state machine. If the log applies entries in a step, the step's ``application`` describes
@@ -28,6 +28,7 @@ from labkit.nodes.counterexample import Counterexample, FormattedStep
 from labkit.nodes.effect_lines import EffectLine
 from labkit.nodes.facts import STORM
 from labkit.nodes.formatted_step import INPUT
+from labkit.nodes.formatting import change_phrase
 from labkit.nodes.legacy_text import released_text
 from labkit.nodes.wording import CRASHES_IN_HANDLER
 from labkit.state.text import brief, readable
@@ -88,9 +89,13 @@ def _leader_spans(shown: list[tuple[int, FormattedStep]], node_index: int, name:
 
 
 def _add_step(
-    scene: Scene, number: int, formatted: FormattedStep, before: list[FormattedStep], is_unit_test: bool
+    scene: Scene,
+    number: int,
+    formatted: FormattedStep,
+    earlier_steps: list[FormattedStep],
+    is_unit_test: bool,
 ) -> None:
-    """Add a counterexample's step, `formatted`, to the scene. `before` holds the steps already added.
+    """Add a counterexample's step, `formatted`, to the scene. `earlier_steps` holds the steps already added.
 
     `is_unit_test` is true if the counterexample comes from a node harness. That node's messages are never
     delivered, so they are listed beside the step instead of being drawn as arrows.
@@ -107,27 +112,41 @@ def _add_step(
         scene.spans.append(Span("down", node_index, number - 0.7, number - 0.1, f"{step.node} is down"))
     applies_log_entries = bool(formatted.application)
     if step.source is not None and not applies_log_entries:
-        scene.arrows.append(_delivery_arrow(scene, time, step.source, formatted, before))
+        scene.arrows.append(_delivery_arrow(scene, time, step.source, formatted, earlier_steps))
         if "…" in brief(step.data):  # the step's sentence truncates the message
             effects.append(f"the message is {readable(step.data, DETAIL_MAX, is_exact=True)}")
 
     sentence, label = _sentence_and_label(formatted)
-    moment = SceneEvent(
-        time, node_index, step.kind, sentence, _step_marks(formatted), changes, effects, label
+    undelivered = formatted.sendings if is_unit_test else []
+    scene.moments.append(
+        SceneEvent(
+            at=time,
+            node=node_index,
+            kind=step.kind,
+            text=sentence,
+            marks=_step_marks(formatted),
+            changes=changes,
+            effects=effects,
+            label=label,
+            sent=[_send_caption(line) for line in undelivered],
+        )
     )
-    if is_unit_test:
-        moment.sent = [("→", "", f"{', '.join(line.peers)} {line.message}") for line in formatted.sendings]
-    scene.moments.append(moment)
+
+
+def _send_caption(send: EffectLine) -> Change:
+    """Return a caption such as "→ n1, n2 Ping(1)". The diagram lists it like a state change."""
+    recipients = ", ".join(send.peers)
+    return change_phrase("→", f"{recipients} {send.message}")
 
 
 def _delivery_arrow(
-    scene: Scene, time: float, sender: str, delivery: FormattedStep, before: list[FormattedStep]
+    scene: Scene, time: float, sender: str, delivery: FormattedStep, earlier_steps: list[FormattedStep]
 ) -> Arrow:
     """Return the arrow of a delivered message. If its send is not shown, it starts just before this step."""
-    start = _sending_step(before, delivery)
+    start = _sending_step(earlier_steps, delivery)
     if start != NO_MOMENT:
         sent = scene.moments[start].at
-    elif before:
+    elif earlier_steps:
         sent = time - 0.8  # just after the previous step
     else:
         sent = time - 0.5  # within the diagram's left margin
@@ -135,7 +154,7 @@ def _delivery_arrow(
     message = delivery.step.data
     return Arrow(
         start=start,
-        end=len(before),
+        end=len(earlier_steps),
         source=scene.nodes.index(sender),
         destination=scene.nodes.index(delivery.step.node),
         sent=sent,
@@ -174,9 +193,9 @@ def _step_marks(formatted: FormattedStep) -> str:
     return marks
 
 
-def _sending_step(before: list[FormattedStep], delivery: FormattedStep) -> int:
-    """Return the index of the latest step in `before` that sent the delivered message, or NO_MOMENT."""
-    for index, sender in reversed(list(enumerate(before))):
+def _sending_step(earlier_steps: list[FormattedStep], delivery: FormattedStep) -> int:
+    """Return the index of the last of `earlier_steps` that sent the delivered message, or NO_MOMENT."""
+    for index, sender in reversed(list(enumerate(earlier_steps))):
         is_source = sender.step.node == delivery.step.source
         if is_source and any(_is_delivered(line, delivery) for line in sender.sendings):
             return index

@@ -21,7 +21,7 @@ from labkit.judging.cases import HarnessStep, Taken
 from labkit.judging.verdict import CheckViolation, Requirement, trial
 from labkit.nodes.counterexample import FormattedStep, ScheduleStep
 from labkit.nodes.effect_lines import Describer, effect_lines
-from labkit.nodes.formatting import StateChanges, as_words, changes, first_state, state_changes
+from labkit.nodes.formatting import ChangeSummary, as_words, changes, first_state, state_changes
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
@@ -56,7 +56,7 @@ class _Transcript:
             leaders_after=(self.id,) if after.display.leads else (),
         )
 
-    def _changes(self, record: HarnessStep, before: Snapshot) -> StateChanges | None:
+    def _changes(self, record: HarnessStep, before: Snapshot) -> ChangeSummary | None:
         """Return how the step changed the node's attributes, or None if they were not recorded."""
         if not self.records_state:
             return None

@@ -18,7 +18,7 @@ from typing import Any
 
 from labkit.diagnosis.conditions import Traced
 from labkit.diagnosis.excerpt import Excerpt
-from labkit.diagnosis.excerpt_steps import formatted_step
+from labkit.diagnosis.excerpt_steps import format_with_notes
 from labkit.diagnosis.fault_list import fault_lines
 from labkit.diagnosis.ignored import Evaluated
 from labkit.diagnosis.stall import Stall
@@ -68,7 +68,7 @@ def with_report(
         with suppress(NotPlainData):  # a call has an argument that cannot be serialized
             setup["script"] = run.script()
 
-    shown_steps = tuple(formatted_step(step, excerpt) for step in excerpt.steps)
+    shown_steps = tuple(format_with_notes(step, excerpt) for step in excerpt.steps)
     example = replace(
         example, rule=violation.rule, what=violation.what, steps=shown_steps, events=run.events, setup=setup
     )
@@ -80,8 +80,10 @@ def with_report(
 
     all_steps = excerpt.all  # including those that the report does not show
     last_step = all_steps[-1]
-    failing_step = (shown_steps[-1].step, last_step.state_before) if last_step is excerpt.violating else None
-    states_over_time = (Moment(step.number, step.row, step.node, step.state) for step in all_steps)
+    failing_step = (
+        (shown_steps[-1].step, last_step.state_before) if last_step is excerpt.invariant_violation else None
+    )
+    states_over_time = (Moment(step.number, step.row, step.node, step.state_after) for step in all_steps)
     replica_table = final_comparison(
         run, scenario.experiment.judge, violation, recorder.final, states_over_time, failing_step
     )
@@ -101,7 +103,7 @@ def _updated_setup(
     """
     setup = dict(example.setup)
     setup.pop("script", None)  # a replayed counterexample has the script of its earlier run
-    setup["broke"] = excerpt.steps[-1:] == [excerpt.violating]
+    setup["broke"] = excerpt.steps[-1:] == [excerpt.invariant_violation]
     setup["summary"] = _summary(outcome.run, excerpt, recorder, setup.get("original", {}))
     if outcome.omitted:
         setup["omitted"] = [list(omission) for omission in outcome.omitted]
@@ -125,7 +127,7 @@ def _summary(
         "faults": fault_lines(run, excerpt),
         AT_THE_END: "" if is_storm else whereabouts(run, excerpt, final_states),  # who holds the values
         "key steps": [step.number for step in excerpt.key_steps],  # shown at the top of the report
-        "focus": excerpt.focus.number,  # the step to look at first
+        "focus": excerpt.headline_step.number,  # the step to look at first
         "ranking": [step.number for step in excerpt.ranked],  # most relevant first, in case not all fit
     }
     if is_storm:

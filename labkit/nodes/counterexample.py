@@ -32,7 +32,7 @@ from labkit.nodes.formatted_step import Results
 from labkit.nodes.formatted_step import ScheduleStep as ScheduleStep
 from labkit.nodes.message import canonical
 from labkit.nodes.plain import counted
-from labkit.nodes.step_listing import DETAILS_MAX as DETAILS_MAX
+from labkit.nodes.step_listing import STATE_LINES_MAX as STATE_LINES_MAX
 from labkit.state.tables import Comparison
 from labkit.state.text import brief as brief
 
@@ -159,7 +159,7 @@ class Counterexample:
         rows = [_labelled_row(label, text) for label, text in (*self.evidence, *self.summary)]
         return "\n".join([self.steps_text(last), *rows])
 
-    def steps_text(self, last: int | None = None, details: int = DETAILS_MAX) -> str:
+    def steps_text(self, last: int | None = None, details: int = STATE_LINES_MAX) -> str:
         """Format all steps, or only the final `last` steps.
 
         `details` is the number of lines for each step's state changes. A low one shortens its effects too.

@@ -21,7 +21,7 @@ from labkit.nodes import wording
 from labkit.nodes.effect_lines import EFFECTS_MAX, EffectLine, shortened
 from labkit.nodes.events import Kind
 from labkit.nodes.fast_init import fast_init
-from labkit.nodes.formatting import Change, Sending, StateChanges, as_words
+from labkit.nodes.formatting import ChangeSummary, ChangeText, Sending, as_words
 from labkit.nodes.legacy_text import read_result
 from labkit.nodes.message import NodeId, decode, encode
 from labkit.nodes.plain import words
@@ -149,7 +149,7 @@ class FormattedStep:
     """
 
     step: ScheduleStep
-    changes: tuple[Change, ...] = ()
+    changes: tuple[ChangeText, ...] = ()
     """Each is (attribute, before, after) as text, such as ("term", "1", "2")."""
     sent: tuple[str, ...] = ()
     """The texts of the sends, such as "sends n1 Ack(3)". `results`, if present, has them too."""
@@ -169,8 +169,13 @@ class FormattedStep:
         cls,
         step: ScheduleStep,
         effects: Sequence[EffectLine],
-        state: StateChanges | None,
+        state: ChangeSummary | None,
         message_id: int = 0,
+        *,
+        application: str = "",
+        background: int = 0,
+        at_ms: float | None = None,
+        number: int | None = None,
     ) -> FormattedStep:
         """Annotate a step with all its `effects`. `state` is None if the node's state was not recorded."""
         has_room = len(effects) <= EFFECTS_MAX
@@ -179,7 +184,9 @@ class FormattedStep:
             step,
             changes=state.listed if state else (),
             sent=tuple(line.text for line in lines if line.kind == "send"),
-            results=Results(lines, state.hidden if state else None, message_id),
+            results=Results(lines, state.hidden if state else None, message_id, application, background),
+            at_ms=at_ms,
+            number=number,
         )
 
     def __str__(self) -> str:
@@ -223,10 +230,10 @@ class FormattedStep:
         return [line for line in self.effects if line.peers]
 
     @property
-    def preface(self) -> str:
+    def missing_effects_note(self) -> str:
         """What to say before the effects, or in their place: that there are none, or what is unknown."""
         if self.results is None:
-            return self._legacy_preface()
+            return self._legacy_effects_note()
         if self.results.effects:
             return ""
         if self.results.hidden_changes is None:
@@ -239,7 +246,7 @@ class FormattedStep:
             return wording.NO_EFFECT
         return wording.ONLY_BACKGROUND if self.results.background else wording.NOTHING
 
-    def _legacy_preface(self) -> str:
+    def _legacy_effects_note(self) -> str:
         texts = [*self.sent, self.note] if self.note else self.sent
         if len(texts) > 1:
             return wording.ORDER_NOT_RECORDED
@@ -248,7 +255,7 @@ class FormattedStep:
     @property
     def effect_texts(self) -> list[str]:
         """The lines that describe the effects, followed by the note."""
-        texts = [self.preface, *(line.text for line in self.effects), self.note]
+        texts = [self.missing_effects_note, *(line.text for line in self.effects), self.note]
         return [text for text in texts if text]
 
     def change_texts(self, limit: int | None = None) -> list[str]:
@@ -278,7 +285,7 @@ class FormattedStep:
         return self.change_texts() + self.effect_texts
 
     @property
-    def news(self) -> list[Change]:
+    def news(self) -> list[ChangeText]:
         """The name of `changes` in earlier versions of the kit."""
         return list(self.changes)
 

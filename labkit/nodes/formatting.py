@@ -1,7 +1,7 @@
 """Describe the changes to a node's state and storage, for the steps (handler calls) of a failure report.
 
 ``labkit.state.diff`` compares two snapshots of a node. This module selects the differences to list, and turns
-each ``diff.StateChange``, which holds values, into a ``Change``, which holds text:
+each ``diff.StateChange``, which holds values, into a ``ChangeText``, which holds text:
 
 >>> before, after = Snapshot({"term": 1, "locks": {}}), Snapshot({"term": 2, "locks": {"x": 7}})
 >>> [as_words(change) for change in changes(before, after)]
@@ -29,8 +29,8 @@ from labkit.state.text import brief as brief
 from labkit.state.text import cut as cut
 from labkit.state.values import MISSING, Text, fields_of, is_private, is_unchanged
 
-Change = tuple[str, str, str]
-"""(path, before, after) as text. If `before` is empty, `after` is a phrase, such as "+ 7" for a new item."""
+ChangeText = tuple[str, str, str]
+"""(path, old value, new value), or the result of ``change_phrase``. Counterexamples store this form."""
 
 PATHS_MAX = 3
 """How many changes are listed for an attribute that has many."""
@@ -43,11 +43,20 @@ REMOVED = "(removed)"
 """The new value in the change for a key that was deleted from a map."""
 
 
-class StateChanges(NamedTuple):
+class ChangeSummary(NamedTuple):
     """The changes that a report lists for a step, and the number of its other changes."""
 
-    listed: tuple[Change, ...]
+    listed: tuple[ChangeText, ...]
     hidden: int
+
+
+def change_phrase(subject: str, phrase: str) -> ChangeText:
+    """Describe a change that has no old and new value to show.
+
+    >>> as_words(change_phrase("log", "has 5 more changes"))
+    'log has 5 more changes'
+    """
+    return subject, "", phrase
 
 
 def difference(message: Any, earlier: Any) -> str:
@@ -61,7 +70,7 @@ def is_long(value: Any) -> bool:
     return is_message(value) and not short_form_of(value) and not fits(value, MESSAGE_MAX)
 
 
-def changes(before: Snapshot, after: Snapshot, about: Iterable[Any] = ()) -> tuple[Change, ...]:
+def changes(before: Snapshot, after: Snapshot, about: Iterable[Any] = ()) -> tuple[ChangeText, ...]:
     """Describe the changes to a node's attributes, except to private fields of code that the lab provides.
 
     If an attribute has too many changes to list, those that mention a value in `about` are listed first.
@@ -70,11 +79,11 @@ def changes(before: Snapshot, after: Snapshot, about: Iterable[Any] = ()) -> tup
     (('term', '1', '2'), ("locks['x']", 'None', '7'))
     """
     shown = [change for change in diff.differences(before, after) if not _is_private(change, before, after)]
-    descriptions: list[Change] = []
+    descriptions: list[ChangeText] = []
     for name, (texts, omitted) in _describe_by_attribute(shown, before, after, about):
         descriptions += texts
         if omitted:
-            descriptions.append((name, "", f"has {counted(omitted, 'more change')}"))
+            descriptions.append(change_phrase(name, f"has {counted(omitted, 'more change')}"))
     return tuple(descriptions)
 
 
@@ -85,7 +94,7 @@ def state_changes(
     is_hidden: Callable[[diff.StateChange], bool] = lambda _: False,
     *,
     received: Any = None,
-) -> StateChanges:
+) -> ChangeSummary:
     """Describe a step's changes, and count those that are private, hidden by the caller, or too many.
 
     This returns one total, whereas ``changes`` adds a line such as "log has 5 more changes" per attribute.
@@ -98,11 +107,11 @@ def state_changes(
     shown = [_abbreviate_received(received, change) for change in shown]
     hidden = len(all_changes) - len(shown)
 
-    descriptions: list[Change] = []
+    descriptions: list[ChangeText] = []
     for _, (texts, omitted) in _describe_by_attribute(shown, before, after, about):
         descriptions += texts
         hidden += omitted
-    return StateChanges(tuple(descriptions), hidden)
+    return ChangeSummary(tuple(descriptions), hidden)
 
 
 def _abbreviate_received(received: Any, change: diff.StateChange) -> diff.StateChange:
@@ -114,7 +123,7 @@ def _abbreviate_received(received: Any, change: diff.StateChange) -> diff.StateC
 
 def _describe_by_attribute(
     shown: Iterable[diff.StateChange], before: Snapshot, after: Snapshot, about: Iterable[Any]
-) -> Iterator[tuple[str, StateChanges]]:
+) -> Iterator[tuple[str, ChangeSummary]]:
     """Yield each changed attribute's name with its changes.
 
     If there are many, a short attribute is shown whole, and a long one by its most relevant changes.
@@ -124,25 +133,25 @@ def _describe_by_attribute(
         new = after.attributes.get(name)
         if len(texts) > PATHS_MAX and fits(new, VALUE_MAX):
             whole = name, _value_text(before.attributes.get(name)), _value_text(new)
-            yield name, StateChanges((whole,), hidden=0)
+            yield name, ChangeSummary((whole,), hidden=0)
         elif len(texts) > PATHS_MAX + 1:  # counting a single change would save no room
             most_relevant = _by_relevance(texts, about)[:PATHS_MAX]
-            yield name, StateChanges(tuple(most_relevant), hidden=len(texts) - PATHS_MAX)
+            yield name, ChangeSummary(tuple(most_relevant), hidden=len(texts) - PATHS_MAX)
         else:
-            yield name, StateChanges(tuple(texts), hidden=0)
+            yield name, ChangeSummary(tuple(texts), hidden=0)
 
 
-def first_state(state: Snapshot) -> StateChanges:
+def first_state(state: Snapshot) -> ChangeSummary:
     """Return the changes of a node's first boot, which sets every attribute. They are only counted."""
-    return StateChanges(listed=(), hidden=len(state.attributes))
+    return ChangeSummary(listed=(), hidden=len(state.attributes))
 
 
-def _by_relevance(texts: list[Change], about: Iterable[Any]) -> list[Change]:
+def _by_relevance(texts: list[ChangeText], about: Iterable[Any]) -> list[ChangeText]:
     """Move the changes that mention a value in `about` to the front."""
     # A bare number would match too much text, so a value other than a string counts only as a key.
     wanted = [readable(value) if isinstance(value, str) else f"[{readable(value)}]" for value in about]
 
-    def is_unrelated(change: Change) -> bool:
+    def is_unrelated(change: ChangeText) -> bool:
         return not any(text in " ".join(change) for text in wanted)
 
     return sorted(texts, key=is_unrelated)
@@ -152,10 +161,10 @@ def _is_private(change: diff.StateChange, before: Snapshot, after: Snapshot) -> 
     return is_private(before.attributes, change.path) or is_private(after.attributes, change.path)
 
 
-def _describe_change(change: diff.StateChange) -> Iterator[Change]:
+def _describe_change(change: diff.StateChange) -> Iterator[ChangeText]:
     """Describe one change. For a collection, describe its removed and its added items separately."""
     if lost := _lost_ending(change.old, change.new):
-        yield change.name, "", f"loses its ending {readable(lost, VALUE_MAX)}"
+        yield change_phrase(change.name, f"loses its ending {readable(lost, VALUE_MAX)}")
         return
     if not change.is_items:
         before = _value_text(change.old)
@@ -165,7 +174,7 @@ def _describe_change(change: diff.StateChange) -> Iterator[Change]:
     for sign, items in (("-", change.old), ("+", change.new)):
         if items:
             limit = MESSAGE_MAX if is_message(items[-1]) else VALUE_MAX
-            yield change.name, "", f"{sign} {listed(items, limit)}"
+            yield change_phrase(change.name, f"{sign} {listed(items, limit)}")
 
 
 def _lost_ending(old: Any, new: Any) -> str:
@@ -225,10 +234,10 @@ def attribute_of(path: str) -> str:
     return path.partition("[")[0].partition(".")[0]
 
 
-def as_words(change: Change) -> str:
+def as_words(change: ChangeText) -> str:
     """Format a change as ``term 1→2``, or as ``term = 2`` if the old value is None or the text is long."""
     name, before, after = change
-    is_phrase = not before  # such as ("log", "", "has 5 more changes")
+    is_phrase = not before
     if is_phrase:
         return f"{name} {after}"
     is_short = before != "None" and len(before) + len(after) <= SHORT_MAX

@@ -31,11 +31,8 @@ HEAD_COLUMN_WIDTH = 40
 """The greatest width of the column of heads."""
 _SENT_MESSAGE_MAX = VALUE_MAX // 2
 """A sent message with a longer text may be shown by its class alone."""
-DETAILS_MAX = 3
+STATE_LINES_MAX = 3
 """The usual number of lines for a step's state changes. With fewer, its effects are shortened too."""
-EXCERPT_EFFECTS = {1: 1, 2: 3}
-SCHEDULE_EFFECTS = {1: 4, 2: 5}
-"""{lines for state changes: effects listed}, for a step that has fewer lines than ``DETAILS_MAX``."""
 MARGIN = " " * 9
 
 
@@ -81,16 +78,18 @@ def _compared_with_earlier(message: Any, earlier: _NumberedMessage) -> str:
     return ""
 
 
-def listing(steps: Numbered, details: int, focus: FormattedStep | None) -> list[str]:
+def listing(steps: Numbered, state_lines_per_step: int, focus: FormattedStep | None) -> list[str]:
     """Return the lines of `steps`.
 
-    Each step gets `details` lines for its state changes. The step in `focus` gets at least ``DETAILS_MAX``.
+    The step in `focus` gets at least ``STATE_LINES_MAX`` lines for its state changes.
     """
     head_texts = heads(steps)
     width = min(HEAD_COLUMN_WIDTH, max(map(len, head_texts), default=0)) + len(MARGIN)
     lines = []
     for position, (number, formatted) in enumerate(steps):
-        state_lines = max(details, DETAILS_MAX) if formatted is focus else details
+        state_lines = (
+            max(state_lines_per_step, STATE_LINES_MAX) if formatted is focus else state_lines_per_step
+        )
         later_steps = steps[position + 1 :]
         results = _effect_texts(formatted, later_steps, state_lines) + _state_texts(formatted, state_lines)
         if formatted.note:
@@ -100,13 +99,13 @@ def listing(steps: Numbered, details: int, focus: FormattedStep | None) -> list[
     return lines
 
 
-def index(steps: Numbered) -> list[str]:
+def brief_listing(steps: Numbered) -> list[str]:
     """Like ``listing``, in about two lines for each step: its main effect shares a line with its state."""
     lines = []
     for number, formatted in steps:
         head = formatted.text(brief(formatted.step.message, VALUE_MAX))
         effects = [_without_long_message(line) for line in shortened(formatted.effects, limit=1)]
-        results = [formatted.preface, *effects, formatted.state_text(limit=1), formatted.note]
+        results = [formatted.missing_effects_note, *effects, formatted.state_text(limit=1), formatted.note]
         summary = "; ".join(text for text in results if text)
         lines += _lay_out_step(f"  {number:>3}  {head}", [summary], width=0)
         lines += [f"{MARGIN}printed: {line}" for line in formatted.printed]
@@ -120,25 +119,34 @@ def _without_long_message(line: EffectLine) -> str:
     return line.text
 
 
+def _effects_limit(formatted: FormattedStep, state_lines: int) -> int:
+    """Return how many effects to list. A schedule gets more: its steps are few, and any effect may matter."""
+    is_excerpt = formatted.number is not None
+    if state_lines == 1:
+        return 1 if is_excerpt else 4
+    if state_lines == 2:
+        return 3 if is_excerpt else 5
+    return EFFECTS_MAX
+
+
+def _one_effect_per_row(lines: Sequence[EffectLine]) -> list[list[EffectLine]]:
+    """Let each gap (a count of omitted effects) share a row: "saves term = 2; (3 effects not shown)"."""
+    rows: list[list[EffectLine]] = [[]]
+    for line in lines:
+        shares_row = line.is_gap or all(earlier.is_gap for earlier in rows[-1])
+        if shares_row:
+            rows[-1].append(line)
+        else:
+            rows.append([line])
+    return rows
+
+
 def _effect_texts(formatted: FormattedStep, later: Numbered, state_lines: int) -> list[str]:
-    """Return a line for each effect that fits.
-
-    A gap (a count of omitted effects) shares a line, as in "saves term = 2; (3 effects not shown)".
-    """
-    is_excerpt = formatted.number is not None  # otherwise the steps are few, and any effect may matter
-    limits = EXCERPT_EFFECTS if is_excerpt else SCHEDULE_EFFECTS
-    limit = limits.get(state_lines, EFFECTS_MAX)
-
-    rows: list[list[str]] = [[]]
-    has_effect = False
-    for line in shortened(formatted.effects, limit):
-        if not line.is_gap:
-            if has_effect:
-                rows.append([])
-            has_effect = True
-        rows[-1].append(_with_reference(line, later))
-
-    texts = [formatted.preface, *map("; ".join, rows)]
+    """Return a line for each effect that fits."""
+    effects = shortened(formatted.effects, _effects_limit(formatted, state_lines))
+    texts = [formatted.missing_effects_note]
+    for row in _one_effect_per_row(effects):
+        texts.append("; ".join(_with_reference(line, later) for line in row))
     return [text for text in texts if text]
 
 

@@ -71,6 +71,11 @@ class Instance(dict[str, Any]):
         self.class_name = class_name
         self.private = private
 
+    @property
+    def is_supplied_by_lab(self) -> bool:
+        """Whether the object has fields that are internal to code that the lab provides."""
+        return bool(self.private)
+
     def __repr__(self) -> str:
         fields = ", ".join(f"{name}={value!r}" for name, value in public(self).items())
         return f"{self.class_name}({fields})"

@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from labkit.nodes.counterexample import Counterexample
-from labkit.nodes.step_listing import DETAILS_MAX, Numbered, index, listing
+from labkit.nodes.step_listing import STATE_LINES_MAX, Numbered, brief_listing, listing
 
 FIRST_LINES = 30
 """The key steps end within this many lines of a report, if two of them can."""
-KEY_SIZES = (5, 2), (4, DETAILS_MAX), (4, 2), (4, 1), (3, DETAILS_MAX), (3, 2), (3, 1), (2, 2), (2, 1)
+KEY_SIZES = (5, 2), (4, STATE_LINES_MAX), (4, 2), (4, 1), (3, STATE_LINES_MAX), (3, 2), (3, 1), (2, 2), (2, 1)
 """(number of key steps, lines for each step's state changes). The first that fits is used, or the last."""
 
 
@@ -32,9 +32,9 @@ def other_steps(example: Counterexample, key_steps: Numbered, room: int) -> list
     """List as many of the remaining steps as fit in `room` lines, with the most relevant ones preferred."""
     for count in range(len(example.steps), 0, -1):
         others = [numbered for numbered in example.numbered(count) if numbered not in key_steps]
-        detailed = listing(others, details=DETAILS_MAX, focus=None)
-        compact = listing(others, details=1, focus=None)
-        summarized = index(others)
+        detailed = listing(others, state_lines_per_step=STATE_LINES_MAX, focus=None)
+        compact = listing(others, state_lines_per_step=1, focus=None)
+        summarized = brief_listing(others)
         for body in (detailed, compact, summarized):
             lines = [_heading(example, above=len(key_steps), below=len(others)), *body]
             if len(lines) <= room:

@@ -11,7 +11,7 @@ import textwrap
 from collections.abc import Iterator
 
 from labkit.judging.explanation import broken_rule
-from labkit.nodes.counterexample import DETAILS_MAX, FAULTS, FINAL_STATE, MINIMIZED, Counterexample
+from labkit.nodes.counterexample import FAULTS, FINAL_STATE, MINIMIZED, STATE_LINES_MAX, Counterexample
 from labkit.nodes.counterexample_summary import SHOWN
 from labkit.notebook.display.excerpt_layout import first_steps, height, other_steps
 from labkit.notebook.display.outline import MARKS, WHAT_MAX, Outline, evidence_of
@@ -53,9 +53,9 @@ def _listing_sizes(example: Counterexample) -> Iterator[tuple[int, int]]:
     """Yield (number of steps, lines for each step's results), from the longest listing to the shortest."""
     # A long run has a ``ranking`` of its relevant steps. Any may be the cause, so try more than the default.
     for step_count in range(len(example.ranking), SHOWN, -1):
-        yield step_count, DETAILS_MAX
+        yield step_count, STATE_LINES_MAX
     # Then shorten each step, and only then show fewer steps.
-    for detail_lines in range(DETAILS_MAX, 0, -1):
+    for detail_lines in range(STATE_LINES_MAX, 0, -1):
         yield SHOWN, detail_lines
     for step_count in reversed(range(STEPS_MIN, SHOWN)):
         yield step_count, 1

@@ -26,16 +26,16 @@ def excerpt_of(run, about=(), cycle=()):
 
 
 def focus_of(run):
-    focus = excerpt_of(run).focus
+    focus = excerpt_of(run).headline_step
     return focus.node, focus.at_ms
 
 
 def test_a_violation_is_the_focus_unless_there_is_a_cycle():
     run = election()
     run.at(30, run.crash, "n3").at(40, run.restart, "n3").run(100)
-    assert excerpt_of(run).is_unsafe
+    assert excerpt_of(run).is_safety_failure
     assert focus_of(run) == ("n2", 60)
-    assert excerpt_of(run, cycle=[5, 6]).focus.number == 5
+    assert excerpt_of(run, cycle=[5, 6]).headline_step.number == 5
 
 
 def test_without_faults_the_last_change_of_state_is_the_focus():

@@ -22,7 +22,7 @@ from labkit.figures.reading import scene_of
 from labkit.judging.verdict import run_check
 from labkit.nodes.counterexample import Counterexample, FormattedStep, ScheduleStep
 from labkit.nodes.program import LocalProgram
-from labkit.nodes.step_listing import index, listing
+from labkit.nodes.step_listing import brief_listing, listing
 from labkit.runs.explorer import Experiment
 from labkit.runs.shrink import replay_steps
 
@@ -108,7 +108,7 @@ def views_of(example):
     last = example.numbered()[-1:]
     return {
         **{f"terminal, {room}": "\n".join(listing(last, room, None)) for room in (1, 2, 3)},
-        "terminal, index": "\n".join(index(last)),
+        "terminal, index": "\n".join(brief_listing(last)),
         "notebook": last_row(failure_html(example, None)),
         "feedback": last_row(failure_html(counterexample_of({"counterexample": saved}), None)),
         "diagram": "\n".join(scene_of(example).moments[-1].effects),
