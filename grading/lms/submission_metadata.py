@@ -2,9 +2,11 @@
 
 The submission time is the first of these that is known:
 
-1. The student's *listing*, which is their entry in the times file (``--times``).
+1. The student's *listing* (a ``Listed``), which is their row in the times file (``--times``).
 2. The last save of a graded file, if the files are in a home directory.
 3. The time that came with the upload (the submitted file), as in a file name from Blackboard.
+
+The times file has a row for each student, like a class list, so it is read as a ``Roster``.
 
 The other metadata is an ``Origin``: the student's identifiers, and warnings ("doubts") for the instructor.
 """
@@ -27,37 +29,39 @@ from grading.lms.uploads import Upload, joined
 
 
 def look_up_listings(
-    times: Roster, uploads: Sequence[Upload], folders: StudentFolders, assignment: str
+    times_file: Roster, uploads: Sequence[Upload], folders: StudentFolders, assignment: str
 ) -> tuple[dict[str, Listed], list[str]]:
     """Return each student's listing, and the names in the times file that match nobody.
 
     Students from earlier runs are matched too, so that their rows are not given to someone else.
     `assignment` is the name of the lab's folder, such as "09_raft".
     """
-    listings, unused = look_up(times, _origins_by_student(uploads, folders, assignment))
+    listings, unused = look_up(times_file, _origins_by_student(uploads, folders, assignment))
     _share_times_in_groups(listings, uploads)
     return listings, unused
 
 
 def write_metadata(
-    folder: Path, choice: Choice, listing: Listed, times: Roster | None, zone: tzinfo | None
+    folder: Path, choice: Choice, listing: Listed, times_file: Roster | None, zone: tzinfo | None
 ) -> None:
     """Write the timestamp and metadata files of the submission in `folder`, made of `choice`'s files."""
-    notebooks_and_programs = [*choice.used, *choice.programs]
-    uploads = notebooks_and_programs or [choice.latest]
+    latest_upload = choice.latest
+    notebooks = choice.used
+    notebooks_and_programs = [*notebooks, *choice.programs]
+    uploads = notebooks_and_programs or [latest_upload]
     last_saved = _last_saved(choice.graded() or uploads)
-    time = listing.time or last_saved or choice.latest.time
+    time = listing.time or last_saved or latest_upload.time
     if time:
         (folder / TIME).write_text(time + "\n", encoding="utf-8", errors="replace")
 
     # Take the identifiers from the first upload that came from a service such as Canvas, if any did.
-    origin = max([choice.latest, *uploads], key=is_from_service).origin
+    origin = max([latest_upload, *uploads], key=is_from_service).origin
     upload_notes = [upload.origin.notes for upload in uploads]
     origin = replace(
         origin,
         email=origin.email or listing.email,
         notes=joined(upload_notes + choice.notes),
-        time_notes=joined([listing.doubt, _time_doubt(choice.latest, listing, times, zone)]),
+        time_notes=joined([listing.doubt, _time_doubt(latest_upload, listing, times_file, zone)]),
         due=listing.due,
         uncollected=choice.uncollected,
         upload_number=max(upload.origin.upload_number for upload in uploads),
@@ -65,13 +69,13 @@ def write_metadata(
     write_origin(folder, origin)
 
 
-def _time_doubt(latest: Upload, listing: Listed, times: Roster | None, zone: tzinfo | None) -> str:
+def _time_doubt(latest: Upload, listing: Listed, times_file: Roster | None, zone: tzinfo | None) -> str:
     """Return a warning if the upload's own time is unreliable or contradicts the times file, else ""."""
     if not listing.time:
         return latest.file.doubt
-    if times and latest.time and contradict(listing.time, latest.time, zone):
-        times_file = times.table.name
-        return f"the download says {latest.time}, but {times_file} says {listing.time}, which counts"
+    if times_file and latest.time and contradict(listing.time, latest.time, zone):
+        file_name = times_file.table.name
+        return f"the download says {latest.time}, but {file_name} says {listing.time}, which counts"
     return ""
 
 

@@ -2,7 +2,7 @@
 
 A *history* lists the clients' reads and writes, with their start and end times.
 
-For exams and practice, ``catalog.py`` calls the generator `consistency_models`. It draws a random scenario,
+For exams and practice, ``catalog.py`` calls the generator `consistency_models`. It picks a random scenario,
 and returns a question with parts (a), (b), ... and their worked answers. A `RuleParagraph` is a paragraph
 that an exam may omit.
 
@@ -23,7 +23,7 @@ from grading.questions.kind import Kind, QuestionCase
 from labkit.notebook.study.question_format import Question
 
 MODELS = ["linearizable", "sequential", "causal", "none of these"]
-PAIRS = {
+MODELS_BY_CASE = {
     "a stale read, and clients that disagree on the order of writes": ("sequential", "causal"),
     "a stale read, and a violation of causality": ("sequential", "none of these"),
     "overlapping operations, and clients that disagree on the order of writes": ("linearizable", "causal"),
@@ -41,7 +41,7 @@ _LATEST_END = 21
 """The latest time that fits into the figure of a history."""
 
 
-def _draw_operations(draw: Draw) -> list[Op]:
+def _random_operations(draw: Draw) -> list[Op]:
     """Generate three writes and three reads. Start times are even and end times are odd, to avoid ties."""
     next_start = [2 * draw.between(0, 2) for _ in CLIENTS]
     two_each = [0, 0, 1, 1, 2, 2]
@@ -85,16 +85,16 @@ def _is_usable(ops: list[Op]) -> bool:
     )
 
 
-def _draw_history(draw: Draw, model: str) -> tuple[list[Op], list[str]]:
+def _random_history(draw: Draw, model: str) -> tuple[list[Op], list[str]]:
     """Sample until a history's strongest model is `model`. Return it with its worked answer."""
     while True:
-        ops = _draw_operations(draw)
+        ops = _random_operations(draw)
         if not _is_usable(ops):
             continue
         analysis = Analysis(ops)
-        strongest, witness = analysis.classify()
+        strongest, proof_indexes = analysis.classify()
         # The explanation is empty if the history is too easy or has no short proof.
-        if strongest == model and analysis.explain(model, witness):
+        if strongest == model and analysis.explain(model, proof_indexes):
             break
 
     # Rename the clients, values and keys for this version of the exam.
@@ -105,13 +105,13 @@ def _draw_history(draw: Draw, model: str) -> tuple[list[Op], list[str]]:
         op | {"client": clients[op["client"]], "key": keys[op["key"]], "value": values[op["value"]]}
         for op in ops
     ]
-    return ops, Analysis(ops).explain(model, witness)
+    return ops, Analysis(ops).explain(model, proof_indexes)
 
 
 def consistency_models(draw: Draw) -> Draft:
     """Ask for the strongest model of each of two histories."""
     if draw.case_name:
-        answers = draw.shuffled(PAIRS[draw.case_name])
+        answers = draw.shuffled(MODELS_BY_CASE[draw.case_name])
     else:
         answers = [draw.pick(MODELS), draw.pick(MODELS)]
 
@@ -119,7 +119,7 @@ def consistency_models(draw: Draw) -> Draft:
     histories = {}
     parts = {}
     for name, model in zip(draw.variant_order(names), answers, strict=True):
-        histories[name], notes = _draw_history(draw, model)
+        histories[name], notes = _random_history(draw, model)
         parts[name] = choice(
             f"What is the strongest model that {name} satisfies?", MODELS, model, notes, points=2
         )
@@ -171,6 +171,6 @@ KINDS = (
         misconceptions={
             name: partial(_answers_with_wrong_model, *models) for name, models in MISCONCEPTIONS.items()
         },
-        cases=tuple(_case(name, models) for name, models in PAIRS.items()),
+        cases=tuple(_case(name, models) for name, models in MODELS_BY_CASE.items()),
     ),
 )

@@ -138,9 +138,9 @@ class Analysis:
         return all(self.find_total_order(self.causal, readers=(client,)) for client in CLIENTS)
 
     def classify(self) -> tuple[str, tuple[int, ...]]:
-        """Return the strongest model that the history satisfies, and a witness.
+        """Return the strongest model that the history satisfies, and the operations that prove it.
 
-        For "linearizable" and "sequential", the witness is a valid total order. For "causal", it is (). If no
+        For "linearizable" and "sequential", the proof is a valid total order. For "causal", it is (). If no
         model holds, it is a (read, write) pair that violates causality.
         """
         if order := self.find_total_order(self.real_time | self.causal):
@@ -152,28 +152,28 @@ class Analysis:
                 return "none of these", (read, write)
         return "causal", ()
 
-    def explain(self, model: str, witness: tuple[int, ...]) -> list[str]:
+    def explain(self, model: str, proof_indexes: tuple[int, ...]) -> list[str]:
         """Return the worked answer, or [] if the history is too easy or has no short proof."""
         if model == "linearizable":
-            return self._explain_linearizable(witness)
+            return self._explain_linearizable(proof_indexes)
         if model == "sequential":
-            return self._explain_sequential(witness)
+            return self._explain_sequential(proof_indexes)
         if model == "none of these":
-            read, write = witness
+            read, write = proof_indexes
             return self._explain_causality_violation(read, write)
         return self._explain_causal()
 
-    def _explain_linearizable(self, witness: tuple[int, ...]) -> list[str]:
-        if list(witness) == sorted(witness, key=lambda i: self.ops[i]["start"]):
+    def _explain_linearizable(self, proof_indexes: tuple[int, ...]) -> list[str]:
+        if list(proof_indexes) == sorted(proof_indexes, key=lambda i: self.ops[i]["start"]):
             return []  # the obvious order works
-        order = "; ".join(self.names[i] for i in witness)
+        order = "; ".join(self.names[i] for i in proof_indexes)
         return [f"This order respects real time and explains every read: {order}."]
 
-    def _explain_sequential(self, witness: tuple[int, ...]) -> list[str]:
+    def _explain_sequential(self, proof_indexes: tuple[int, ...]) -> list[str]:
         cycle = self.explain_cycle(self.real_time | self.causal)
         if not cycle:
             return []
-        order = "; ".join(self.names[i] for i in witness)
+        order = "; ".join(self.names[i] for i in proof_indexes)
         return [
             "It is not linearizable, because these requirements form a cycle:",
             *cycle,

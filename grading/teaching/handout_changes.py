@@ -20,8 +20,7 @@ from typing import Literal
 from grading.teaching.handout_pages import page_fingerprint
 from grading.teaching.handout_settings import NOTE_ID
 from grading.teaching.withheld_hints import PLACEHOLDER
-from labkit.command.update.cells import cell_digest
-from labkit.command.update.cells import mark as digest_of
+from labkit.command.update.cells import cell_digest, digest_of
 from labkit.command.update.folder import learners_files
 from labkit.command.update.notes import lab_of_notes
 from labkit.command.update.record import WHOLE_FILE, UpdateRecord, read_record

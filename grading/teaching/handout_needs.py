@@ -1,7 +1,7 @@
 """Find what a handout's labs need and lack: the answers to an optional notebook, or an absent lab.
 
 A *handout* is the copy of the course that students get. The instructor's ``Adaptation`` can make notebooks
-optional. If a required notebook builds on the answers to one of those, its solutions must be released.
+optional. If a required notebook builds on the answers to one of those, its solutions must be included.
 """
 
 from __future__ import annotations
@@ -25,12 +25,12 @@ NEEDS_FILE = "needs.toml"
 """For each notebook of a lab, it lists the notebooks of earlier labs whose answers the checks run."""
 
 
-def missing_prerequisite_notices(labs: Mapping[str, CourseLab], released: Collection[str]) -> Iterator[str]:
+def missing_prerequisite_notices(labs: Mapping[str, CourseLab], handed_out: Collection[str]) -> Iterator[str]:
     """Yield a notice for each lab that assumes knowledge from a lab outside `labs`.
 
-    The labs in `released` were handed out earlier, and get no further notice.
+    The labs in `handed_out` get no further notice.
     """
-    for lab_id in sorted(labs.keys() - released):
+    for lab_id in sorted(labs.keys() - handed_out):
         prerequisites = read_listing(labs[lab_id].lab.folder).choices
         for alternatives in prerequisites:  # any one of these labs is enough
             if labs.keys().isdisjoint(alternatives):
@@ -42,13 +42,13 @@ def missing_prerequisite_notices(labs: Mapping[str, CourseLab], released: Collec
 
 
 def require_solvable(
-    folder: Path, labs: Mapping[str, CourseLab], adaptation: Adaptation, released: Collection[str]
+    folder: Path, labs: Mapping[str, CourseLab], adaptation: Adaptation, with_solutions: Collection[str]
 ) -> None:
-    """Raise CourseError if required work needs optional exercises whose solutions are not `released`.
+    """Raise CourseError if required work needs optional exercises that are not in `with_solutions`.
 
     For an existing handout, the error is a HandoutConflict, so that a hub starts with its current labs.
     """
-    unmet = unmet_needs(labs, adaptation, released)
+    unmet = unmet_needs(labs, adaptation, with_solutions)
     if not unmet:
         return
     command = ["labkit-grader", "handout", str(folder), "--labs", *labs, "--solutions", *unmet]
@@ -64,11 +64,11 @@ def require_solvable(
 
 
 def unmet_needs(
-    labs: Mapping[str, CourseLab], adaptation: Adaptation, released: Collection[str]
+    labs: Mapping[str, CourseLab], adaptation: Adaptation, with_solutions: Collection[str]
 ) -> dict[str, list[str]]:
     """Map each optional notebook to the required ones that need its answers, as in {"04a": ["04b"]}.
 
-    Exercises whose solutions are `released` do not count.
+    The exercises in `with_solutions` do not count, because students get their solutions.
     """
     optional_questions: dict[str, list[str]] = {}
     for lab_id, lab in labs.items():
@@ -79,7 +79,7 @@ def unmet_needs(
     unmet: dict[str, list[str]] = {}
     for lab in labs.values():
         for required in sorted(lab.cells_by_notebook.keys() - optional_questions.keys()):
-            missing = set(needed_exercises(lab, required, labs)).difference(released)
+            missing = set(needed_exercises(lab, required, labs)).difference(with_solutions)
             for name, questions in optional_questions.items():
                 if missing.intersection(questions):
                     unmet.setdefault(short_name(name), []).append(short_name(required))
@@ -93,7 +93,8 @@ def needed_exercises(lab: CourseLab, notebook: str, labs: Mapping[str, CourseLab
     """
     for cell in lab.cells_by_notebook[notebook]:
         if cell.is_code:
-            yield from used_answers(cell.released)
+            student_source = cell.released
+            yield from used_answers(student_source)
 
     path = lab.own / NEEDS_FILE
     needs = tomllib.loads(path.read_text(encoding="utf-8")) if path.exists() else {}

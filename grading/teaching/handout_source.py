@@ -21,7 +21,7 @@ from urllib.request import url2pathname
 from grading.teaching.handout_changes import FileChange, fingerprint, released_cells
 from grading.teaching.withheld_hints import PLACEHOLDER
 from labkit.command.update import files
-from labkit.command.update.cells import mark as digest_of
+from labkit.command.update.cells import digest_of
 from labkit.command.update.history import read_history
 from labkit.command.update.record import is_newer, read_record
 from labkit.notebook.course.lab import HINTS_FILE, CourseError, is_in_package

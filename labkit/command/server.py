@@ -87,7 +87,7 @@ def continued_notebook(labs: Path, root: Path) -> str:
     """
     with suppress(Exception):  # `prepare_start_page` reports a damaged folder
         if suggested := read_overview(labs_in(labs.parent)).suggested:
-            return suggested[0].entry.relative_to(root).as_posix()
+            return suggested[0].next_notebook.relative_to(root).as_posix()
     return ""
 
 

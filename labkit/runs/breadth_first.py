@@ -57,7 +57,7 @@ class Search:
         self.violation: Violation | None = None
         self.end = 0  # the index of the state at which the search ended
         self.is_complete = False
-        self.bounded = 0  # the number of transitions that exceeded the bounds
+        self.edges_out_of_bounds = 0
 
     def run(
         self,
@@ -118,11 +118,13 @@ class Search:
                 emitted_after = emitted | edge.emitted
                 if emitted_after != emitted:
                     is_new = self._register_unless_subsumed(covers_by_locals[local_states], emitted_after)
-                    return is_new and self._add_successor(index, edge, (local_states, emitted_after), goal)
+                    if not is_new:
+                        return False
+                    return self._add_successor(index, edge, (local_states, emitted_after), goal)
             if edges:
                 enabled.append((member_index, edges))
 
-        # An edge with a ``cost`` uses up a restart. The low bits count them in unary: 0b111 becomes 0b011.
+        # The low bits count the remaining restarts in unary, so with one fewer, 0b111 becomes 0b011.
         restarts = emitted & self.space.restarts
         after_restart = (emitted ^ restarts) | (restarts >> 1)
 
@@ -130,18 +132,21 @@ class Search:
         for member_index, edges in enabled:
             draft = list(local_states)
             for edge in edges:
-                if not edge.after.is_within:  # beyond the caller's bounds, such as a highest term
-                    self.bounded += 1
+                if not edge.after.is_in_bounds:
+                    self.edges_out_of_bounds += 1
                     continue
                 draft[member_index] = edge.after
                 locals_after = tuple(draft)
-                emitted_after = edge.emitted | (after_restart if edge.cost else emitted)
+                emitted_after = edge.emitted | (after_restart if edge.restarts_used else emitted)
 
                 covers = covers_by_locals[locals_after]
                 if emitted_after in covers and not edge.violation:
                     continue  # fast path: most revisited states are exact duplicates
-                should_add = self._register_unless_subsumed(covers, emitted_after) or edge.violation
-                if should_add and self._add_successor(index, edge, (locals_after, emitted_after), goal):
+                is_new = self._register_unless_subsumed(covers, emitted_after)
+                if not is_new and not edge.violation:
+                    continue
+                should_stop = self._add_successor(index, edge, (locals_after, emitted_after), goal)
+                if should_stop:
                     return True
         return False
 
@@ -206,11 +211,13 @@ class FifoSearch(Search):
 
         for member_index in active_members:
             for edge in self.space.enabled_edges(member_index, local_states[member_index], queues):
-                if edge.cost and not restarts:  # the edge needs a restart, and none remains
+                if edge.restarts_used and not restarts:
                     continue
                 queues_after: Any = fifo.queues_after(queues, edge.step, edge.queued)
-                if not edge.after.is_within or any(len(queue) > self.queue_max for _, queue in queues_after):
-                    self.bounded += 1
+                if not edge.after.is_in_bounds or any(
+                    len(queue) > self.queue_max for _, queue in queues_after
+                ):
+                    self.edges_out_of_bounds += 1
                     continue
 
                 locals_after = (
@@ -219,11 +226,11 @@ class FifoSearch(Search):
                     *local_states[member_index + 1 : -1],
                     queues_after,
                 )
-                emitted_after = edge.emitted | (after_restart if edge.cost else emitted)
-                should_add = (
-                    self._register_unless_subsumed(self._covers[locals_after], emitted_after)
-                    or edge.violation
-                )
-                if should_add and self._add_successor(index, edge, (locals_after, emitted_after), goal):
+                emitted_after = edge.emitted | (after_restart if edge.restarts_used else emitted)
+                is_new = self._register_unless_subsumed(self._covers[locals_after], emitted_after)
+                if not is_new and not edge.violation:
+                    continue
+                should_stop = self._add_successor(index, edge, (locals_after, emitted_after), goal)
+                if should_stop:
                     return True
         return False

@@ -161,7 +161,7 @@ def _result(searches: list[Search]) -> Found:
         states=_state_count(searches),
         handlers=last.space.handlers,
         is_complete=last.is_complete,
-        bounded=sum(finished.bounded for finished in searches),
+        bounded=sum(finished.edges_out_of_bounds for finished in searches),
     )
 
 

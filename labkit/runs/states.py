@@ -57,7 +57,7 @@ class Edge:
     """The bits of the messages that it sends and the facts that it states."""
     facts: int
     """The bits of the facts alone."""
-    cost: int
+    restarts_used: int
     """The number of restarts that it uses up: 0 or 1."""
     step: ScheduleStep
     """The event that calls the handler."""
@@ -72,12 +72,12 @@ class Edge:
 class Local:
     """One local state of one member. Its transitions are computed lazily."""
 
-    __slots__ = ("edges", "is_within", "key", "loops", "options", "relevant", "tried", "view")
+    __slots__ = ("edges", "is_in_bounds", "key", "loops", "options", "relevant", "tried", "view")
 
-    def __init__(self, key: ActorState, view: Mapping[str, Any], is_within: bool) -> None:
+    def __init__(self, key: ActorState, view: Mapping[str, Any], is_in_bounds: bool) -> None:
         self.key = key  # the snapshot from which the member can be restored
         self.view = view  # its observable state
-        self.is_within = is_within  # whether it satisfies the state constraint
+        self.is_in_bounds = is_in_bounds  # whether it satisfies the state constraint
 
         self.tried = 0  # the bit set of the messages that were tried in this state
         self.relevant = 0  # the subset of those that had an effect
@@ -188,7 +188,9 @@ class Space:
             call = member.calls[local.key.next_call]
             edges += self._edges_for(member_index, local, ScheduleStep("invoke", member.id, data=call))
         if self.restarts and member.may_crash:
-            edges.append(self._compute_edge(member_index, local, ScheduleStep("start", member.id), cost=1))
+            edges.append(
+                self._compute_edge(member_index, local, ScheduleStep("start", member.id), restarts_used=1)
+            )
         return edges
 
     def _edges_for(
@@ -206,7 +208,9 @@ class Space:
                 interrupted = ScheduleStep(
                     step.kind, step.node, step.source, step.data, cut=effects_before_crash
                 )
-                edges.append(self._compute_edge(member_index, local, interrupted, message_bit, cost=1))
+                edges.append(
+                    self._compute_edge(member_index, local, interrupted, message_bit, restarts_used=1)
+                )
         return edges
 
     def _compute_edge(
@@ -215,7 +219,7 @@ class Space:
         before: Local | None,
         step: ScheduleStep,
         message_bit: int = NO_MESSAGE,
-        cost: int = 0,
+        restarts_used: int = 0,
     ) -> Edge:
         """Run the handler for `step` in the state `before`, which is None for the first boot."""
         member = self.members[member_index]
@@ -232,8 +236,8 @@ class Space:
         emitted, queued = self._emit(member.id, step, result.effects)
         facts = emitted & self.bits.facts
         after = before if before and result.key == key_before else self._intern(member_index, result.key)
-        required = (message_bit | RESTART_BIT) if cost else message_bit
-        return Edge(required, after, emitted, facts, cost, step, effect_count, queued, violation)
+        required = (message_bit | RESTART_BIT) if restarts_used else message_bit
+        return Edge(required, after, emitted, facts, restarts_used, step, effect_count, queued, violation)
 
     def _emit(self, member_id: NodeId, step: ScheduleStep, effects: list[Effect]) -> tuple[int, SentMessages]:
         """Return a step's ``Edge.emitted`` and ``Edge.queued``. ``FifoSpace`` overrides this."""
@@ -245,8 +249,8 @@ class Space:
         if local is None:
             member = self.members[member_index]
             view = member.handle.observe()
-            is_within = self._within is None or bool(self._within(member.id, view))
-            local = Local(key, view, is_within)
+            is_in_bounds = self._within is None or bool(self._within(member.id, view))
+            local = Local(key, view, is_in_bounds)
             self._locals[member_index, key] = local
         return local
 
@@ -255,7 +259,7 @@ def _store(local: Local, edges: list[Edge]) -> None:
     """Add each edge to ``local.edges`` or ``local.loops``. Discard it if it has no effect."""
     for edge in edges:
         # The search takes self-loops at once, so one that uses up a restart must be an ordinary edge.
-        if edge.after is not local or edge.violation or (edge.cost and edge.emitted):
+        if edge.after is not local or edge.violation or (edge.restarts_used and edge.emitted):
             local.edges.append(edge)
         elif edge.emitted:
             local.loops.append(edge)

@@ -58,7 +58,7 @@ def normalised(source: str) -> str:
     return source.replace("\r\n", "\n").strip()
 
 
-def mark(text: str | bytes) -> str:
+def digest_of(text: str | bytes) -> str:
     """Return the digest of a string or bytes: the first 16 hex digits of its SHA-256 hash."""
     data = text.encode(errors="surrogatepass") if isinstance(text, str) else text
     return hashlib.sha256(data).hexdigest()[:16]
@@ -66,7 +66,7 @@ def mark(text: str | bytes) -> str:
 
 def cell_digest(source: str) -> str:
     """The digest of a cell's text."""
-    return mark(normalised(source))
+    return digest_of(normalised(source))
 
 
 def cells_of(path: Path) -> list[DigestedCell]:

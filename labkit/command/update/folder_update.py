@@ -6,7 +6,7 @@
 - A file that the course no longer has is deleted, unless it is a notebook or was edited.
 
 To detect edits, the folder's *record* stores the digest of every version of a file that an update may have
-written. A file that matches none of them was edited by the learner. These digests, computed by ``mark``,
+written. A file that matches none of them was edited by the learner. These digests, computed by ``digest_of``,
 are in ``record.known``. ``record.delivered`` has only the digest of each file's latest delivered version.
 
 A *handout* is a version of the course that an instructor has prepared for a class. It may omit some labs.
@@ -20,7 +20,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from labkit.command.update import files
-from labkit.command.update.cells import cells_of, mark
+from labkit.command.update.cells import cells_of, digest_of
 from labkit.command.update.course_files import (
     SYSTEM_FILES,
     is_handout,
@@ -112,7 +112,7 @@ class FolderUpdate:
             if name in self.notebooks:
                 self.record.add_known(name, self.notebooks[name].digests)
             else:
-                self.record.add_known(name, {WHOLE_FILE: mark(source.read_bytes())})
+                self.record.add_known(name, {WHOLE_FILE: digest_of(source.read_bytes())})
         files.remove_leftovers(self.folder / RECORD)
         self.record.save(self.folder)
 
@@ -164,13 +164,13 @@ class FolderUpdate:
             yield from update_notebook(notebook, target, backup.parent, recorded, downgrade=self.downgrade)
         elif target.read_bytes() != content:
             yield from self._replace_file(name, content)
-        self.record.delivered[name] = mark(content)
+        self.record.delivered[name] = digest_of(content)
 
     def _replace_file(self, name: str, content: bytes) -> Iterator[Notice]:
         """Replace a file that is not a notebook. An edited one stays until the course has a new version."""
         target = self.folder / name
         if self._is_edited(name):
-            if self.record.delivered.get(name) == mark(content):
+            if self.record.delivered.get(name) == digest_of(content):
                 return
             copy = files.copy_aside(target)
             yield Notice(
@@ -216,7 +216,7 @@ class FolderUpdate:
         with_unix_endings = content.replace(b"\r\n", b"\n")
         recorded = self.record.known.get(name, {}).get(WHOLE_FILE, ())
         released = {*recorded, *self.early_digests.get(name, ())}
-        return mark(content) not in released and mark(with_unix_endings) not in released
+        return digest_of(content) not in released and digest_of(with_unix_endings) not in released
 
 
 def _failure_notice(names: list[str], cause: str) -> Notice:

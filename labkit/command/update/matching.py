@@ -14,7 +14,7 @@ from labkit.command.update.origins import CellOrigin
 from labkit.notebook.course.cells import exercise_of, kind_of
 
 
-def match(origins: Sequence[CellOrigin], new: Sequence[DigestedCell]) -> dict[int, CellOrigin]:
+def match_to_release(origins: Sequence[CellOrigin], new: Sequence[DigestedCell]) -> dict[int, CellOrigin]:
     """Map each position in the `new` release to the earlier version of that cell, if there is one.
 
     There are three rounds. Each pairs up the still unmatched cells that have equal keys.

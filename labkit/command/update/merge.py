@@ -24,11 +24,11 @@ from dataclasses import dataclass, field
 from operator import attrgetter
 from typing import Any
 
-from labkit.command.update.cells import DigestedCell, mark
+from labkit.command.update.cells import DigestedCell, digest_of
 from labkit.command.update.history import Digests
-from labkit.command.update.matching import match
+from labkit.command.update.matching import match_to_release
 from labkit.command.update.origins import CellOrigin, answers_in, find_origins, id_in_metadata
-from labkit.command.update.placement import place
+from labkit.command.update.placement import place_added_cells
 from labkit.notebook.course.cells import OUTCOME_SUFFIX, exercise_of, kind_of
 
 VALID_ID = re.compile(r"[a-zA-Z0-9_-]{1,64}")
@@ -75,21 +75,13 @@ def merge(
     cells = list(old)
     # An origin says which released cell a cell came from, and whether the learner edited or deleted it.
     origins = find_origins(cells, new, base, history or {})
-    origin_by_position = match(origins, new)
+    origin_by_position = match_to_release(origins, new)
     position_by_index = _new_positions(origin_by_position)
 
     merged = Merged()
     removed_indexes = _record_removals(origins, position_by_index, base, merged)
-    surviving_indexes = set(range(len(cells))) - removed_indexes
-    learners_indexes = surviving_indexes - position_by_index.keys()
-    removed_without_position = dict.fromkeys(removed_indexes, None)
-    new_positions = position_by_index | removed_without_position
-    indexes_to_insert_at = place(learners_indexes, new_positions, new)
-
-    # New starter code must not override an answer that the learner wrote in another exercise's cell.
-    answered: set[str] = set()
-    for index in surviving_indexes:
-        answered.update(answers_in(cells[index]))
+    indexes_to_insert_at = _plan_insertions(len(cells), position_by_index, removed_indexes, new)
+    answered = _answered_exercises(cells, removed_indexes)
     taken_ids = {cell.id for cell in new}
 
     def insert_learners_cells(position: int) -> None:
@@ -140,6 +132,24 @@ def _record_removals(
     return removed_indexes
 
 
+def _plan_insertions(
+    cell_count: int, position_by_index: dict[int, int], removed_indexes: set[int], new: Sequence[DigestedCell]
+) -> dict[int, list[int]]:
+    """Map positions in the new release to the indexes of the learner's own cells to insert there."""
+    released_positions = position_by_index | dict.fromkeys(removed_indexes, None)
+    added_indexes = set(range(cell_count)) - released_positions.keys()
+    return place_added_cells(added_indexes, released_positions, new)
+
+
+def _answered_exercises(cells: Sequence[DigestedCell], removed_indexes: Container[int]) -> set[str]:
+    """Return the exercises answered in any remaining cell. New starter code must not override those."""
+    answered: set[str] = set()
+    for index, cell in enumerate(cells):
+        if index not in removed_indexes:
+            answered.update(answers_in(cell))
+    return answered
+
+
 def _is_wanted(cell_id: str, answered: Container[str | None], merged: Merged) -> bool:
     """Whether to add a cell that is new in this release.
 
@@ -177,7 +187,7 @@ def _as_learners_cell(cell: DigestedCell, taken: Container[str]) -> dict[str, An
     """
     cell_id = cell.id
     while cell_id in taken or not VALID_ID.fullmatch(cell_id):
-        cell_id = mark(f"{cell_id} {cell.digest}")[:GENERATED_ID_LENGTH]
+        cell_id = digest_of(f"{cell_id} {cell.digest}")[:GENERATED_ID_LENGTH]
 
     is_copy_of_released = bool(id_in_metadata(cell))
     unwanted = RELEASE_METADATA if is_copy_of_released else ()

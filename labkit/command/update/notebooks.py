@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from labkit.command.update import files
-from labkit.command.update.cells import DigestedCell, cells_of, mark, was_released_as
+from labkit.command.update.cells import DigestedCell, cells_of, digest_of, was_released_as
 from labkit.command.update.history import CellHistory, Digests, combined, read_history
 from labkit.command.update.merge import Merged, merge
 from labkit.command.update.notebook_notices import (
@@ -119,7 +119,7 @@ def _has_legacy_changes_page(target: Path, stamp: Stamp, outdated: Outdated) -> 
 
 def _back_up(path: Path, content: bytes, backups: Path) -> None:
     """Save a file's `content` in the folder `backups`, under a name that depends on the content."""
-    short_digest = mark(content)[:8]
+    short_digest = digest_of(content)[:8]
     files.write(backups / f"{path.stem}-{short_digest}{path.suffix}", content, like=path)
 
 

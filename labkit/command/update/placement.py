@@ -49,7 +49,7 @@ class _Neighbours(NamedTuple):
     """All cells below, nearest first."""
 
 
-def place(
+def place_added_cells(
     added_indexes: Collection[int], new_positions: NewPositions, release: Sequence[DigestedCell]
 ) -> dict[int, list[int]]:
     """Map positions in `release` to the indexes of the added cells to insert there.

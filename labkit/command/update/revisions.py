@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from labkit.command.update.cells import cell_digest, mark
+from labkit.command.update.cells import cell_digest, digest_of
 from labkit.notebook.course.changes import CHANGED, KINDS, Change, has_requirements, requirements_in
 from labkit.notebook.course.lab import CourseError
 
@@ -101,4 +101,4 @@ def change_since(revisions: Sequence[Revision], digest: str, answer: str, stub: 
 
 
 def _definition_digests(source: str) -> set[str]:
-    return {mark(json.dumps(definition)) for definition in requirements_in(source)}
+    return {digest_of(json.dumps(definition)) for definition in requirements_in(source)}

@@ -41,27 +41,33 @@ class _NotWritten(AssertionError, Unwritten):
 def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType, seed: object = 0) -> str:
     """Run `check` on a program made of the given node and client classes, for example in a pytest test.
 
-    A module, such as ``load_project()``, stands for all of its classes. `check` receives the program, and
-    passes it to ``drive``, ``walks``, ``scenarios``, ``model_check`` or ``node_harness``. A scenario may use
-    ``assert``. If the check passes, return a summary of the explored runs. Otherwise, raise AssertionError
-    with the violated invariant, a short counterexample, and the line that opens the run in the debugger. The
-    same `seed` always gives the same result. AssertionError is also raised if the check runs nothing or if
-    model checking is skipped. Outside a notebook, a goal that no run reached causes a warning.
+    - `check` receives the program, and passes it to ``drive``, ``walks``, ``scenarios``, ``model_check`` or
+      ``node_harness``. A scenario may use ``assert``.
+    - A module among `classes`, such as ``load_project()``, stands for all of its classes.
+    - The same `seed` always gives the same result.
+
+    If the check passes, return a summary of the explored runs. Outside a notebook, a goal that no run reached
+    causes a warning.
+
+    If it fails, raise AssertionError with the violated invariant, a short counterexample, and the line that
+    opens the run in the debugger. It also fails if it runs nothing or if model checking is skipped.
     """
     __tracebackhide__ = True  # hide this frame from pytest's tracebacks
     if not classes or not all(map(_is_node_class_or_module, classes)):
         raise TypeError(
             "verify(check, *classes) needs the check first, and then one or more Node subclasses or modules"
         )
-    raised: list[Exception] = []  # keeps the exception that ``run_check`` turns into a verdict
+    first_error: Exception | None = None  # a verdict has only text, and re-raising needs the exception
 
     @wraps(check)
     def run(program: Program) -> None:
+        nonlocal first_error
         trial().is_own_test = True
         try:
             require_executed("check", check(program))
         except Exception as error:
-            raised.append(error)
+            if first_error is None:
+                first_error = error
             if isinstance(error, AttributeError) and error.obj is program:  # it was used like a driver
                 error.add_note(SCENARIO_MIXUP_ADVICE)
             harness_steps = trial().taken  # the handler calls made through ``node_harness``
@@ -83,17 +89,22 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
         return verdict.evidence
 
     is_bug_in_test = Cause.MALFORMED_RESULT in verdict.causes or Cause.CHECK_CRASHED in verdict.causes
-    if raised and is_bug_in_test:
-        raise _without_kit_frames(raised[0])  # its traceback is more useful than a report
-    if raised and isinstance(raised[0], Unwritten):
-        raise _NotWritten(f"the test needs code that is not written yet ({raised[0]})")
+    if first_error is not None and is_bug_in_test:
+        raise _without_kit_frames(first_error)  # its traceback is more useful than a report
+    if isinstance(first_error, Unwritten):
+        raise _NotWritten(f"the test needs code that is not written yet ({first_error})")
 
     lines = _save_and_describe(verdict, wrapped_check, classes)
+    raise AssertionError(_with_advice(lines, verdict))
+
+
+def _with_advice(lines: list[str], verdict: Verdict) -> str:
+    """Join the lines of a failure report, and add advice on a likely mistake."""
     # If a scenario was passed as the check, its ``driver.call(...)`` went to ``program.call``, which looked
     # for a function of the program.
     if Cause.MISSING_FUNCTION in verdict.causes:
-        lines.append(SCENARIO_MIXUP_ADVICE)
-    raise AssertionError("\n".join(lines))
+        lines = [*lines, SCENARIO_MIXUP_ADVICE]
+    return "\n".join(lines)
 
 
 def _is_node_class_or_module(part: object) -> bool:

@@ -5,7 +5,7 @@ passed, or has failed since. Learners may skip questions, so the suggestion cont
 instead of going back to the first gap:
 
 >>> progress = LabProgress(Listing(), questions=["9.1", "9.2", "9.3"], passed={"9.2"})
->>> progress.open_graded
+>>> progress.unsolved_graded
 ['9.1', '9.3']
 >>> progress.next_question
 '9.3'
@@ -32,10 +32,10 @@ class LabProgress:
     """The questions that have passed at least once."""
     saved_at: float = 0
     """The Unix time at which the learner last worked on the lab."""
-    last_checked: str = ""
+    latest_question: str = ""
     """The question that was checked last, whatever the result, or "" if none is known."""
     notebook_questions: Sequence[str] = ()
-    """The questions of the current notebook, the one with `last_checked`. A lab may have several."""
+    """The questions of the current notebook, the one with `latest_question`. A lab may have several."""
     failing: Collection[str] = ()
     """The questions whose latest check failed, even if an earlier one passed."""
     ungraded: Collection[str] = ()
@@ -46,7 +46,7 @@ class LabProgress:
         return [question for question in self.questions if question not in self.ungraded]
 
     @property
-    def open_graded(self) -> list[str]:
+    def unsolved_graded(self) -> list[str]:
         """The graded questions that are open."""
         return [question for question in self.graded if self.is_open(question)]
 
@@ -59,13 +59,13 @@ class LabProgress:
     def suggestions(self) -> Sequence[str]:
         """The questions to continue with, best first, without skipped ones. A question may occur twice."""
         not_reached = self._not_reached()
-        later_in_lab = [question for question in self.open_graded if question in not_reached]
+        later_in_lab = [question for question in self.unsolved_graded if question in not_reached]
         return [*self._suggestions_in_notebook(), *later_in_lab, *self._failing_among(self.graded)]
 
     @property
     def next_question(self) -> str:
         """The best suggestion, or else the first skipped question. Raises IndexError if there is neither."""
-        return (self.suggestions or self.open_graded)[0]
+        return (self.suggestions or self.unsolved_graded)[0]
 
     def is_open(self, question: str) -> bool:
         """Whether a question has never passed, or has failed since."""
@@ -73,7 +73,7 @@ class LabProgress:
 
     def _not_reached(self) -> Sequence[str]:
         """Return the questions after the latest check or, if that is unknown, after the last passed one."""
-        reached = [self.last_checked] if self.last_checked else self.passed
+        reached = [self.latest_question] if self.latest_question else self.passed
         start = 0
         for index, question in enumerate(self.questions):
             if question in reached:
@@ -82,9 +82,9 @@ class LabProgress:
 
     def _suggestions_in_notebook(self) -> list[str]:
         """Return the questions to continue with in the current notebook, best first."""
-        if self.last_checked not in self.notebook_questions:
+        if self.latest_question not in self.notebook_questions:
             return []
-        split = self.notebook_questions.index(self.last_checked) + 1
+        split = self.notebook_questions.index(self.latest_question) + 1
         up_to_last_check = self.notebook_questions[:split]
         below_last_check = self.notebook_questions[split:]
 

@@ -45,12 +45,12 @@ def _can_work_on(lab: LabProgress, done: Collection[str]) -> bool:
 
 def _labs_with_skipped_work(labs: Mapping[str, LabProgress], ids: Sequence[str]) -> list[str]:
     """Return the labs among `ids` that still have unsolved graded questions. They are the last resort."""
-    return [lab_id for lab_id in ids if labs[lab_id].open_graded]
+    return [lab_id for lab_id in ids if labs[lab_id].unsolved_graded]
 
 
 def _labs_in_progress(labs: Mapping[str, LabProgress]) -> list[str]:
     """Return the current lab, then the started labs that were not left behind, most recently used first."""
-    used = [lab_id for lab_id, lab in labs.items() if lab.is_started or lab.last_checked]
+    used = [lab_id for lab_id, lab in labs.items() if lab.is_started or lab.latest_question]
     if not used:
         return []
     current_id, *older = sorted(used, key=lambda lab_id: (labs[lab_id].saved_at, lab_id), reverse=True)
@@ -66,7 +66,7 @@ def _finished_labs(labs: Mapping[str, LabProgress], current_id: str) -> set[str]
     """Return the labs with no question to continue with. Optional work counts only in the current lab."""
     finished = set()
     for lab_id, lab in labs.items():
-        has_only_optional_work = not lab.open_graded
+        has_only_optional_work = not lab.unsolved_graded
         if not lab.suggestions or (has_only_optional_work and lab_id != current_id):
             finished.add(lab_id)
     return finished

@@ -1,6 +1,6 @@
 """Collect what the home page and ``progress()`` show: the learner's labs, progress and next step.
 
-For example, ``read_overview(labs_in(root)).suggested[0].entry`` is the notebook to open next.
+For example, ``read_overview(labs_in(root)).suggested[0].next_notebook`` is the notebook to open next.
 
 A *question* is anything that ``check`` takes, such as the exercise "9.1". A lab's *record* is the JSON object
 in its progress file. These sections of it, all keyed by question, are read here:
@@ -31,7 +31,7 @@ from labkit.notebook.course.settings import CourseSettings, read_course_settings
 from labkit.notebook.program import answers
 from labkit.notebook.program.check_history import LATEST_FAILED, PASSED_CODE
 
-POSITION_SECTION = "position"
+LATEST_CHECK_SECTION = "position"
 """The section of the progress file that has the latest check. The files of older releases lack it."""
 ORIGINAL_NAME = re.compile(r"(?P<lab>\d\d)(?P<letter>[a-z]?)_(?P<topic>\w+)")
 """Matches the name of a notebook as the course supplies it, such as ``09b_log``."""
@@ -56,11 +56,11 @@ class LabOverview:
 
     @property
     def has_run_check(self) -> bool:
-        return bool(self.progress.last_checked)
+        return bool(self.progress.latest_question)
 
     @property
     def is_finished(self) -> bool:
-        return self.progress.is_started and all(self.results) and not self.progress.open_graded
+        return self.progress.is_started and all(self.results) and not self.progress.unsolved_graded
 
     @property
     def results(self) -> list[bool]:
@@ -69,9 +69,9 @@ class LabOverview:
         return [question in self.progress.passed for question in questions]
 
     @property
-    def entry(self) -> Path:
+    def next_notebook(self) -> Path:
         """The notebook to continue with, or the first one if nothing is left."""
-        has_next_question = bool(self.progress.suggestions or self.progress.open_graded)
+        has_next_question = bool(self.progress.suggestions or self.progress.unsolved_graded)
         if has_next_question:
             return self.places[self.progress.next_question].path
         return next(iter(self.notebooks), self.lab.folder)
@@ -150,11 +150,11 @@ def read_overview(labs: Sequence[Lab]) -> Overview:
     return Overview(settings, list(overviews.values()), suggested)
 
 
-def record_position(lab: Lab, question: str) -> None:
+def record_latest_check(lab: Lab, question: str) -> None:
     """Remember that the learner is working on `question` now."""
     notebook = running_notebook()
     latest = LatestCheck(question, time.time(), notebook.name if notebook else "")
-    answers.remember(lab, POSITION_SECTION, "latest", latest._asdict())
+    answers.remember(lab, LATEST_CHECK_SECTION, "latest", latest._asdict())
 
 
 def _read_lab(lab: Lab, listing: Listing, ungraded: Collection[str]) -> LabOverview:
@@ -172,9 +172,9 @@ def _read_lab(lab: Lab, listing: Listing, ungraded: Collection[str]) -> LabOverv
     progress = LabProgress(
         listing=listing,
         questions=questions,
-        passed=_passed(record),
+        passed=_completed(record),
         saved_at=latest.time,
-        last_checked=latest_question,
+        latest_question=latest_question,
         notebook_questions=notebook_questions,
         failing=_failing(record),
         ungraded=ungraded,
@@ -183,7 +183,7 @@ def _read_lab(lab: Lab, listing: Listing, ungraded: Collection[str]) -> LabOverv
 
 
 def _latest_check(lab: Lab, record: Mapping[str, Any]) -> LatestCheck:
-    match _section(record, POSITION_SECTION).get("latest"):
+    match _section(record, LATEST_CHECK_SECTION).get("latest"):
         case {"question": str(question), "time": float(seconds), "notebook": str(notebook)}:
             return LatestCheck(question, seconds, notebook)
     return LatestCheck(question="", time=answers.saved_at(lab))
@@ -191,21 +191,21 @@ def _latest_check(lab: Lab, record: Mapping[str, Any]) -> LatestCheck:
 
 def _furthest_attempted(questions: Sequence[str], record: Mapping[str, Any]) -> str:
     """Estimate the latest check in a progress file that does not record it."""
-    reached = _passed(record) | _failing(record) | _section(record, "attempts").keys()
+    reached = _completed(record) | _failing(record) | _section(record, "attempts").keys()
     return next((question for question in reversed(questions) if question in reached), "")
 
 
-def _passed(record: Mapping[str, Any]) -> set[str]:
-    """Return the questions that have passed in a notebook or in a terminal."""
+def _completed(record: Mapping[str, Any]) -> set[str]:
+    """Return the questions that were checked with the expected result, in a notebook or in a terminal."""
     return {*_section(record, "passed"), *_section(record, PASSED_CODE)}
 
 
 def _failing(record: Mapping[str, Any]) -> set[str]:
     """Return the questions whose latest check failed, unless it was meant to."""
     failed = {question for question, has_failed in _section(record, LATEST_FAILED).items() if has_failed}
-    # An example that is wrong on purpose counts as passed, although no code has ever passed its check.
-    really_passed = {*_section(record, PASSED_CODE), *_section(record, "answers")}
-    expected_to_fail = _passed(record) - really_passed
+    # An example that is wrong on purpose counts as completed, although no code has ever passed its check.
+    passed_by_code = {*_section(record, PASSED_CODE), *_section(record, "answers")}
+    expected_to_fail = _completed(record) - passed_by_code
     return failed - expected_to_fail
 
 

@@ -59,17 +59,19 @@ def _description(page: OverviewPage, lab: LabOverview) -> str:
 def _open_button(page: OverviewPage, lab: LabOverview) -> str:
     has_begun_course = any(other.has_run_check for other in page.overview.labs)
     label = "Continue" if has_begun_course else "Start"
-    return page.link(lab.entry, f"<b>{label} →</b>", fragment=_resume_fragment(lab), style=BUTTON_STYLE)
+    return page.link(
+        lab.next_notebook, f"<b>{label} →</b>", fragment=_resume_fragment(lab), style=BUTTON_STYLE
+    )
 
 
 def _status(lab: LabOverview) -> str:
     """Return a sentence that says where the learner continues in a lab."""
     question = lab.progress.next_question
     name = f"{_question_kind(lab, question)} {question}"
-    if lab.entry == lab.lab.folder:
+    if lab.next_notebook == lab.lab.folder:
         return f"Next is {name}, but its notebook is missing or damaged. See Troubleshooting."
     if len(lab.notebooks) > 1:
-        name += f" ({lab.topic_of(lab.entry)})"
+        name += f" ({lab.topic_of(lab.next_notebook)})"
     if question in lab.progress.failing:
         return f"You stopped at {name}, which does not pass yet."
     return f"Next is {name}."
@@ -83,7 +85,7 @@ def _resume_fragment(lab: LabOverview) -> str:
         return _cell_fragment(lab, cell_kind, question)
 
     # Go to the preceding check, because the text below it introduces the question.
-    questions = lab.questions_in(lab.entry)
+    questions = lab.questions_in(lab.next_notebook)
     above = questions[: questions.index(question)]
     if above and lab.has_run_check:
         return _cell_fragment(lab, "check", above[-1])

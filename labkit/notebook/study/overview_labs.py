@@ -75,7 +75,7 @@ def _tile(page: OverviewPage, lab: LabOverview) -> str:
     title_row = div(title, count, style=ROW_STYLE)
     body = div(title_row, _progress_bar(lab, colour), style="flex-grow:1")
 
-    link = page.link(lab.entry, _number_badge(lab, colour) + body, style=f"{ROW_STYLE};padding:3px 0")
+    link = page.link(lab.next_notebook, _number_badge(lab, colour) + body, style=f"{ROW_STYLE};padding:3px 0")
     tooltip = escape_text(f"{listing.title}. {listing.summary}")
     return f'<div title="{tooltip}">{link}</div>'
 

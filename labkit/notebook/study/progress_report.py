@@ -43,7 +43,7 @@ class _Progress(VerbatimText):
 def _as_text(overview: Overview) -> str:
     if overview.suggested:
         next_lab = overview.suggested[0]
-        lines = [f"Next: {next_lab.progress.next_question}, in {next_lab.entry.name}", ""]
+        lines = [f"Next: {next_lab.progress.next_question}, in {next_lab.next_notebook.name}", ""]
     else:
         lines = ["You have finished your labs.", ""]
 

@@ -242,7 +242,7 @@ class LiveTour(TourPanel):
     def _free_play_invitation(self) -> str:
         if self._guide.shown.tone != "passed" or self.is_over:
             return ""
-        if self._script.exercises and not self._guide.caveat:
+        if self._script.check_ids and not self._guide.caveat:
             return f"One run cannot show every bug. {FREE_PLAY}"
         return FREE_PLAY
 

@@ -78,7 +78,7 @@ class Script:
         return add
 
     @property
-    def exercises(self) -> Sequence[str]:
+    def check_ids(self) -> Sequence[str]:
         """The exercises that the tour runs or, for a project, the milestones that its steps name."""
         if self.needs:
             return self.needs

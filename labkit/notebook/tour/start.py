@@ -57,15 +57,17 @@ class Tour(Script):
         `recorded`, it shows the reference solution's run instead.
         """
         lab = load_lab(current_lab_id())
-        if recorded or not has_processes():
-            return self.recorded(lab, "" if recorded else NO_PROCESSES)
+        if recorded:
+            return self.recorded(lab)
+        if not has_processes():
+            return self.recorded(lab, reason=NO_PROCESSES)
         if reason := self._missing_code_notice(lab):
             return self.recorded(lab, reason)
 
         from labkit.notebook.tour.live import LiveTour
 
-        warn = partial(caveat, lab, exercises=self.exercises)
-        was_edited = partial(is_outdated, lab, exercises=self.exercises)
+        warn = partial(caveat, lab, exercises=self.check_ids)
+        was_edited = partial(is_outdated, lab, exercises=self.check_ids)
         with interruptible():
             tour = LiveTour(self, lambda: current_program(lab).bundle(), caveat=warn, is_outdated=was_edited)
 

@@ -113,7 +113,7 @@ class StepRunner:
         if isinstance(failure, ClusterStopped):  # the learner's program is not to blame
             self.guide.finish(str(failure), tone="failed", notes=notes)
             return
-        failure.checks = failure.checks or step.checks or self._script.exercises
+        failure.checks = failure.checks or step.checks or self._script.check_ids
         self._first_failure = self._first_failure or failure
         self._expects_violation = True  # any later steps are there to show the bug's consequences
         self._panel.show_failure(failure.marks)

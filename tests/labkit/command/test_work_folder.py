@@ -14,7 +14,7 @@ from grading.content.course import open_lab
 from labkit import load_project
 from labkit.__main__ import main
 from labkit.command import open as opening
-from labkit.command.update.cells import mark
+from labkit.command.update.cells import digest_of
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.check import check
 from labkit.notebook.course import lab as labs
@@ -257,7 +257,7 @@ def test_an_edit_of_the_given_code_is_named_but_reformatting_is_not(copy, home, 
     released = given.read_text()
     customized = released + "SET_BY_THE_INSTRUCTOR = 1\n"
     (record := home / "course" / RECORD).parent.mkdir(parents=True)
-    record.write_text(json.dumps({"known": {f"labs/{NAME}/given.py": {"": [mark(customized)]}}}))
+    record.write_text(json.dumps({"known": {f"labs/{NAME}/given.py": {"": [digest_of(customized)]}}}))
     texts = {
         f"# a comment\n{released}\n": False,
         released + "import math\n": True,

@@ -32,9 +32,9 @@ def every_state(space, restarts):
         for place, local in enumerate(locals_):
             edges, loops = space.options(place, local, emitted)
             for edge in [*edges, *loops]:
-                if edge.cost <= left and edge.after.is_within:
+                if edge.restarts_used <= left and edge.after.is_in_bounds:
                     after = (*locals_[:place], edge.after, *locals_[place + 1 :])
-                    state = after, emitted | edge.emitted, left - edge.cost
+                    state = after, emitted | edge.emitted, left - edge.restarts_used
                     if state not in seen:
                         seen.add(state)
                         ahead.append(state)
