@@ -122,7 +122,7 @@ def _build_lab(
     problems = list(record(lab)) if args.record else []
     if args.check:
         problems += stale(lab)  # generated files that are out of date
-        problems += both_ways(lab, only=notebook)  # runs with and without the solutions
+        problems += both_ways(lab, notebook)  # runs with and without the solutions
         return problems
     for path in build(lab, declared):
         print(path.relative_to(args.root))

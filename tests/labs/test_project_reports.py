@@ -12,6 +12,7 @@ from grading.authoring.bugs import read_bugs
 from grading.authoring.edits import apply_edits
 from grading.authoring.programs import bundle_of, open_project
 from grading.classroom.grade import Grading
+from grading.classroom.scoring import Scorer
 from grading.classroom.settings import Settings
 from grading.untrusted.channel import Template
 from grading.untrusted.judge import judging
@@ -146,7 +147,8 @@ def test_the_grader_ranks_a_safety_violation_before_a_storm(tmp_path):
         verdicts = judge.verdicts(
             bundle_of(lab, Section("raft.py", source)), names, lambda _: "public", "hidden"
         )
-    checks = Grading(Settings(), tmp_path)._question(lab, verdicts, True)["checks"]
+    grading = Grading(Settings(), tmp_path)
+    checks = Scorer(grading.settings, grading._examiner)._question_result(lab, verdicts, True)["checks"]
     unsafe, storm = sorted(checks, key=lambda check: check["rank"])
     assert (storm["name"], unsafe["name"]) == names
     assert "This cycle began at step" in storm["what"]

@@ -28,7 +28,7 @@ PLATFORMS = {
 
 def targets():
     """Each platform and Python version in the table, and whether its clusters run on Ray."""
-    for row in (row for row in MACHINES.values() if row.seen != "not supported"):
+    for row in (row for row in MACHINES.values() if row.test_status != "not supported"):
         versions = MACHINES["linux"].python if row.python == "as for Linux" else row.python
         minors = [int(minor) for minor in re.findall(r"3\.(\d+)", versions)]
         for platform in PLATFORMS[row.name]:

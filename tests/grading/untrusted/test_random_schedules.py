@@ -49,7 +49,7 @@ LIMITS = Walk(steps_max=20, restarts=2, cuts=1, duplicates=True)
 
 
 def close_after_run(program, processes):
-    """A replacement for ``RemoteProgram.rest`` that makes every run start new processes."""
+    """A replacement for ``RemoteProgram.mark_idle`` that makes every run start new processes."""
     program.causes(has_failed=False)
     for process in list(processes):
         process.close()
@@ -70,7 +70,7 @@ def walked(host, *, reuses=True, member="", start="", receive="", count=40, limi
     bundle = Bundle("", (Section("cell 1", SOURCE.format(member=member, start=start, receive=receive)),))
     with closing(remote_program(host, bundle, None)) as program:
         if not reuses:
-            program.rest = partial(close_after_run, program)
+            program.mark_idle = partial(close_after_run, program)
         verdict = run_check(Check("90.1", "a test", check), program)
         verdict = explained(verdict, program.causes(has_failed=not verdict.passed))
     causes = verdict.causes, program.meter.exceeded, program.has_ended_process
