@@ -41,6 +41,7 @@ def with_replica(replica):
     return explorer.Store(dict.fromkeys(explorer.REGIONS, replica), stores.DemoClient)
 
 
+@pytest.mark.slow
 def test_the_tour_shows_a_timeout_a_stale_read_and_a_lost_write(cap):
     tour = cap.tour()
     read, conflict = tour.steps["read"], tour.steps["conflict"]

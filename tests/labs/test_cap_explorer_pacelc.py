@@ -20,6 +20,7 @@ def place(pacelc):
     return current(pacelc)["latency_ms"], current(pacelc)["availability"]
 
 
+@pytest.mark.slow
 def test_larger_quorums_cost_latency_and_availability():
     points = [measure(size, size) for size in range(1, 6)]
     assert [point.mean_ms for point in points] == sorted({point.mean_ms for point in points})

@@ -29,6 +29,7 @@ def test_careful_stores_leave_one_side_without_an_answer_and_the_others_none(lab
     assert east == {"primary-backup": 0, "majority": 0, "R = W = 1": 100, "last writer wins": 100}
 
 
+@pytest.mark.slow
 def test_only_stores_that_answer_everywhere_give_old_answers(lab, runs):
     stale = {store for store, run in runs.items() if max(lab.ages_of(run).values()) > 0}
     assert stale == {"R = W = 1", "last writer wins"}

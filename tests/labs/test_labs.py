@@ -48,6 +48,7 @@ def test_every_lab_with_exercises_has_wrong_and_right_answers():
     assert exercises == GRADED == sorted({id for id, _ in RIGHT})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("id", LABS)
 def test_check_names_are_unique_within_a_lab(id):
     """The judge selects checks by name, so a duplicate would be judged along with the first."""
@@ -77,6 +78,7 @@ def bound_in(path):
             yield from ((name, (path.name, name)) for name in names)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("id", LABS)
 def test_the_given_files_of_a_lab_agree_about_names(id):
     """A program merges them into one module, where a later definition shadows an earlier one."""

@@ -39,6 +39,7 @@ def test_the_notes_have_a_title_and_examples_but_no_python(id):
     assert PYTHON.findall(text) == []
 
 
+@pytest.mark.slow
 @each_core_lab
 def test_the_examples_are_current(id):
     for path, text in generated_files(open_lab(id)).items():

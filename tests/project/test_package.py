@@ -71,6 +71,7 @@ def test_the_package_contains_the_jupyter_settings_of_labkit_lab(package: dict[s
     assert settings <= package.keys()
 
 
+@pytest.mark.slow
 def test_the_package_contains_the_scripts_and_styles_of_all_views(package: dict[str, bytes]) -> None:
     files = [path for kind in ("js", "css") for path in (ROOT / "labkit" / "figures").rglob(f"*.{kind}")]
     assert {"debugger.js", "debugger.css"} <= {path.name for path in files}

@@ -34,6 +34,7 @@ def test_new_questions_come_first_then_the_skipped_one_then_the_answered_ones():
     assert order == [*range(4, count + 1), 2, 1, 3]
 
 
+@pytest.mark.slow
 def test_the_history_still_applies_after_an_update_has_reworded_the_questions():
     path = load_lab("27").folder / "practice.json"
     released = read_practice(path)

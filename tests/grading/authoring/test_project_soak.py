@@ -28,6 +28,7 @@ def soak(project, *options):
     return status, re.findall(r"(?m)^\d+/\d+ (\w+), seed 'soak (\d+)': (\w+)", output), output
 
 
+@pytest.mark.slow
 def test_the_reference_gets_50_seeds_and_other_programs_10(project):
     status, units, _ = soak(project)
     assert (status, Counter(design for design, _, _ in set(units))) == (0, {"reference": 50, "log": 10})

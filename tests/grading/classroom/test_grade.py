@@ -208,6 +208,7 @@ def test_the_grade_store_is_append_only(lab: CourseLab, tmp_path: Path) -> None:
     assert json.loads(new)["questions"] == json.loads(old)["questions"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("host", ["process", "local"])
 def test_an_answer_with_a_syntax_error_reports_the_cause(lab: CourseLab, tmp_path: Path, host: str) -> None:
     hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE.replace(":", ""))

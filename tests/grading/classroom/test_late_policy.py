@@ -15,6 +15,7 @@ from tests.support.instructor import SOLVED, instructor, write_files  # noqa: F4
 from tests.support.tiny import ADD
 
 
+@pytest.mark.slow
 def test_the_penalty_grows_with_each_started_day_up_to_the_cap(instructor):
     settings()
     expected = {

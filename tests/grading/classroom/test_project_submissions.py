@@ -47,6 +47,7 @@ def hand_in(lab, capsys, files):
     return status, "".join(capsys.readouterr())
 
 
+@pytest.mark.slow
 def test_the_hand_in_embeds_the_file_and_leaves_the_students_notebook_alone(teacher, capsys):
     lab = teacher.lab
     status, printed = hand_in(lab, capsys, {FILE: FORGETFUL})

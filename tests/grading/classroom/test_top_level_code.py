@@ -61,6 +61,7 @@ def results(lab, path, host):
     return report.passed, " ".join(record["flags"]), str(report) if report.warnings else ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", GRADED)
 def test_valid_cells_earn_full_marks_without_a_flag(lab, tmp_path, name):
     path = notebook(lab, tmp_path, GRADED[name])
@@ -74,6 +75,7 @@ def test_a_change_below_the_check_does_not_affect_it(lab, tmp_path, name):
     assert results(lab, notebook(lab, tmp_path, *BELOW[name]), "local") == (True, "", "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("host", HOSTS)
 @pytest.mark.parametrize("name", EXPERIMENTS)
 def test_an_experiment_is_neither_run_nor_flagged(lab, tmp_path, name, host):

@@ -40,6 +40,7 @@ def test_nothing_outlives_the_server(machine, victim, signal):
     assert [name for name in FILES if machine.path(name).exists()] == []
 
 
+@pytest.mark.slow
 def test_the_server_has_the_students_identity_and_its_exit_status_is_reported(machine):
     script = "id -un; id -Gn; umask; pwd; grep CapEff /proc/self/status; exit 7"
     done = machine.run(*START, "hub-ada", "/bin/sh", "-c", script, check=False)

@@ -98,6 +98,7 @@ def test_an_endless_cell_does_not_affect_other_cells(lab: CourseLab, tmp_path: P
     assert "Timeout of 4 seconds exceeded" in text
 
 
+@pytest.mark.slow
 def test_pytest_runs_without_nbval_installed(tmp_path: Path) -> None:
     (tmp_path / "test_one.py").write_text("def test_one(): pass")
     without = "import importlib.util as u, sys; found = u.find_spec; sys.modules['nbval'] = None\n"

@@ -50,6 +50,7 @@ def what_of(finding):
     return finding.failure.outcome.verdict.what
 
 
+@pytest.mark.slow
 def test_each_finding_is_a_different_failure_that_the_changed_program_really_has(judge):
     result = searched(judge)
     names = [finding.failure.outcome.scenario.check.name for finding in result.found]
@@ -67,6 +68,7 @@ def test_a_check_that_the_original_fails_is_not_used(judge):
     assert (result.found, result.tried) == ([], set())
 
 
+@pytest.mark.slow
 def test_a_change_that_raises_is_not_used(judge):
     source = REFERENCE.replace(
         "self.total += request.amount", "self.total += 0 * (1 // (request.id - self.last))"
@@ -78,6 +80,7 @@ def test_a_change_that_raises_is_not_used(judge):
     assert not origin(what_of(finding))
 
 
+@pytest.mark.slow
 def test_the_answer_describes_the_plain_change_even_if_a_condition_has_a_side_effect(judge, monkeypatch):
     def only_the_condition(program):
         return [one for one in candidates_in(program) if one.mutant.before == "self.is_new(request)"]
@@ -118,6 +121,7 @@ def test_the_decisive_step_shows_both_versions_and_the_values_of_the_condition(j
     assert cause.run.harm is None
 
 
+@pytest.mark.slow
 def test_a_checks_remarks_about_the_cause_are_not_printed(judge, monkeypatch, tmp_path):
     only(monkeypatch, "request.id > self.last", "request.id >= self.last")
     result = searched(judge)

@@ -57,6 +57,7 @@ def test_instances_and_their_explanations_vary(kind):
         assert len({part.explanation for part in parts}) >= 10
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", every_kind())
 def test_no_fixed_answer_or_position_is_right_half_of_the_time(kind):
     for parts in zip(*(question.parts for question in sample(kind)), strict=True):

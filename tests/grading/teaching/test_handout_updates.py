@@ -63,6 +63,7 @@ def refusal(instructor):
     return printed
 
 
+@pytest.mark.slow
 def test_changes_from_the_same_source_are_listed_once(instructor, root):
     write_files(root, {"labs/old.md": "old"})
     assert "Changes" not in instructor.run("handout", HANDOUT)
@@ -88,6 +89,7 @@ def test_another_clone_does_not_replace_the_labs(instructor, root, colleague):
     assert CHECKS in refusal(colleague)
 
 
+@pytest.mark.slow
 def test_another_clone_with_the_same_labs_is_only_reported(instructor, colleague):
     instructor.run("handout", HANDOUT)
     assert "now has another source" in colleague.run("handout", HANDOUT)
@@ -172,6 +174,7 @@ def test_the_minimum_rises_only_with_the_labs_in_the_handout(instructor, root, m
     assert minimum_kit(HANDOUT) == SUPPORTED
 
 
+@pytest.mark.slow
 def test_a_damaged_declaration_is_repaired_in_the_handout_and_refused_in_the_course(instructor, root):
     write_files(root, {DECLARATION: f'all = "{OLD}"'})
     instructor.run("handout", HANDOUT)

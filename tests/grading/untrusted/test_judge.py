@@ -105,6 +105,7 @@ def try_(lab: CourseLab, file: str, *options: str) -> int:
     return main(["--root", str(lab.lab.root), "try", "90", "--answers", path, *options])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("host", ["local", "process"])
 @pytest.mark.parametrize("file", ["wrong.py", "right.py"])
 def test_answers_get_their_declared_verdicts_on_every_host(lab: CourseLab, file: str, host: str) -> None:

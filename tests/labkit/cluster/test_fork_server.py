@@ -33,6 +33,7 @@ def server_of(cluster: Cluster) -> int:
     return parent
 
 
+@pytest.mark.slow
 def test_forked_hosts_crash_restart_and_exit(beats: Cluster) -> None:
     members = beats._fleet.members
     wait(beats, heard(beats, "n1"))

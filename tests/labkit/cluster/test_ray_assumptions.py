@@ -36,6 +36,7 @@ def listening_addresses() -> set[str]:
     return {socket.laddr.ip for socket in sockets if socket.status == psutil.CONN_LISTEN}
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("cluster")
 def test_ray_and_hosts_listen_on_the_loopback_only() -> None:
     """Ray honours RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER=0 if it is set before the import."""

@@ -37,6 +37,7 @@ def test_demo_prints_its_output_in_latin_1():
     assert "x Part 0.C: the check failed\n  broken rule     at most one leader" in said
 
 
+@pytest.mark.slow
 def test_an_error_escapes_characters_that_the_terminal_cannot_encode():
     status, _, errors = run("labkit", "check", "01_日本.ipynb", encoding="latin-1")
     assert status == 2

@@ -70,6 +70,7 @@ def test_the_package_version_does_not_decide(version, monkeypatch):
     assert main(["lab", "new", "--from", "handout"]) == 0
 
 
+@pytest.mark.slow
 def test_a_handout_without_a_declaration_is_copied():
     (HANDOUT / DECLARATION).unlink()
     assert main(["lab", "mine", "--from", "handout"]) == 0

@@ -188,6 +188,7 @@ def test_random_releases_edits_and_interruptions(seed, tmp_path):
         assert snapshot(folder) == result
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(15))
 @pytest.mark.parametrize("lost", ["ids", "metadata", "both"])
 def test_random_releases_after_another_tool_saved_the_notebook(seed, lost, tmp_path):

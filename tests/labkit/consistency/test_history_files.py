@@ -57,6 +57,7 @@ def test_each_sample_has_the_verdict_in_its_name_however_it_is_saved(check, path
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FORMATS)
 def test_random_histories_are_read_back_unchanged(tmp_path, name):
     random, path = Random(name), tmp_path / "history"

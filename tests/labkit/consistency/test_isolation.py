@@ -151,6 +151,7 @@ def is_snapshot_run(order):
     return True
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_brute_force_agrees(seed):
     chance, found = random.Random(seed), set()

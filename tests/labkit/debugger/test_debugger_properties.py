@@ -44,6 +44,7 @@ class SpiedProgram:
         return spy
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_every_step_shows_the_state_of_the_original_run(seed):
     program = SpiedProgram()

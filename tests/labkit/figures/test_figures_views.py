@@ -63,6 +63,7 @@ def happened_before(figure: Any) -> set[tuple[int, int]]:
     return {(earlier, index) for index, before in after.items() for earlier in before}
 
 
+@pytest.mark.slow
 @needs_node
 def test_the_past_and_future_of_every_event_match_happened_before() -> None:
     run = cluster(nodes=3, loss=0.1, duplication=0.1)
@@ -83,6 +84,7 @@ def test_a_search_finds_a_field_by_its_value() -> None:
     assert found >= len(matching) > 0
 
 
+@pytest.mark.slow
 @needs_node
 def test_the_state_after_an_event_reflects_all_earlier_saves() -> None:
     run = cluster(nodes=3).run(400)

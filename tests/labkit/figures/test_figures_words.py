@@ -27,6 +27,7 @@ class Unfinished:
     violation: Violation
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("draw", [spacetime, history_figure, charts.message_counts, charts.latency])
 def test_a_run_with_an_unwritten_exercise_shows_a_message(draw: Callable[[Unfinished], object]) -> None:
     lacking = Violation(UNWRITTEN, "Exercise 4.2: not written yet")

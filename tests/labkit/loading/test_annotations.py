@@ -181,6 +181,7 @@ def answer_of(source: str, form: str, header: str = "") -> object:
 every_form = pytest.mark.parametrize("form", ["cell", "graded cell", "main file", "module"])
 
 
+@pytest.mark.slow
 @every_form
 @pytest.mark.parametrize("annotation", FAILING)
 def test_an_annotation_that_cannot_be_evaluated_is_harmless(annotation, form):

@@ -130,6 +130,7 @@ def test_a_graders_timed_failure_is_minimized_even_if_a_message_class_has_change
     assert "does not mean that it passes" in debug_failure(lab.lab, wrong_code, "23.6", file).verdict
 
 
+@pytest.mark.slow
 def test_a_step_check_opens_read_only(notebook):
     notebook("ex-01-1", f'@exercise("1.1", into=EchoServer)\n{wrong("the message itself can go back")[1]}')
     example = example_of(check("1.1"))

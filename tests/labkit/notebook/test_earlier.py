@@ -34,6 +34,7 @@ def test_a_later_notebook_uses_the_students_passing_answers(notebook, capsys):
     assert check("1.2").passed
 
 
+@pytest.mark.slow
 def test_a_failing_answer_is_not_saved(notebook, capsys):
     _, text = wrong("everybody should hear it")
     notebook("ex-01-1", f'@exercise("1.1", into=EchoServer)\n{text}')

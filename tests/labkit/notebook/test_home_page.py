@@ -65,6 +65,7 @@ def configure(**settings):
     SETTINGS_FILE.write_text(json.dumps({"title": "", "optional": {}, "points": {}} | settings))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("steps", "expected"),
     [

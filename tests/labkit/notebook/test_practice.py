@@ -200,6 +200,7 @@ def test_a_string_answers_a_question_with_one_part(file):
     assert practice("09", 1, answer="S1, S3").marks == [("S1, S3", True)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lab", [f"{number:02}" for number in (*range(1, 14), 27)])
 def test_each_core_lab_ends_with_practice_and_accepts_its_own_answers(monkeypatch, lab):
     monkeypatch.setenv("LABKIT_ROOT", str(Path(__file__).resolve().parents[3]))

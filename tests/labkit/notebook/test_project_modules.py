@@ -56,6 +56,7 @@ def failure(milestone="91.2"):
     return " ".join(str(report).split())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("style", STYLES)
 def test_ordinary_imports_work(lab, style):
     save(lab, STYLES[style] | {"test_mirror.py": "raise SystemExit"})

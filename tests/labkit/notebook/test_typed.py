@@ -73,6 +73,7 @@ def test_the_command_suggested_by_an_error_works(shell):
     assert "EchoReply" in shell.run('solution("1.1")')
 
 
+@pytest.mark.slow
 def test_a_cell_with_a_magic_that_ran_before_importing_labkit_is_part_of_the_program(shell):
     shell.run("%%time\ndef told(request):\n    return request.text")
     shell.run(SETUP)
@@ -198,6 +199,7 @@ def test_a_front_end_without_cell_ids_causes_no_false_warning(shell):
     assert "!" not in shell.run('check("1.1")')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("id", all_labs())
 def test_the_reference_solutions_define_no_name_twice(id):
     cells = [Ran(Cell(f"ex-{id}-1", cell.solved), 0) for cell in open_lab(id).exercises.values()]

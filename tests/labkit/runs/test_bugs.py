@@ -47,6 +47,7 @@ def named(case):
     return case.name if hasattr(case, "bugs") else case
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("protocol", "bug"), QUICK, ids=named)
 def test_a_bug_is_found_with_a_short_counterexample(protocol, bug):
     found = verdict(protocol, bug)
@@ -63,6 +64,7 @@ def test_a_correct_version_passes_and_reports_its_evidence(protocol):
     assert "with mixed faults" in found.evidence
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("protocol", "bug"),
     [

@@ -6,6 +6,8 @@ import json
 from dataclasses import replace
 from functools import cache
 
+import pytest
+
 from labkit import Node, System, checks, expect, message, scenarios
 from labkit.figures.reading import scene_of
 from labkit.judging.reproduce import reproduce
@@ -57,6 +59,7 @@ def failure():
     return run_check(keeps_its_lease, PROGRAM)
 
 
+@pytest.mark.slow
 def test_a_short_report_keeps_the_most_relevant_steps_and_not_the_last_ones():
     example = failure().counterexample
     assert 12 < len(example.steps) <= 25

@@ -160,6 +160,7 @@ def test_a_full_queue_bounds_the_search_and_is_reported():
     assert (found.states, found.bounded) == (1, 2)
 
 
+@pytest.mark.slow
 def test_messages_in_flight_count_towards_reaching_a_goal():
     def all_received(views):
         return all(view["received"] == 4 for view in views.values())

@@ -123,6 +123,7 @@ def test_figure_8_is_found_in_stages():
     assert right.violation is None
 
 
+@pytest.mark.slow
 def test_an_unreached_stage_goal_is_an_error():
     stages = (Stage(lambda v: v["n1"]["term"] == 9),)
     with pytest.raises(LookupError, match="stage 1 did not reach its goal"):

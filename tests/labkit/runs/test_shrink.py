@@ -58,6 +58,7 @@ def test_no_step_of_a_shrunk_schedule_can_be_removed():
         assert without is None or without.rule != violation.rule
 
 
+@pytest.mark.slow
 def test_a_delivery_comes_after_its_send():
     one, schedule, violation = failing_run(RAFT, "ignores_the_log")
     world = one.world()

@@ -80,6 +80,7 @@ WRAPPERS = [
 BOTH_WAYS = pytest.mark.parametrize("send", [lambda state: state, lambda state: decoded(encoded(state))])
 
 
+@pytest.mark.slow
 @BOTH_WAYS
 @pytest.mark.parametrize("number", range(len(CHANGES)))
 def test_a_change_is_seen_at_any_depth_and_nothing_else_is(number, send):
