@@ -38,7 +38,7 @@ class MisplacedSheet(CourseError):
 
 
 @dataclass(frozen=True, slots=True)
-class SheetRow:
+class Row:
     """One row of a mark sheet, as it was typed. `sheet` is the file's path below the marks folder."""
 
     sheet: Path
@@ -63,7 +63,7 @@ class SheetRow:
 class Sheets:
     """The rows of all mark sheets. `unread` has the reason for each file that could not be read."""
 
-    rows: list[SheetRow] = field(default_factory=list)
+    rows: list[Row] = field(default_factory=list)
     unread: dict[Path, CourseError] = field(default_factory=dict)
 
     @classmethod
@@ -84,6 +84,7 @@ class Sheets:
         """Return a digest of everything that markers have entered. Blank rows do not change it."""
         filled_rows = [repr(row) for row in self.rows if not row.is_blank]
         errors = [str(error) for error in self.unread.values()]
+        # Grades store this digest of the rows' reprs, so ``Row`` must keep its name and fields.
         return digest(filled_rows + errors)
 
 
@@ -147,7 +148,7 @@ def _require_own_item(table: Table, sheet: Path) -> None:
         )
 
 
-def _rows(path: Path, sheet: Path) -> Iterator[SheetRow]:
+def _rows(path: Path, sheet: Path) -> Iterator[Row]:
     if path.suffix.lower() == ".zip":
         raise CourseError(
             f"{path.name} is an archive. Unpack any filled-in sheets in it, and move it out of this folder."
@@ -172,7 +173,7 @@ def _rows(path: Path, sheet: Path) -> Iterator[SheetRow]:
     columns = list(map(table.column, COLUMNS))
     for cells in table.rows:
         values = ["" if column is None else cells[column] for column in columns]
-        yield SheetRow(sheet, *values)
+        yield Row(sheet, *values)
 
 
 def _is_unsplit(table: Table) -> bool:

@@ -21,7 +21,7 @@ from typing import NamedTuple
 
 from grading.classroom.fingerprints import digest
 from grading.classroom.identity import Directory
-from grading.classroom.mark_sheets import MisplacedSheet, SheetRow, Sheets, item_of, lab_of_folder
+from grading.classroom.mark_sheets import MisplacedSheet, Row, Sheets, item_of, lab_of_folder
 from grading.classroom.person import comparable
 from grading.classroom.record import EXCUSED, ItemResult, Record, add_policy_flags, has_manual_points, lab_of
 from grading.classroom.settings import Item, Settings
@@ -56,7 +56,7 @@ class Marks:
         for student in dict.fromkeys(ids):
             self._students_by_id.setdefault(_id_key(student), []).append(student)
 
-        self._filled_rows: dict[_MarkKey, list[SheetRow]] = {}
+        self._filled_rows: dict[_MarkKey, list[Row]] = {}
         self._listed: set[_MarkKey] = set()
         """The marks that have a row on a sheet, even a blank one."""
         self._applied: set[_MarkKey] = set()
@@ -75,7 +75,7 @@ class Marks:
             if not row.is_blank:
                 self._add(row)
 
-    def student_of(self, row: SheetRow) -> str:
+    def student_of(self, row: Row) -> str:
         """Return the student whom a row identifies. Raises ValueError unless that is certain."""
         identifier = row.student or row.name
         matches = self._students_by_id.get(_id_key(identifier)) or self._exact_matches(identifier)
@@ -141,7 +141,7 @@ class Marks:
                 advice = f"correct {sheet}, or create their folder and run grade --lab {item.lab}"
                 yield item.id, f"{item.id}: {key.student} has no row for this lab in summary.csv; {advice}"
 
-    def _add(self, row: SheetRow) -> None:
+    def _add(self, row: Row) -> None:
         """Index a filled-in row, or note why it cannot be used."""
         try:
             self._require_declared_item(row)
@@ -151,7 +151,7 @@ class Marks:
         else:
             self._filled_rows.setdefault(key, []).append(row)
 
-    def _require_declared_item(self, row: SheetRow) -> None:
+    def _require_declared_item(self, row: Row) -> None:
         if row.item in self._items:
             return
         declared = ", ".join(self._items) or "none"
@@ -170,7 +170,7 @@ def _id_key(text: str) -> str:
     return comparable(text.removeprefix("'"))
 
 
-def _combine_rows(item: Item, rows: Sequence[SheetRow]) -> tuple[ItemResult, list[str]]:
+def _combine_rows(item: Item, rows: Sequence[Row]) -> tuple[ItemResult, list[str]]:
     """Combine one student's rows into a result, and return it with its flags."""
     result: ItemResult = {"title": item.title, "max": item.maximum}
     if problem := _why_unusable(item, rows):
@@ -200,11 +200,11 @@ def _combine_rows(item: Item, rows: Sequence[SheetRow]) -> tuple[ItemResult, lis
     return result, flags
 
 
-def _is_excused(row: SheetRow) -> bool:
+def _is_excused(row: Row) -> bool:
     return row.mark.upper() in (EXCUSED, "EXCUSED")
 
 
-def _why_unusable(item: Item, rows: Sequence[SheetRow]) -> str:
+def _why_unusable(item: Item, rows: Sequence[Row]) -> str:
     """Return the reason why one student's rows give no usable mark, or ""."""
     marked = [row for row in rows if row.mark]
     for row in marked:
@@ -217,7 +217,7 @@ def _why_unusable(item: Item, rows: Sequence[SheetRow]) -> str:
     return ""
 
 
-def _mark_problem(item: Item, row: SheetRow) -> str:
+def _mark_problem(item: Item, row: Row) -> str:
     """Return what is wrong with one row's mark, as the end of a sentence, or ""."""
     if _is_excused(row):
         return ""
