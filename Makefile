@@ -67,7 +67,7 @@ check-all: export SHARD := $(SHARD)
 check-all: export FULL := $(FULL)
 check-all: $(VENV)/site
 	$(if $(BASE),@echo "BASE no longer has an effect. Use SHARD=N or FULL=1 to choose the slow tests.")
-	@shard=$$($(PY) -m tests.support.shards) || exit 2; echo "Shard: $$shard"; \
+	@shard=$$($(PY) -m tests.testkit.shards) || exit 2; echo "Shard: $$shard"; \
 	failed=0; $(LINT) || failed=1; $(call STAGES,--shard=$$shard); exit $$failed
 
 # Run all tests of one lab, from every shard: make check-lab LAB=25

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 import pytest
 from packaging.markers import default_environment
 
-from tests.support.network_namespace import loopback_only
+from tests.testkit.network_namespace import loopback_only
 
 try:
     import hypothesis
@@ -34,7 +34,7 @@ os.environ["LABKIT_DATABASES"] = "recorded"  # only tests/labs/test_lab22_databa
 # Fill the `packaging` library's platform cache now, before any test mocks another operating system.
 default_environment()
 
-pytest_plugins = ["tests.support.subsets"]
+pytest_plugins = ["tests.testkit.subsets"]
 UNAVOIDABLE_SKIPS = {"needs writable v1 cgroups"}
 """The reasons for skipping that ``--no-skips`` allows, because no installation can remove them."""
 

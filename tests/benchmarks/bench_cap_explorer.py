@@ -19,7 +19,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
-from tests.support.cap_explorer import load
+from tests.testkit.cap_explorer import load
 
 TARGET_S = 0.5
 CHANGES = {

@@ -18,9 +18,9 @@ from tempfile import TemporaryDirectory
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
-from tests.support.network_namespace import loopback_only
-from tests.support.ray_runs import called, eventually
-from tests.support.students import Student
+from tests.testkit.network_namespace import loopback_only
+from tests.testkit.ray_runs import called, eventually
+from tests.testkit.students import Student
 
 COUNTS = sorted(map(int, sys.argv[1:])) or [1, 3, 10]
 CLASSES = (30, 200)

@@ -22,7 +22,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from labkit import Simulation, debug
 from labkit.debugger.view import ViewState
-from tests.support.debugged import PROGRAM, store_system
+from tests.testkit.debugged import PROGRAM, store_system
 
 STEPS, OPEN_S, STEP_S = 10_000, 2.0, 0.1
 WORKLOADS = {"mostly gossip": 8, "mostly writes": 2_000}

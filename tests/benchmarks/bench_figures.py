@@ -23,7 +23,7 @@ from labkit.figures import history_figure, spacetime
 from labkit.figures.panel import Panel
 from labkit.nodes.system import System
 from tests.browser.elections import cluster as elections
-from tests.support.cluster_programs import Asker, Counter  # noqa: F401
+from tests.testkit.cluster_programs import Asker, Counter  # noqa: F401
 
 EVENTS = 5_000
 TICKS = 200

@@ -26,7 +26,7 @@ sys.path.insert(0, str(ROOT))
 
 from grading.content.course import open_lab  # noqa: E402
 from grading.untrusted import sandbox  # noqa: E402
-from tests.support.released_data import unpack  # noqa: E402
+from tests.testkit.released_data import unpack  # noqa: E402
 
 RELEASE = "622ba01"
 

@@ -15,7 +15,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT))
 
-from tests.support.sample_class import open_lab, save, with_answers  # noqa: E402
+from tests.testkit.sample_class import open_lab, save, with_answers  # noqa: E402
 
 
 def measure(students: int, jobs: int) -> tuple[float, float]:

@@ -22,7 +22,7 @@ from labkit.consistency.formats.levels import READ_WRITE_LEVELS, Level
 from labkit.consistency.linearizability import check_linearizable
 from labkit.consistency.models import Counter, GrowSet, Log, Register
 from labkit.nodes.history import History
-from tests.support.history_files import FORMATS
+from tests.testkit.history_files import FORMATS
 
 
 def best(function, *arguments):

@@ -22,8 +22,8 @@ sys.path.insert(0, str(ROOT))
 from grading.authoring.stored import wrong_answers  # noqa: E402
 from grading.content.course import open_lab  # noqa: E402
 from tests.benchmarks.bench_grading import cpu_clock  # noqa: E402
-from tests.support import sample_class  # noqa: E402
-from tests.support.sample_class import prefixed, save, save_hand_in, with_answers  # noqa: E402
+from tests.testkit import sample_class  # noqa: E402
+from tests.testkit.sample_class import prefixed, save, save_hand_in, with_answers  # noqa: E402
 
 
 def without_last(notebooks):

@@ -15,7 +15,7 @@ import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tests.support.network_namespace import has_namespaces, isolated
+from tests.testkit.network_namespace import has_namespaces, isolated
 
 ROOT = Path(__file__).resolve().parents[2]
 TICKS_PER_S = os.sysconf("SC_CLK_TCK")
@@ -48,7 +48,7 @@ began = time.monotonic()
 from labkit.cluster import Cluster
 from labkit.cluster.process import Spares
 from labkit.nodes.system import System
-from tests.support.cluster_programs import Beat
+from tests.testkit.cluster_programs import Beat
 if {spare} == 0:
     Spares.warm = lambda self, place: None
 cluster = Cluster(Beat, System.of(5, "Beat"), launcher={launcher!r})

@@ -18,7 +18,7 @@ expect.set_options(timeout=30_000)
 MARKUP = "<img src=x onerror=window.injected=1>"
 RUN = f"""
 from labkit import debug
-from tests.support.debugged import Voter, election
+from tests.testkit.debugged import Voter, election
 
 class Marked(Voter):
     def on_start(self):

@@ -29,7 +29,7 @@ from labkit.figures.vega import EMBEDDED
 from tests.browser.acts import write_notebook
 from tests.browser.drawn import FAULTS, faults, set_theme
 from tests.browser.harness import ROOT, WHOLE, Lab, Notebook, chromium, jupyterlab, open_notebook
-from tests.support.course_files import NOTEBOOKS
+from tests.testkit.course_files import NOTEBOOKS
 
 pytestmark = [pytest.mark.browser, pytest.mark.usefixtures("offline_module")]
 

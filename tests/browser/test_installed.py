@@ -14,8 +14,8 @@ from tests.browser import harness
 from tests.browser.acts import evaluate
 from tests.browser.harness import ROOT, TOKEN, Notebook, chromium
 from tests.browser.installation import git_url, install, labkit_lab, wheel
-from tests.support.released_data import RELEASED, copy_released, unpack
-from tests.support.updates import NOTEBOOK, cells, editing, index_of, source, sources
+from tests.testkit.released_data import RELEASED, copy_released, unpack
+from tests.testkit.updates import NOTEBOOK, cells, editing, index_of, source, sources
 
 pytestmark = pytest.mark.browser
 SOLVED = ("1.1", "1.2", "1.3", "1.4")

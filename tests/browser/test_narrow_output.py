@@ -12,7 +12,7 @@ from labkit.figures.listing import HighlightedCode
 from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.study.help import hint
 from tests.browser.harness import chromium
-from tests.support.museum import COUNT, REPLY, make_lab, program
+from tests.testkit.museum import COUNT, REPLY, make_lab, program
 
 pytestmark = pytest.mark.browser
 

@@ -22,7 +22,7 @@ from grading.content.course import all_labs, open_lab
 from tests.browser.acts import write_notebook
 from tests.browser.course import copy_course
 from tests.browser.harness import Lab, chromium, jupyterlab, open_notebook
-from tests.support.course_files import NOTEBOOKS, ROOT
+from tests.testkit.course_files import NOTEBOOKS, ROOT
 
 pytestmark = [pytest.mark.browser, pytest.mark.usefixtures("offline_module")]
 

@@ -18,7 +18,7 @@ from labkit.figures.replicas import compare_replicas, elements
 from labkit.figures.theme import node_colour, on_dark
 from tests.browser.elections import cluster
 from tests.browser.harness import chromium
-from tests.support.debugged import Voter, election
+from tests.testkit.debugged import Voter, election
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 

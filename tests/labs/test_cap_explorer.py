@@ -13,7 +13,7 @@ import pytest
 from grading.content.course import open_lab
 from labkit import Client, Node, unwritten
 from labkit.loading.bundle import Bundle, Section
-from tests.support.cap_explorer import LAB, load
+from tests.testkit.cap_explorer import LAB, load
 
 pytestmark = pytest.mark.lab("07")
 

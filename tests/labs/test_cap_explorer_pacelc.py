@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.cap_explorer import load
+from tests.testkit.cap_explorer import load
 
 pytestmark = pytest.mark.lab("07")
 

@@ -8,8 +8,8 @@ import pytest
 from labkit.cluster import ClusterError
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.demonstrations import lab_package
-from tests.support.cap_explorer import load
-from tests.support.tiny import copy_course
+from tests.testkit.cap_explorer import load
+from tests.testkit.tiny import copy_course
 
 pytestmark = pytest.mark.lab("07", "24", "25", "26")
 

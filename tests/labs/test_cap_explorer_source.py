@@ -13,7 +13,7 @@ from grading.content.course import open_lab
 from grading.untrusted.judge import judging
 from labkit.loading.bundle import Section
 from labkit.released_paths import with_current_imports
-from tests.support.cap_explorer import LAB
+from tests.testkit.cap_explorer import LAB
 
 pytestmark = pytest.mark.lab("07")
 

@@ -19,7 +19,7 @@ from labkit import Link, Simulation, System
 from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking.check import check_bundle
-from tests.support.released_data import RELEASED, unpack
+from tests.testkit.released_data import RELEASED, unpack
 
 LAB = open_lab("07")
 SEMESTER_ROUTE = ("04", "05")

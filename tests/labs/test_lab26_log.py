@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from tests.support.replicated_group import A, B, C, Group, given
+from tests.testkit.replicated_group import A, B, C, Group, given
 
 
 def numbers(count):

@@ -13,7 +13,7 @@ from labkit.command.check import main
 from labkit.notebook.course.cells import exercise_of, is_in_program, kind_of, read_notebook
 from tests.labkit.notebook.first_lab import course  # noqa: F401
 from tests.labkit.notebook.shells import shell  # noqa: F401
-from tests.support.course_files import NOTEBOOKS, ROOT
+from tests.testkit.course_files import NOTEBOOKS, ROOT
 
 
 def warnings_in(text):

@@ -10,7 +10,7 @@ from grading.authoring.programs import bundle_of, designs, open_project, read_pr
 from labkit import Simulation
 from labkit.judging.watchdog import CPU_S
 from labkit.notebook.program.imports import MODULES_MAX, PROGRAM_BYTES_MAX
-from tests.support.project_folders import program_of, python, student_folder
+from tests.testkit.project_folders import program_of, python, student_folder
 
 pytestmark = pytest.mark.parametrize("id", ["24", "25", "26"])
 PYTEST = "-m", "pytest", "-q", "-p", "no:cacheprovider"

@@ -24,7 +24,7 @@ from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.counterexample import FAULTS, STATE_THEN, Counterexample
 from labkit.notebook.checking.runner import in_process, in_workers, run_job
 from labkit.notebook.checking.suite import Job
-from tests.support.project_folders import program_of
+from tests.testkit.project_folders import program_of
 
 pytestmark = pytest.mark.slow
 

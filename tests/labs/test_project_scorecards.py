@@ -5,7 +5,7 @@ import json
 import pytest
 
 from grading.authoring.programs import designs, open_project
-from tests.support.project_folders import program_of, python, student_folder
+from tests.testkit.project_folders import program_of, python, student_folder
 
 pytestmark = pytest.mark.slow
 LABS = ["24", "25", "26"]

@@ -29,7 +29,7 @@ from grading.content.course import ROOT, all_labs
 from labkit.judging.verdict import Verdict
 from labkit.notebook.display.report import Report
 from tests.labs.projects import not_rejected, project_of
-from tests.support.counter_project import GOALS, CounterProject
+from tests.testkit.counter_project import GOALS, CounterProject
 
 PROJECTS = [id for id in all_labs() if is_project(open_unbuilt(id))]
 PROGRAMS = [(id, design) for id in PROJECTS for design in designs(open_unbuilt(id))]

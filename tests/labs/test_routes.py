@@ -13,7 +13,7 @@ from labkit.loading.bundle import Bundle
 from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.program.answers import earlier_labs
 from tests.labs.routes import PAGE, description
-from tests.support.course_files import NOTEBOOKS
+from tests.testkit.course_files import NOTEBOOKS
 
 ROUTES = ("15 minutes", "An evening", "The essentials", "Projects", "Everything")
 

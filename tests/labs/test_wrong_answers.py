@@ -28,7 +28,7 @@ from labkit.nodes.program import LocalProgram
 from labkit.notebook.course.cells import Cell
 from labkit.notebook.display.report import Report
 from tests.labs.loaded_labs import lab_of, unloading_programs
-from tests.support.course_files import ROOT
+from tests.testkit.course_files import ROOT
 
 LINES_MAX, HEIGHT_MAX = 60, 480
 OTHER_CHECK_FIRST = json.loads((ROOT / "tests/data/other_check_first.json").read_text(encoding="utf-8"))

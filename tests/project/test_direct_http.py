@@ -4,7 +4,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from threading import Thread
 from types import SimpleNamespace
 
-from tests.support.students import Student
+from tests.testkit.students import Student
 
 
 class EchoTarget(BaseHTTPRequestHandler):

@@ -13,7 +13,7 @@ from grading.content.course import open_lab
 from grading.untrusted import sandbox
 from tests.browser.installation import install
 from tests.project.installed_grader import grader, grader_wheel, run  # noqa: F401
-from tests.support.sample_class import checks_edited, prefixed, save, with_answers
+from tests.testkit.sample_class import checks_edited, prefixed, save, with_answers
 
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("installed grader")]
 LAB = open_lab("01")

@@ -17,7 +17,7 @@ import pytest
 from grading.untrusted import sandbox
 from tests.browser.installation import ROOT
 from tests.project.installed_grader import grader, run  # noqa: F401
-from tests.support.instructor import lines
+from tests.testkit.instructor import lines
 
 SIZE = int(os.environ.get("LABKIT_CLASS_SIZE", "12"))
 WEEK = re.search(r"## Every week\n\n```\n(.*?)```", (ROOT / "docs/teaching.md").read_text(), re.S)[1]

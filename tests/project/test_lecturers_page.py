@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from tests.support.course_files import ROOT
+from tests.testkit.course_files import ROOT
 
 PAGE = ROOT / "docs" / "lecturers.md"
 WEEKS = re.split(r"^## Week ", PAGE.read_text(encoding="utf-8"), flags=re.MULTILINE)[1:]

@@ -6,7 +6,7 @@ import pytest
 
 from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.minimum_kit import SUPPORTED, minimum_kit
-from tests.support.kit_features import ROOT, kit_features, lab_features, offered, recorded, used
+from tests.testkit.kit_features import ROOT, kit_features, lab_features, offered, recorded, used
 
 
 def test_the_kit_supports_exactly_the_highest_minimum_of_its_labs():

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.network_namespace import loopback_only
+from tests.testkit.network_namespace import loopback_only
 
 ROOT = Path(__file__).resolve().parents[2]
 NEEDS_ROOT = "needs root for a network namespace; the notebooks were tested with the network available"

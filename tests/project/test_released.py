@@ -23,7 +23,7 @@ from labkit.cluster.recording import load_recording
 from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.course.lab import lab_of, load_lab
 from labkit.notebook.program import answers
-from tests.support.released_data import RELEASED, copy_released, read_released, released_names, unpack
+from tests.testkit.released_data import RELEASED, copy_released, read_released, released_names, unpack
 
 ROOT = Path(__file__).resolve().parents[2]
 NAMES = (RELEASED / "names.txt").read_text().splitlines()

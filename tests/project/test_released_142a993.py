@@ -22,8 +22,8 @@ from labkit.loading.bundle import Section
 from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.course.lab import lab_of, load_lab
 from labkit.notebook.program import answers
-from tests.support.released_data import RELEASED, unpack
-from tests.support.updates import ROOT, cells, run_update, snapshot, source
+from tests.testkit.released_data import RELEASED, unpack
+from tests.testkit.updates import ROOT, cells, run_update, snapshot, source
 
 PINNED = RELEASED / "142a993"
 WRONG_ANSWERS = json.loads((PINNED / "wrong_answers.json").read_bytes())

@@ -15,10 +15,10 @@ import pytest
 
 from grading.__main__ import main
 from labkit.__main__ import main as labkit
-from tests.support.instructor import lines
-from tests.support.released_3aba0b96 import PASSED, PINNED, student_folder
-from tests.support.released_data import unpack
-from tests.support.updates import snapshot
+from tests.testkit.instructor import lines
+from tests.testkit.released_3aba0b96 import PASSED, PINNED, student_folder
+from tests.testkit.released_data import unpack
+from tests.testkit.updates import snapshot
 
 GRADE = "grade submitted --out grades --budget small --host local"
 PROSE = ("flags", "comment")

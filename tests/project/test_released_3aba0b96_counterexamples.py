@@ -17,9 +17,9 @@ from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.course.lab import lab_of, load_lab
 from labkit.notebook.program import answers
 from labkit.notebook.program.project import program_bundle, project_of
-from tests.support.released_3aba0b96 import PINNED, notebooks
-from tests.support.released_data import unpack
-from tests.support.updates import ROOT, cells, source
+from tests.testkit.released_3aba0b96 import PINNED, notebooks
+from tests.testkit.released_data import unpack
+from tests.testkit.updates import ROOT, cells, source
 
 
 def course_of(student, tmp_path):

@@ -16,9 +16,9 @@ from grading.__main__ import main
 from grading.classroom.settings import read_settings
 from grading.content.course import ROOT
 from grading.questions.catalog import generate
-from tests.support.released_3aba0b96 import PINNED
-from tests.support.released_data import unpack
-from tests.support.updates import snapshot
+from tests.testkit.released_3aba0b96 import PINNED
+from tests.testkit.released_data import unpack
+from tests.testkit.updates import snapshot
 
 pytestmark = pytest.mark.slow
 

@@ -12,14 +12,14 @@ import pytest
 from grading.__main__ import main as grader
 from labkit import hint
 from labkit.notebook.course.lab import load_lab
-from tests.support.released_3aba0b96 import (
+from tests.testkit.released_3aba0b96 import (
     PINNED,
     released_handout,
     student_folder,
     update_from_current_handout,
 )
-from tests.support.released_data import unpack
-from tests.support.updates import ROOT
+from tests.testkit.released_data import unpack
+from tests.testkit.updates import ROOT
 
 ALLOWED = {"24": 2, "25": 0, "26": 2, "27": 3}
 """How many of each exercise's three hints the released policy allows, by lab."""

@@ -13,8 +13,8 @@ import pytest
 from grading.authoring.attempt import try_answers
 from grading.content.course import open_lab
 from labkit.cluster.recording import load_recording
-from tests.support.released_3aba0b96 import PINNED
-from tests.support.released_data import unpack
+from tests.testkit.released_3aba0b96 import PINNED
+from tests.testkit.released_data import unpack
 
 pytestmark = [pytest.mark.slow, pytest.mark.parametrize("id", ["24", "25", "26", "27"])]
 

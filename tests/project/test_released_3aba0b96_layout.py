@@ -16,9 +16,9 @@ from grading.content.course import open_lab
 from labkit.loading.moved import moved_modules
 from labkit.notebook.course.folder import RECORD, uses_labkit
 from labkit.notebook.course.lab import CourseError, load_lab
-from tests.support.released_3aba0b96 import NEWER, PINNED, released_handout, student_folder
-from tests.support.released_data import unpack
-from tests.support.updates import ROOT, Killed, cells, killed_at_write, run_update, snapshot, source
+from tests.testkit.released_3aba0b96 import NEWER, PINNED, released_handout, student_folder
+from tests.testkit.released_data import unpack
+from tests.testkit.updates import ROOT, Killed, cells, killed_at_write, run_update, snapshot, source
 
 LABS = ["24", "25", "26", "27"]
 STORE = "labs/26_sharded_store_project"

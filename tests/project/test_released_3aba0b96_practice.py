@@ -14,7 +14,7 @@ from grading.content.course import ROOT
 from labkit import practice
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.study.question_format import read_practice
-from tests.support.released_3aba0b96 import student_folder
+from tests.testkit.released_3aba0b96 import student_folder
 
 
 @pytest.fixture(autouse=True)

@@ -17,7 +17,7 @@ from labkit.__main__ import main
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program import answers
 from labkit.notebook.study.predictions import saved_guess
-from tests.support.released_3aba0b96 import (
+from tests.testkit.released_3aba0b96 import (
     NEWER,
     PASSED,
     notebooks,
@@ -25,7 +25,7 @@ from tests.support.released_3aba0b96 import (
     student_folder,
     update_from_current_handout,
 )
-from tests.support.updates import ROOT, cells, run_update, snapshot, source
+from tests.testkit.updates import ROOT, cells, run_update, snapshot, source
 
 PROGRAM_FILES = {"ada": ["raft.py", "sharded_store.py"], "bob": ["primary_backup.py"]}
 

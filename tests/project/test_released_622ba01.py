@@ -19,7 +19,7 @@ from labkit.loading.bundle import Section
 from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.course.lab import lab_of, load_lab
 from labkit.notebook.program import answers
-from tests.support.released_data import RELEASED, copy_released, read_released, unpack
+from tests.testkit.released_data import RELEASED, copy_released, read_released, unpack
 
 ROOT = Path(__file__).resolve().parents[2]
 PINNED = RELEASED / "622ba01"

@@ -15,9 +15,9 @@ import pytest
 
 from grading.__main__ import main
 from grading.untrusted import sandbox
-from tests.support.instructor import lines
-from tests.support.released_cc777ccb import class_folder, student_folder
-from tests.support.updates import snapshot
+from tests.testkit.instructor import lines
+from tests.testkit.released_cc777ccb import class_folder, student_folder
+from tests.testkit.updates import snapshot
 
 pytestmark = pytest.mark.slow
 needs_sandbox = pytest.mark.skipif(bool(sandbox.lacking()), reason=f"no sandbox: {sandbox.lacking()}")

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
-from tests.support.released_cc777ccb import PINNED
-from tests.support.released_data import unpack
+from tests.testkit.released_cc777ccb import PINNED
+from tests.testkit.released_data import unpack
 
 pytestmark = pytest.mark.slow
 

@@ -19,8 +19,8 @@ from labkit.nodes.counterexample import Counterexample
 from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program import answers
-from tests.support.released_cc777ccb import handout_folder, student_folder
-from tests.support.updates import run_update, snapshot, sources
+from tests.testkit.released_cc777ccb import handout_folder, student_folder
+from tests.testkit.updates import run_update, snapshot, sources
 
 pytestmark = pytest.mark.slow
 

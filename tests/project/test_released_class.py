@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
-from tests.support.instructor import lines
-from tests.support.released_data import RELEASED, unpack
-from tests.support.updates import snapshot
+from tests.testkit.instructor import lines
+from tests.testkit.released_data import RELEASED, unpack
+from tests.testkit.updates import snapshot
 
 EXPORTS = {
     "canvas.csv": "canvas grades --roster gradebook.csv",

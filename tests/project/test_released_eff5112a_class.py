@@ -16,9 +16,9 @@ import pytest
 from grading.__main__ import main
 from grading.untrusted import sandbox
 from labkit.__main__ import main as labkit
-from tests.support.instructor import lines
-from tests.support.released_eff5112a import FILES, PASSED, class_folder, lab_folder, student_folder
-from tests.support.updates import snapshot
+from tests.testkit.instructor import lines
+from tests.testkit.released_eff5112a import FILES, PASSED, class_folder, lab_folder, student_folder
+from tests.testkit.updates import snapshot
 
 pytestmark = pytest.mark.slow
 

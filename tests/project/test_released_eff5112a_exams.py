@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
-from tests.support.released_data import unpack
-from tests.support.released_eff5112a import PINNED
-from tests.support.updates import snapshot
+from tests.testkit.released_data import unpack
+from tests.testkit.released_eff5112a import PINNED
+from tests.testkit.updates import snapshot
 
 pytestmark = pytest.mark.slow
 

@@ -15,9 +15,9 @@ from labkit import debug, practice
 from labkit.__main__ import main
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program import answers
-from tests.support.released_data import unpack
-from tests.support.released_eff5112a import FILES, PASSED, PINNED, lab_folder, student_folder
-from tests.support.updates import cells, run_update, source
+from tests.testkit.released_data import unpack
+from tests.testkit.released_eff5112a import FILES, PASSED, PINNED, lab_folder, student_folder
+from tests.testkit.updates import cells, run_update, source
 
 pytestmark = pytest.mark.slow
 

@@ -18,8 +18,8 @@ from labkit.notebook.course.cells import Definition
 from labkit.notebook.course.cells import parameters as parameters_of
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program.project import project_of
-from tests.support.released_data import RELEASED, unpack
-from tests.support.released_interface import PROGRAMS, make_interface, parameters, parser_of, resolve
+from tests.testkit.released_data import RELEASED, unpack
+from tests.testkit.released_interface import PROGRAMS, make_interface, parameters, parser_of, resolve
 
 ROOT = Path(__file__).resolve().parents[2]
 

@@ -12,9 +12,9 @@ from collections import Counter
 import pytest
 import yaml
 
-from tests.support import shards
-from tests.support.course_files import NOTEBOOKS, ROOT
-from tests.support.shards import COUNT, PINNED, SHARDS, chosen_shard, group_of, shard_of
+from tests.testkit import shards
+from tests.testkit.course_files import NOTEBOOKS, ROOT
+from tests.testkit.shards import COUNT, PINNED, SHARDS, chosen_shard, group_of, shard_of
 
 INHERITED = ("SHARD", "FULL", "BASE", "PASSED", "LAB", "TEST_ARGS", "MAKEFLAGS", "LABKIT_PASSED")
 INHERITED += ("PYTEST_XDIST_WORKER",)
@@ -39,9 +39,9 @@ class SmallProject:
 
     def __init__(self, folder):
         self.folder = folder
-        for name in (".ci", ".venv", "bin", "tests/support", "labs/01_first", "labs/02_second"):
+        for name in (".ci", ".venv", "bin", "tests/testkit", "labs/01_first", "labs/02_second"):
             (folder / name).mkdir(parents=True)
-        support = [f"tests/support/{name}.py" for name in SUPPORT]
+        support = [f"tests/testkit/{name}.py" for name in SUPPORT]
         for name in ("Makefile", "pyproject.toml", "tests/conftest.py", *support):
             shutil.copy(ROOT / name, folder / name)
         (folder / "bin/chromium").touch(0o755)  # so that browser tests are not skipped
@@ -226,7 +226,7 @@ def test_the_tests_of_a_notebook_share_a_shard():
 
 
 def test_a_shard_does_not_depend_on_the_hash_seed():
-    code = "from tests.support.shards import shard_of\n"
+    code = "from tests.testkit.shards import shard_of\n"
     code += "print([shard_of(f'test_{n}.py::test') for n in range(40)])"
     first, second = (run([sys.executable, "-c", code], PYTHONHASHSEED=seed).stdout for seed in "12")
     assert first == second

@@ -13,7 +13,7 @@ import sys
 import pytest
 
 from labkit.command.machines import MACHINES, RAY
-from tests.support.pinned_installs import ROOT, install_tool
+from tests.testkit.pinned_installs import ROOT, install_tool
 
 LINUX = ("x86_64-manylinux_2_28", "aarch64-manylinux_2_28")
 PLATFORMS = {

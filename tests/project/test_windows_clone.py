@@ -11,7 +11,7 @@ import pytest
 from grading.authoring.build import both_ways
 from grading.content.course import ROOT, open_lab
 from labkit.notebook.datasets import dataset
-from tests.support.released_data import copy_released
+from tests.testkit.released_data import copy_released
 
 DATA_SETS = [path.parent.name for path in ROOT.glob("datasets/*/README.md")]
 LABS = ("labs/0[1-9]_*", "grading/0[1-9]_*")  # lab 07 builds on other labs

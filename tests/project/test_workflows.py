@@ -7,7 +7,7 @@ import subprocess
 import pytest
 import yaml
 
-from tests.support.course_files import ROOT
+from tests.testkit.course_files import ROOT
 
 
 def workflow(name):

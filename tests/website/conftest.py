@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.course_files import ROOT
+from tests.testkit.course_files import ROOT
 
 BUILT_LABS = ("00", "01")
 

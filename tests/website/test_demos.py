@@ -18,8 +18,8 @@ from grading.questions.catalog import KINDS
 from grading.untrusted import sandbox
 from tests.browser.accessibility import needs_axe, wcag_violations
 from tests.browser.harness import chromium
-from tests.support import cap_explorer
-from tests.support.course_files import ROOT
+from tests.testkit import cap_explorer
+from tests.testkit.course_files import ROOT
 
 ANIMATION = ROOT / "docs/pictures/failover.svg"
 widths = pytest.mark.parametrize("width", [1280, 390])

@@ -23,8 +23,8 @@ from labkit import Node, compare_replicas, message, simulate, spacetime
 from labkit.figures.listing import HighlightedCode
 from labkit.figures.live import VIEW
 from labkit.notebook.demonstrations import scripted
-from tests.support.course_files import ROOT
-from tests.support.tiny import copy_course
+from tests.testkit.course_files import ROOT
+from tests.testkit.tiny import copy_course
 
 SVG = '<svg xmlns="http://www.w3.org/2000/svg"><path aria-label="a bar" role="img" d="M0,0"/></svg>'
 CHART = {"application/vnd.vegalite.v5+json": {}, "image/svg+xml": SVG, "text/plain": "Roles\nn1 leader"}

@@ -10,7 +10,7 @@ import yaml
 
 from docs.website import SiteError, build, repository
 from docs.website.sources import write_sources
-from tests.support.course_files import ROOT
+from tests.testkit.course_files import ROOT
 
 ADDRESS = "https://example.org/uni/ds-2027"
 

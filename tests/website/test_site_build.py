@@ -12,7 +12,7 @@ import yaml
 from docs.website import SiteError, build
 from docs.website.links import broken_links
 from docs.website.navigation import lab_folders, lab_toctrees, manual_groups, notes_of, notes_toctree
-from tests.support.course_files import NOTEBOOKS, ROOT
+from tests.testkit.course_files import NOTEBOOKS, ROOT
 
 README = """# Title
 

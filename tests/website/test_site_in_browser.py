@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 
 from tests.browser.accessibility import needs_axe, wcag_violations
 from tests.browser.harness import chromium
-from tests.support.course_files import ROOT
+from tests.testkit.course_files import ROOT
 from tests.website.crawl import WIDTHS, crawl, pages_of, served, watched_page
 
 pytestmark = [pytest.mark.browser, pytest.mark.xdist_group("website")]

@@ -21,9 +21,9 @@ from docs.website.notebooks.confidential import SOLUTION, course_needles
 from docs.website.notebooks.leaks import leaks
 from grading.content.course import open_lab
 from labkit.figures.display import script_text
-from tests.support.course_files import LABS, ROOT
-from tests.support.instructor import write_files
-from tests.support.tiny import copy_course
+from tests.testkit.course_files import LABS, ROOT
+from tests.testkit.instructor import write_files
+from tests.testkit.tiny import copy_course
 
 # Collecting the needles takes several seconds, so these tests share a worker with those of the built website.
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("website")]

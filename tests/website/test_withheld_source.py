@@ -29,7 +29,7 @@ from grading.content.course import all_labs, open_lab
 from grading.content.source import read_source
 from labkit import show_source
 from labkit.notebook.course.cells import kind_of
-from tests.support.course_files import ROOT
+from tests.testkit.course_files import ROOT
 
 NOTEBOOKS = {path.name[:3]: path for path in sorted(ROOT.glob("labs/*/[0-9][0-9]*.ipynb"))}
 CODE_BLOCK = re.compile(r"^```python\n(.*?)^```", re.DOTALL | re.MULTILINE)

@@ -20,8 +20,8 @@ from grading.content.notebook import checksum
 from labkit.cluster.recording import load_recording
 from labkit.notebook.course.lab import CourseError, lab_of
 from labkit.notebook.program import answers
-from tests.support.course_files import NOTEBOOKS
-from tests.support.tiny import COURSE, copy_course
+from tests.testkit.course_files import NOTEBOOKS
+from tests.testkit.tiny import COURSE, copy_course
 
 ROOT = Path(__file__).resolve().parents[3]
 LABS = all_labs(ROOT)

@@ -11,7 +11,7 @@ import pytest
 
 from grading.__main__ import main
 from labkit.notebook.course.cells import read_notebook
-from tests.support.tiny import copy_course
+from tests.testkit.tiny import copy_course
 
 
 class Clone:

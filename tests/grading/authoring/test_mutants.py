@@ -9,7 +9,7 @@ import pytest
 
 from grading.__main__ import main
 from grading.authoring.mutants import MutationKind, mutants
-from tests.support.tiny import copy_course
+from tests.testkit.tiny import copy_course
 
 VOTE = '''
 @exercise("0.1")

@@ -10,7 +10,7 @@ import pytest
 from grading.__main__ import main
 from grading.authoring.soak import witnesses
 from grading.teaching.sample import write_sample
-from tests.support.mirror import FORGETFUL, REFERENCE, copy_project
+from tests.testkit.mirror import FORGETFUL, REFERENCE, copy_project
 
 BUGS = """
 bug("91.1", misconception="subtracts", rejected_by="one_server",

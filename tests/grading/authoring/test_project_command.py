@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from tests.support.counter_project import GOALS, CounterProject
+from tests.testkit.counter_project import GOALS, CounterProject
 
 SAVE = "self.storage.save(total=self.total, last=self.last)"
 

@@ -12,7 +12,7 @@ import psutil
 import pytest
 
 import labkit
-from tests.support.counter_project import CounterProject
+from tests.testkit.counter_project import CounterProject
 
 UNLUCKY = "@checks('92.2', 'unlucky')\ndef unlucky(_): expect(trial().seed != 'soak 2', trial().budget)"
 

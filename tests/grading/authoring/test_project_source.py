@@ -11,7 +11,7 @@ from grading.teaching.handout import hand_out
 from labkit.command.update.folder import learners_files, update
 from labkit.notebook.program.answers import course_answer
 from labkit.notebook.program.project import project_of
-from tests.support.mirror import FILE, NAME, REFERENCE, copy_project
+from tests.testkit.mirror import FILE, NAME, REFERENCE, copy_project
 
 SECRET = "self.tell_mirror(Action.STORE)"
 

@@ -8,7 +8,7 @@ from grading.authoring.build import stale
 from grading.content.course import open_lab
 from labkit.command.update.revisions import read_revisions
 from labkit.notebook.course.lab import CourseError
-from tests.support.instructor import instructor  # noqa: F401
+from tests.testkit.instructor import instructor  # noqa: F401
 
 
 @pytest.fixture

@@ -13,7 +13,7 @@ from grading.__main__ import main
 from grading.authoring.soak import soak
 from grading.authoring.soak_inputs import inputs_digest
 from grading.content.course import CourseLab
-from tests.support.tiny import copy_course
+from tests.testkit.tiny import copy_course
 
 UNLUCKY = """
 

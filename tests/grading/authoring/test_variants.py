@@ -6,7 +6,7 @@ import shlex
 import pytest
 
 from grading.authoring.variants import Variant, Variants
-from tests.support.counter_project import CounterProject
+from tests.testkit.counter_project import CounterProject
 
 DECLARATION = """
 from grading.authoring.rewrites import *

@@ -12,7 +12,7 @@ import pytest
 
 from grading.__main__ import main
 from grading.content.course import CourseLab
-from tests.support.tiny import copy_course
+from tests.testkit.tiny import copy_course
 
 FULL = {"90.1": 3.0, "90.2": 1.0, "90.E": 2.0}
 

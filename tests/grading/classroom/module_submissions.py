@@ -6,9 +6,9 @@ import pytest
 
 from labkit.__main__ import main as labkit
 from labkit.notebook.program.exercise import recorder
-from tests.support.instructor import Instructor, write_files
-from tests.support.mirror import NAME, copy_project
-from tests.support.mirror_modules import with_addition
+from tests.testkit.instructor import Instructor, write_files
+from tests.testkit.mirror import NAME, copy_project
+from tests.testkit.mirror_modules import with_addition
 
 NOTEBOOK, ARCHIVE = f"{NAME}.ipynb", "lab91-hand-in.zip"
 WRONG = with_addition("amount += 1")

@@ -8,8 +8,8 @@ import pytest
 
 from labkit.notebook.program.exercise import recorder
 from labkit.notebook.program.project_file import with_embedded
-from tests.support.instructor import Instructor, write_files
-from tests.support.mirror import (
+from tests.testkit.instructor import Instructor, write_files
+from tests.testkit.mirror import (
     NAME,
     copy_project,
     notebook,

@@ -10,9 +10,9 @@ from grading.classroom.settings import read_settings
 from grading.classroom.weights import Weights
 from grading.content.course import ROOT, open_lab
 from labkit.notebook.course.lab import CourseError
-from tests.support.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
-from tests.support.sample_class import save, with_answers
-from tests.support.tiny import ADD, DOUBLE
+from tests.testkit.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
+from tests.testkit.sample_class import save, with_answers
+from tests.testkit.tiny import ADD, DOUBLE
 
 EXPORT = ("export", "nbgrader", "grades", "--to", "export.csv")
 ALL_OPTIONAL = '[course]\noptional = ["90"]\n'

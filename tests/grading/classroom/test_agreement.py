@@ -12,8 +12,8 @@ from grading.classroom.settings import Settings
 from grading.classroom.submissions import find_submissions
 from grading.content.course import all_labs, open_lab
 from tests.grading.classroom.graded_records import FULL, grade, lab, points  # noqa: F401
-from tests.support.sample_class import save, with_answers
-from tests.support.tiny import ADD, DOUBLE, hand_in
+from tests.testkit.sample_class import save, with_answers
+from tests.testkit.tiny import ADD, DOUBLE, hand_in
 
 TWICE = "def twice(x):\n    return x + x\n"
 USES_TWICE = DOUBLE.replace("2 * number", "twice(number)")

@@ -17,8 +17,8 @@ from grading.content.course import open_lab
 from grading.untrusted.judge import judging
 from labkit.notebook.course.cells import Cell
 from tests.grading.classroom.graded_records import FULL, grade, lab, points, what  # noqa: F401
-from tests.support.sample_class import prefixed, save, with_answers
-from tests.support.tiny import ADD, DOUBLE, hand_in
+from tests.testkit.sample_class import prefixed, save, with_answers
+from tests.testkit.tiny import ADD, DOUBLE, hand_in
 
 pytestmark = pytest.mark.slow
 

@@ -11,7 +11,7 @@ from grading.content.course import open_lab
 from grading.content.lint import SourceError
 from labkit.notebook.course.changes import has_requirements
 from tests.grading.classroom.graded_records import grade, points
-from tests.support.sample_class import save, with_answers
+from tests.testkit.sample_class import save, with_answers
 
 GIVEN = "from labkit import Node, message\n"
 CHECKS = """

@@ -19,8 +19,8 @@ from labkit.__main__ import main as labkit
 from labkit.command.saved import SavedNotebook
 from labkit.notebook.program.hand_in_file import MANIFEST, ArchivedFile, kit_version, packed
 from labkit.notebook.program.newer_syntax import RUNNING
-from tests.support.instructor import FORGETFUL, LAB, SOLVED, instructor, write_files, write_zip  # noqa: F401
-from tests.support.tiny import ADD, DOUBLE
+from tests.testkit.instructor import FORGETFUL, LAB, SOLVED, instructor, write_files, write_zip  # noqa: F401
+from tests.testkit.tiny import ADD, DOUBLE
 
 NOTEBOOK, OURS, NEWER = f"{LAB}.ipynb", platform.python_version(), f"3.{max(14, RUNNING + 1)}.2"
 PASSED = (

@@ -8,7 +8,7 @@ from grading.classroom.settings import Settings
 from grading.classroom.submissions import find_submissions
 from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Check, Verdict
-from tests.support.tiny import copy_course, hand_in
+from tests.testkit.tiny import copy_course, hand_in
 
 LOOP = '@exercise("90.1", into=Counter)\ndef on_add(self, source, request):\n    while True: pass'
 REASON = "on_message does not return: still running after 2 s of CPU time"

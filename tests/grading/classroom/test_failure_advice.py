@@ -6,7 +6,7 @@ import pytest
 
 from grading.classroom.record import checks_of
 from tests.grading.classroom.project_submissions import NOTEBOOK, submit, teacher  # noqa: F401
-from tests.support.mirror import FILE, FORGETFUL, RAISING, REFERENCE, line_of, notebook
+from tests.testkit.mirror import FILE, FORGETFUL, RAISING, REFERENCE, line_of, notebook
 
 pytestmark = pytest.mark.slow
 

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.grading.classroom.graded_records import grade, lab  # noqa: F401
-from tests.support.tiny import ADD, DOUBLE, hand_in
+from tests.testkit.tiny import ADD, DOUBLE, hand_in
 
 AT_LOAD = DOUBLE.replace("2 *", "LIMIT *")
 IN_CALL = DOUBLE.replace("2 *", "limit() *")

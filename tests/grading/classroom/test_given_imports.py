@@ -6,9 +6,9 @@ import pytest
 
 from grading.classroom.flags import EDITED_GIVEN
 from tests.grading.classroom.graded_records import grade
-from tests.support.instructor import write_files
-from tests.support.mirror import FILE, NAME, REFERENCE, copy_project, notebook
-from tests.support.tiny import ADD, DOUBLE, copy_course, hand_in
+from tests.testkit.instructor import write_files
+from tests.testkit.mirror import FILE, NAME, REFERENCE, copy_project, notebook
+from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 
 pytestmark = pytest.mark.slow
 

@@ -22,7 +22,7 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.message import classes_of
 from tests.grading.classroom.graded_records import FULL, OURS, grade, lab, points, still_running, what  # noqa: F401
-from tests.support.tiny import ADD, DOUBLE, hand_in
+from tests.testkit.tiny import ADD, DOUBLE, hand_in
 
 
 @pytest.mark.slow

@@ -11,8 +11,8 @@ import pytest
 
 from grading.classroom.timestamps import CLOCKS, DATES, parse_time
 from tests.grading.classroom.late_settings import settings
-from tests.support.instructor import SOLVED, instructor, write_files  # noqa: F401
-from tests.support.tiny import ADD
+from tests.testkit.instructor import SOLVED, instructor, write_files  # noqa: F401
+from tests.testkit.tiny import ADD
 
 
 @pytest.mark.slow

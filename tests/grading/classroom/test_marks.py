@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from grading.classroom.results import RunDetails
-from tests.support.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
-from tests.support.tiny import ADD
+from tests.testkit.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
+from tests.testkit.tiny import ADD
 
 pytestmark = pytest.mark.slow
 

@@ -13,8 +13,8 @@ from grading.classroom.weights import Weights
 from grading.content.course import open_lab
 from grading.lms import download
 from grading.untrusted.judge import LabJudge
-from tests.support.instructor import write_files
-from tests.support.sample_class import cells_of, save, with_answers
+from tests.testkit.instructor import write_files
+from tests.testkit.sample_class import cells_of, save, with_answers
 
 pytestmark = pytest.mark.slow
 

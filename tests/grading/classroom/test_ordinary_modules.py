@@ -18,10 +18,10 @@ from tests.grading.classroom.module_submissions import (  # noqa: F401
     results,
     teacher,
 )
-from tests.support.course_files import ROOT
-from tests.support.instructor import write_files
-from tests.support.mirror import FILE, notebook
-from tests.support.mirror_modules import ACCOUNTS, MODULES, NODES, PROGRAM, with_addition
+from tests.testkit.course_files import ROOT
+from tests.testkit.instructor import write_files
+from tests.testkit.mirror import FILE, notebook
+from tests.testkit.mirror_modules import ACCOUNTS, MODULES, NODES, PROGRAM, with_addition
 
 REGISTRY = """\
 TABLE = {}

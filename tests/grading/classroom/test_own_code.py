@@ -5,7 +5,7 @@ from types import SimpleNamespace
 from grading.classroom.grade import _own_code
 from grading.content.course import open_lab
 from labkit.notebook.course.cells import Cell, read_notebook
-from tests.support.released_data import copy_released
+from tests.testkit.released_data import copy_released
 
 
 def test_unedited_cells_of_an_earlier_release_are_left_out(tmp_path):

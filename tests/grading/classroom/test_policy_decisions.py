@@ -18,8 +18,8 @@ from grading.classroom.settings import Settings, read_settings
 from grading.content.course import ROOT
 from grading.teaching.class_folder import default_settings
 from tests.grading.classroom.late_settings import POLICY, settings
-from tests.support.instructor import SOLVED, instructor, lines, write_files  # noqa: F401
-from tests.support.tiny import ADD
+from tests.testkit.instructor import SOLVED, instructor, lines, write_files  # noqa: F401
+from tests.testkit.tiny import ADD
 
 DUE = datetime(2027, 2, 1, tzinfo=UTC)
 

@@ -27,9 +27,9 @@ from tests.grading.classroom.module_submissions import (  # noqa: F401
     results,
     teacher,
 )
-from tests.support.instructor import write_files, write_zip
-from tests.support.mirror import FILE, NAME, line_of, notebook
-from tests.support.mirror_modules import (
+from tests.testkit.instructor import write_files, write_zip
+from tests.testkit.mirror import FILE, NAME, line_of, notebook
+from tests.testkit.mirror_modules import (
     ACCOUNTS,
     FROM_ACCOUNTS,
     MODULES,

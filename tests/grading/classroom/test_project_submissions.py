@@ -18,8 +18,8 @@ from labkit.__main__ import main as labkit
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.program.project_file import FILE_BYTES_MAX
 from tests.grading.classroom.project_submissions import ARCHIVE, NOTEBOOK, embedded, submit, teacher  # noqa: F401
-from tests.support.instructor import write_files, write_zip
-from tests.support.mirror import (
+from tests.testkit.instructor import write_files, write_zip
+from tests.testkit.mirror import (
     BROKEN,
     FILE,
     FIRST_MILESTONE,

@@ -15,9 +15,9 @@ import pytest
 
 from grading.classroom.store import exclusive_run
 from grading.untrusted import sandbox
-from tests.support.instructor import FORGETFUL, LAB, SOLVED, instructor, lines, write_files  # noqa: F401
-from tests.support.released_data import read_released
-from tests.support.tiny import ADD, DOUBLE
+from tests.testkit.instructor import FORGETFUL, LAB, SOLVED, instructor, lines, write_files  # noqa: F401
+from tests.testkit.released_data import read_released
+from tests.testkit.tiny import ADD, DOUBLE
 
 HOST = "process" if sandbox.lacking() else "sandbox"
 

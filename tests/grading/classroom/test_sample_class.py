@@ -1,4 +1,4 @@
-"""A sample of ``tests/support/sample_class.py``: every kind of submission, each to one of the three labs."""
+"""A sample of ``tests/testkit/sample_class.py``: every kind of submission, each to one of the three labs."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import pytest
 
 from grading.__main__ import main
 from grading.untrusted import sandbox
-from tests.support.sample_class import LABS, STUDENTS, surprises, write
+from tests.testkit.sample_class import LABS, STUDENTS, surprises, write
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(bool(sandbox.lacking()), reason="needs a sandbox")]
 

@@ -14,7 +14,7 @@ from grading.classroom.submissions import find_submissions
 from grading.content.course import CourseLab, open_lab
 from labkit.notebook.course.lab import CourseError
 from tests.grading.classroom.graded_records import grade, lab, points  # noqa: F401
-from tests.support.tiny import ADD, DOUBLE, hand_in
+from tests.testkit.tiny import ADD, DOUBLE, hand_in
 
 pytestmark = pytest.mark.slow
 

@@ -18,8 +18,8 @@ from labkit.command.saved import SavedNotebook
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.course.cells import Cell, read_notebook
 from tests.grading.classroom.graded_records import FULL, grade, points
-from tests.support.tiny import ADD, copy_course, hand_in
-from tests.support.top_level_cases import (
+from tests.testkit.tiny import ADD, copy_course, hand_in
+from tests.testkit.top_level_cases import (
     BELOW,
     CALLS,
     EXPERIMENTS,

@@ -6,7 +6,7 @@ import pytest
 
 from labkit.command.update.history import HISTORY_FILE
 from labkit.notebook.course.lab import CourseError
-from tests.support.updates import LAB, NOTEBOOK, build_release, exercise_cells, run_cell, snapshot, text_cell
+from tests.testkit.updates import LAB, NOTEBOOK, build_release, exercise_cells, run_cell, snapshot, text_cell
 
 TITLE, INTRO = text_cell("Clocks"), text_cell("Each node has its own clock, and no two agree.")
 RUN, SHOW = run_cell("run = simulate(Clock, nodes=3, seed=1, loss=0.1)"), run_cell("spacetime(run)")

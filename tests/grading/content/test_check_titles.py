@@ -20,8 +20,8 @@ from grading.content.titles import TITLES_FILE
 from grading.teaching.feedback import page
 from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.course.lab import CourseError
-from tests.support.released_data import RELEASED, unpack
-from tests.support.tiny import ADD, DOUBLE, copy_course, hand_in
+from tests.testkit.released_data import RELEASED, unpack
+from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 
 
 def replace_in(path: Path, old: str, new: str) -> None:

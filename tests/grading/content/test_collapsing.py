@@ -6,7 +6,7 @@ import pytest
 
 from grading.content.collapsing import CHART, OUTCOME, QUESTION, collapsed
 from grading.content.source import Claim, Part, SourceCell, read_source
-from tests.support.updates import (
+from tests.testkit.updates import (
     NOTEBOOK,
     ROOT,
     build_release,

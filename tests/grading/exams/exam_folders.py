@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
-from tests.support.instructor import write_files
+from tests.testkit.instructor import write_files
 
 SECRET = "0123456789abcdef-a-secret"
 EXAM = Path("exams", "labs-09")

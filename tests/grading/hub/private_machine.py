@@ -23,7 +23,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from grading.hub import cgroups
-from tests.support.network_namespace import LOOPBACK_UP
+from tests.testkit.network_namespace import LOOPBACK_UP
 
 HOMES = "/srv/home"
 PATH = os.pathsep.join([os.environ["PATH"], "/usr/sbin", "/sbin"])

@@ -19,7 +19,7 @@ from grading.hub.command import _lock
 from grading.hub.install import copy_configuration
 from labkit.command.singleuser import shorten_runtime_folder
 from labkit.notebook.course.lab import CourseError
-from tests.support.pinned_installs import ROOT, install_tool
+from tests.testkit.pinned_installs import ROOT, install_tool
 
 LOAD = """
 import asyncio, grp, os, pwd

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from grading.content.course import ROOT
-from tests.support.instructor import FORGETFUL, LAB, SOLVED, instructor, write_files  # noqa: F401
-from tests.support.updates import snapshot
+from tests.testkit.instructor import FORGETFUL, LAB, SOLVED, instructor, write_files  # noqa: F401
+from tests.testkit.updates import snapshot
 
 PAGE = (ROOT / "docs/hub.md").read_text(encoding="utf-8")
 RECIPE = re.search(r"(?s)### See who is stuck.*?```\n(.*?)```", PAGE)[1]

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.instructor import SOLVED, write_files, write_zip
+from tests.testkit.instructor import SOLVED, write_files, write_zip
 
 SETTINGS = """
 [grading]

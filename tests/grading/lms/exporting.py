@@ -6,7 +6,7 @@ import csv
 import io
 from pathlib import Path
 
-from tests.support.instructor import lines
+from tests.testkit.instructor import lines
 
 CANVAS = [
     ["Student", "ID", "SIS User ID", "SIS Login ID", "Section", "Lab 9 (76)", "Lab 90 (77)", "Final Score"],

@@ -8,7 +8,7 @@ import pytest
 
 from grading.classroom.identity import read_origin
 from tests.grading.lms.untidy_class import Class, write
-from tests.support.instructor import LAB, instructor  # noqa: F401
+from tests.testkit.instructor import LAB, instructor  # noqa: F401
 
 pytestmark = pytest.mark.slow
 

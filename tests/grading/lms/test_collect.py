@@ -13,8 +13,8 @@ import pytest
 from grading.__main__ import main
 from grading.lms.student_folders import safe_name
 from tests.grading.lms.collecting import METADATA, download, full, graded  # noqa: F401
-from tests.support.instructor import LAB, SOLVED, instructor, write_files, write_zip  # noqa: F401
-from tests.support.tiny import ADD
+from tests.testkit.instructor import LAB, SOLVED, instructor, write_files, write_zip  # noqa: F401
+from tests.testkit.tiny import ADD
 
 pytestmark = pytest.mark.slow
 

@@ -12,7 +12,7 @@ from grading.classroom.names import Strength, compare_names
 from grading.classroom.tables import heading_key
 from grading.lms.similarity import write_code
 from grading.lms.student_folders import StudentFolders
-from tests.support.instructor import LAB, SOLVED, instructor, write_zip  # noqa: F401
+from tests.testkit.instructor import LAB, SOLVED, instructor, write_zip  # noqa: F401
 
 JOINED = "علی\u200cرضا"
 

@@ -10,7 +10,7 @@ import pytest
 
 from grading.classroom.timestamps import parse_time
 from tests.grading.lms.collecting import SETTINGS, full  # noqa: F401
-from tests.support.instructor import instructor, write_files  # noqa: F401
+from tests.testkit.instructor import instructor, write_files  # noqa: F401
 
 pytestmark = pytest.mark.slow
 

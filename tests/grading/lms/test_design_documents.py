@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import mirror
-from tests.support.instructor import instructor, write_files  # noqa: F401
-from tests.support.mirror_modules import PROGRAM
+from tests.testkit import mirror
+from tests.testkit.instructor import instructor, write_files  # noqa: F401
+from tests.testkit.mirror_modules import PROGRAM
 
 pytestmark = pytest.mark.slow
 

@@ -17,8 +17,8 @@ import pytest
 from grading.classroom.tables import read_table
 from labkit.notebook.program.libraries import PACKAGES
 from tests.grading.lms.exporting import CANVAS, export, saved
-from tests.support.instructor import FORGETFUL, LAB, SOLVED, instructor, lines, write_files, write_zip  # noqa: F401
-from tests.support.tiny import ADD, DOUBLE
+from tests.testkit.instructor import FORGETFUL, LAB, SOLVED, instructor, lines, write_files, write_zip  # noqa: F401
+from tests.testkit.tiny import ADD, DOUBLE
 
 pytestmark = pytest.mark.slow
 

@@ -14,7 +14,7 @@ from grading.authoring.build import build
 from grading.content.course import open_lab
 from tests.grading.lms.exporting import export
 from tests.grading.lms.late_class import ADA, BEN, LATE, MOODLE, graded, grades
-from tests.support.instructor import SOLVED, instructor, lines, write_files, write_zip  # noqa: F401
+from tests.testkit.instructor import SOLVED, instructor, lines, write_files, write_zip  # noqa: F401
 
 pytestmark = pytest.mark.slow
 

@@ -13,8 +13,8 @@ from grading.content import course
 from grading.lms import autograder
 from grading.untrusted.limits import Limits
 from tests.grading.lms.collecting import METADATA, download, full, graded  # noqa: F401
-from tests.support.instructor import SOLVED, instructor, write_files, write_zip  # noqa: F401
-from tests.support.tiny import ADD
+from tests.testkit.instructor import SOLVED, instructor, write_files, write_zip  # noqa: F401
+from tests.testkit.tiny import ADD
 
 pytestmark = pytest.mark.slow
 

@@ -17,8 +17,8 @@ from grading.lms.delivery import Delivery
 from tests.grading.lms.collecting import SETTINGS
 from tests.grading.lms.exporting import saved
 from tests.grading.lms.untidy_class import COURSE, snapshot, tarred, write, zipped
-from tests.support.instructor import LAB, SOLVED, instructor, lines, write_zip  # noqa: F401
-from tests.support.tiny import ADD
+from tests.testkit.instructor import LAB, SOLVED, instructor, lines, write_zip  # noqa: F401
+from tests.testkit.tiny import ADD
 
 pytestmark = pytest.mark.slow
 

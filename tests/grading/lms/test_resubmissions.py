@@ -12,8 +12,8 @@ from grading.classroom.submissions import find_submissions
 from grading.content.course import open_lab
 from tests.grading.lms.collecting import SETTINGS, graded
 from tests.grading.lms.exporting import CANVAS, export, saved
-from tests.support.instructor import SOLVED, instructor, write_files, write_zip  # noqa: F401
-from tests.support.tiny import ADD
+from tests.testkit.instructor import SOLVED, instructor, write_files, write_zip  # noqa: F401
+from tests.testkit.tiny import ADD
 
 pytestmark = pytest.mark.slow
 

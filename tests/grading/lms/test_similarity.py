@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import mirror
-from tests.support.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
-from tests.support.mirror_modules import MODULES, PROGRAM
-from tests.support.tiny import ADD, DOUBLE
+from tests.testkit import mirror
+from tests.testkit.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
+from tests.testkit.mirror_modules import MODULES, PROGRAM
+from tests.testkit.tiny import ADD, DOUBLE
 
 pytestmark = pytest.mark.slow
 

@@ -10,9 +10,9 @@ import pytest
 
 from tests.grading.classroom.module_submissions import WRONG, graded, teacher  # noqa: F401
 from tests.grading.lms.untidy_class import COURSE, c, write, zipped  # noqa: F401
-from tests.support.instructor import FORGETFUL, LAB, SOLVED, instructor, write_files  # noqa: F401
-from tests.support.mirror import NAME, notebook
-from tests.support.mirror_modules import PROGRAM
+from tests.testkit.instructor import FORGETFUL, LAB, SOLVED, instructor, write_files  # noqa: F401
+from tests.testkit.mirror import NAME, notebook
+from tests.testkit.mirror_modules import PROGRAM
 
 pytestmark = pytest.mark.slow
 

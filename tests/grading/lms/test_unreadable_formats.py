@@ -9,7 +9,7 @@ import pytest
 
 from grading.classroom.notebooks import UNANSWERED
 from tests.grading.lms.untidy_class import c, write, zipped  # noqa: F401
-from tests.support.instructor import LAB, instructor  # noqa: F401
+from tests.testkit.instructor import LAB, instructor  # noqa: F401
 
 pytestmark = pytest.mark.slow
 WHY = "it is not a notebook (.ipynb) or a zip file from hand_in(), and no other format can be graded"

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from tests.grading.lms.collecting import graded
-from tests.support.instructor import LAB, SOLVED, write_zip
-from tests.support.tiny import ADD
+from tests.testkit.instructor import LAB, SOLVED, write_zip
+from tests.testkit.tiny import ADD
 
 COURSE = f"course/labs/{LAB}/{LAB}.ipynb"
 

@@ -16,8 +16,8 @@ from grading.classroom.settings import Settings
 from grading.classroom.submissions import find_submissions
 from grading.content.course import ROOT, open_lab
 from grading.untrusted import sandbox
-from tests.support.sample_class import cells_of, prefixed, save, save_hand_in, with_answers
-from tests.support.tiny import ADD, DOUBLE, copy_course, hand_in
+from tests.testkit.sample_class import cells_of, prefixed, save, save_hand_in, with_answers
+from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 
 pytestmark = pytest.mark.slow
 JUDGE = ("--lab-judge", "--lab-host", "process")

@@ -15,8 +15,8 @@ import pytest
 
 from grading.__main__ import main
 from grading.content.course import ROOT, open_lab
-from tests.support.instructor import lines, write_files
-from tests.support.sample_class import save, with_answers
+from tests.testkit.instructor import lines, write_files
+from tests.testkit.sample_class import save, with_answers
 
 NBGRADER = shutil.which("nbgrader")
 

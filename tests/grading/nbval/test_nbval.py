@@ -19,7 +19,7 @@ from grading.classroom.grade import Grading
 from grading.classroom.settings import Settings
 from grading.classroom.submissions import find_submissions
 from grading.content.course import CourseLab
-from tests.support.tiny import ADD, DOUBLE, copy_course, hand_in
+from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 
 ROOT = Path(__file__).resolve().parents[3]
 

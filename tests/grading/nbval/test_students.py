@@ -9,7 +9,7 @@ import pytest
 from grading.content.course import open_lab
 from grading.nbval.students import find_students
 from grading.nbval.submissions import read_work
-from tests.support.sample_class import save, save_hand_in, with_answers
+from tests.testkit.sample_class import save, save_hand_in, with_answers
 
 LABS = {id: open_lab(id) for id in ("01", "05", "24")}
 LAB = LABS["01"].name

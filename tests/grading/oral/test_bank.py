@@ -7,7 +7,7 @@ import pytest
 from grading.content.course import open_lab
 from grading.oral.bank import Bank, BankQuestion, read_bank
 from labkit.notebook.course.lab import CourseError
-from tests.support.counter_project import CounterProject
+from tests.testkit.counter_project import CounterProject
 
 QUESTION = '[[question]]\nmilestone = "92.1"\ntext = "Why?"\nanswer = "Because."\n'
 VALID = "grading_events = 100\n" + QUESTION * 5

@@ -13,8 +13,8 @@ from grading.classroom.identity import origin_path
 from grading.oral import command, preparation
 from grading.untrusted import sandbox
 from labkit.notebook.program.project_file import with_embedded
-from tests.support.instructor import Instructor, write_files
-from tests.support.mirror import BROKEN, FIRST_MILESTONE, NAME, REFERENCE, copy_project, notebook
+from tests.testkit.instructor import Instructor, write_files
+from tests.testkit.mirror import BROKEN, FIRST_MILESTONE, NAME, REFERENCE, copy_project, notebook
 
 needs_sandbox = pytest.mark.skipif(bool(sandbox.lacking()), reason="this machine cannot create a sandbox")
 

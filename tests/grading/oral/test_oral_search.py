@@ -23,7 +23,7 @@ from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.facts import Violation
 from labkit.nodes.handle import origin
 from labkit.nodes.program import LocalProgram
-from tests.support.counter_project import COURSE
+from tests.testkit.counter_project import COURSE
 
 pytestmark = pytest.mark.skipif(bool(sandbox.lacking()), reason="this machine cannot create a sandbox")
 

@@ -19,8 +19,8 @@ from grading.content.course import ROOT
 from grading.teaching.overview import checks_frame
 from labkit.loading.bundle import Section
 from labkit.notebook.checking.check import check_bundle
-from tests.support.instructor import FORGETFUL, SOLVED, instructor, write_files, write_zip  # noqa: F401
-from tests.support.tiny import ADD, DOUBLE
+from tests.testkit.instructor import FORGETFUL, SOLVED, instructor, write_files, write_zip  # noqa: F401
+from tests.testkit.tiny import ADD, DOUBLE
 
 MARKUP = "<script>alert(1)</script><img src=x onerror=alert(1)>"
 

@@ -18,7 +18,7 @@ from grading.teaching.handout import hand_out
 from labkit.command.update.folder import lay
 from labkit.notebook.course.lab import CourseError
 from tests.grading.teaching.handout_folders import labs_in
-from tests.support.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
+from tests.testkit.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
 
 
 def solutions_in(folder):

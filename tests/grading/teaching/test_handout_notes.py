@@ -12,8 +12,8 @@ from grading.teaching.handout import hand_out
 from labkit.command.update.folder import lay
 from labkit.notebook.course.lab import CourseError
 from tests.grading.teaching.handout_folders import labs_in
-from tests.support.instructor import write_files
-from tests.support.tiny import copy_course
+from tests.testkit.instructor import write_files
+from tests.testkit.tiny import copy_course
 
 PAGE = "labs/notes/90_tiny.md"
 

@@ -16,7 +16,7 @@ from grading.teaching.handout_source import SOURCE_FILE, HandoutConflict
 from labkit.command.update.folder import lay
 from labkit.notebook.course.cells import read_notebook
 from labkit.notebook.course.settings import SETTINGS_FILE, CourseSettings
-from tests.support.instructor import write_files
+from tests.testkit.instructor import write_files
 
 MARKDOWN = MarkdownIt().enable("table")
 LAB_NUMBER = re.compile(r"(?<![\w.])([012]\d)[a-g]?\b(?![ -](?:hour|minute))")

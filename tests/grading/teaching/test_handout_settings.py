@@ -23,8 +23,8 @@ from grading.untrusted.judge import LabJudge
 from labkit.command.hand_in import write_and_check
 from labkit.command.update.folder import lay
 from labkit.notebook.course.settings import NOTE_PREFIX, SETTINGS_FILE, CourseSettings, read_course_settings
-from tests.support.instructor import LAB, instructor, write_files  # noqa: F401
-from tests.support.tiny import ADD
+from tests.testkit.instructor import LAB, instructor, write_files  # noqa: F401
+from tests.testkit.tiny import ADD
 
 HANDOUT = Path("handout")
 MINE = Path("mine")

@@ -17,9 +17,9 @@ from grading.teaching import handout, handout_source
 from grading.teaching.handout_source import PACKAGE_FILE, SOURCE_FILE, source_of
 from labkit.notebook.course.lab import PACKED
 from labkit.notebook.course.minimum_kit import DECLARATION, SUPPORTED, minimum_kit
-from tests.support.instructor import LAB, Instructor, instructor, write_files  # noqa: F401
-from tests.support.released_data import RELEASED, unpack
-from tests.support.updates import snapshot
+from tests.testkit.instructor import LAB, Instructor, instructor, write_files  # noqa: F401
+from tests.testkit.released_data import RELEASED, unpack
+from tests.testkit.updates import snapshot
 
 HANDOUT = Path("handout")
 CHECKS, NOTEBOOK = f"labs/{LAB}/checks.py", f"labs/{LAB}/{LAB}.ipynb"

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from grading.classroom.settings import read_settings
-from tests.support.instructor import SOLVED, instructor, write_files  # noqa: F401
+from tests.testkit.instructor import SOLVED, instructor, write_files  # noqa: F401
 
 SHARED = '[grading]\nsecret = ".labkit/course-secret"\n'
 

@@ -9,8 +9,8 @@ import pytest
 
 from grading.teaching.document_layout import blocks_of
 from labkit.__main__ import main
-from tests.support.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
-from tests.support.pictures import JPEG, pasted, png
+from tests.testkit.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
+from tests.testkit.pictures import JPEG, pasted, png
 
 SETTINGS = {"course.toml": "[labs.90.items]\ndesign = { max = 20 }\n"}
 PASTED = "![Latency](attachment:image.png)"

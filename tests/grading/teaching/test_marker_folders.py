@@ -14,8 +14,8 @@ import pytest
 from grading.classroom.settings import read_settings
 from grading.teaching.marker_folders import copy_oral_sheets, write_pages
 from grading.teaching.marking import add_sheets
-from tests.support.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
-from tests.support.updates import snapshot
+from tests.testkit.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
+from tests.testkit.updates import snapshot
 
 pytestmark = pytest.mark.slow
 

@@ -13,7 +13,7 @@ import pytest
 from grading.__main__ import main
 from grading.teaching.command import PROJECT_STEPS
 from grading.untrusted import sandbox
-from tests.support.instructor import lines
+from tests.testkit.instructor import lines
 
 STEPS = [shlex.split(line) for line in PROJECT_STEPS.splitlines() if line.startswith("  ")]
 

@@ -19,7 +19,7 @@ from labkit import hint
 from labkit.command.update.folder import lay, learners_files
 from labkit.notebook.course.lab import CourseError, load_lab
 from labkit.notebook.study.help import advice_when_stuck
-from tests.support.instructor import LAB, instructor, write_files  # noqa: F401
+from tests.testkit.instructor import LAB, instructor, write_files  # noqa: F401
 
 pytestmark = pytest.mark.slow
 

@@ -14,7 +14,7 @@ from grading.authoring.answers import AnswersError, read_answers
 from grading.content.course import CourseLab
 from grading.untrusted import wire
 from labkit.nodes.message import message
-from tests.support.tiny import copy_course
+from tests.testkit.tiny import copy_course
 
 
 @message

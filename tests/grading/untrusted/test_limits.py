@@ -14,7 +14,7 @@ from grading.untrusted.limits import LimitExceeded, Limits, Meter, Usage
 from grading.untrusted.programs import remote_program
 from labkit.loading.bundle import Bundle, Section
 from tests.grading.classroom.graded_records import FULL, lab, points, what  # noqa: F401
-from tests.support.tiny import ADD, DOUBLE, hand_in
+from tests.testkit.tiny import ADD, DOUBLE, hand_in
 
 
 def graded(lab, folder, limits=None, **written):

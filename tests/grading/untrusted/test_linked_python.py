@@ -11,7 +11,7 @@ import pytest
 
 from grading.untrusted import sandbox
 from tests.grading.untrusted.markers import needs_sandbox
-from tests.support.instructor import SOLVED, instructor, write_files  # noqa: F401
+from tests.testkit.instructor import SOLVED, instructor, write_files  # noqa: F401
 
 pytestmark = [pytest.mark.slow, needs_sandbox]
 

@@ -20,7 +20,7 @@ from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.checking.runner import check_bundle
 from labkit.notebook.program.project import program_bundle
 from tests.grading.untrusted.counter_programs import case, checked
-from tests.support.counter_project import COURSE
+from tests.testkit.counter_project import COURSE
 
 BUG = "; self.total += 1"
 MEMO = "CACHE = {}\ndef f(n):\n if n not in CACHE:\n  CACHE[n] = n * 2\n return CACHE[n]"

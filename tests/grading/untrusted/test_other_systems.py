@@ -12,7 +12,7 @@ import pytest
 
 from grading.content.course import ROOT
 from grading.untrusted import channel, launch
-from tests.support.instructor import SOLVED, instructor, write_files  # noqa: F401
+from tests.testkit.instructor import SOLVED, instructor, write_files  # noqa: F401
 
 AS_MACOS = """
 import resource, runpy, sys

@@ -13,7 +13,7 @@ from grading.untrusted.sandbox_advice import APPARMOR, CLONE, MAXIMUM, UNREADABL
 from labkit.notebook.course.lab import CourseError
 from tests.grading.classroom.graded_records import OURS, grade, points, still_running, what
 from tests.grading.untrusted.markers import needs_sandbox
-from tests.support.tiny import ADD, DOUBLE, copy_course, hand_in
+from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 
 
 @pytest.fixture

@@ -17,7 +17,7 @@ from labkit.notebook.program.libraries import PACKAGES
 from labkit.notebook.program.project import program_bundle
 from tests.grading.untrusted.counter_programs import case, checked
 from tests.grading.untrusted.markers import needs_sandbox
-from tests.support.counter_project import COURSE
+from tests.testkit.counter_project import COURSE
 
 ALLOWED = {
     "the null device": case("print(1, file=OUT)", "import os\nOUT = open(os.devnull, 'w')"),

@@ -11,8 +11,8 @@ import pytest
 
 from grading.untrusted import sandbox, wire
 from tests.grading.classroom.graded_records import FULL, OURS, grade, lab, points, still_running, what  # noqa: F401
-from tests.support.network_namespace import has_namespaces, isolated
-from tests.support.tiny import ADD, DOUBLE, hand_in
+from tests.testkit.network_namespace import has_namespaces, isolated
+from tests.testkit.tiny import ADD, DOUBLE, hand_in
 
 pytestmark = pytest.mark.skipif(bool(sandbox.lacking()), reason="needs a sandbox")
 ROOT = Path(__file__).resolve().parents[3]
@@ -145,7 +145,7 @@ import json, socket, sys
 from pathlib import Path
 from tests.grading.classroom.graded_records import grade
 from tests.grading.untrusted.test_threats import answer
-from tests.support.tiny import copy_course, hand_in
+from tests.testkit.tiny import copy_course, hand_in
 
 folder = Path(sys.argv[1])
 lab, servers = copy_course(folder), []

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from labkit.cluster.host.machine import start_time
 from labkit.cluster.session import users_of
-from tests.support.ray_runs import watchdog_of
+from tests.testkit.ray_runs import watchdog_of
 
 ROOT = Path(__file__).resolve().parents[3]
 SCRIPT = """
@@ -21,7 +21,7 @@ sys.path.insert(0, {root!r})
 from labkit.cluster import Cluster
 from labkit.cluster.session import users_of, session
 from labkit.nodes.system import System
-from tests.support.cluster_programs import Beat
+from tests.testkit.cluster_programs import Beat
 
 def say(*words):
     print(*words, flush=True)

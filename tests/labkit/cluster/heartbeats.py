@@ -8,8 +8,8 @@ import pytest
 
 from labkit.cluster import Cluster
 from labkit.nodes.program import LocalProgram
-from tests.support import cluster_programs as p
-from tests.support.cluster_runs import make
+from tests.testkit import cluster_programs as p
+from tests.testkit.cluster_runs import make
 
 PROGRAM = LocalProgram(vars(p))
 

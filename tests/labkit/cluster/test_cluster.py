@@ -21,8 +21,8 @@ from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.system import System
 from labkit.runs.explorer import Experiment, schedule_of
 from tests.labkit.cluster.heartbeats import PROGRAM, beats  # noqa: F401
-from tests.support import cluster_programs as p
-from tests.support.cluster_runs import heard, make, wait
+from tests.testkit import cluster_programs as p
+from tests.testkit.cluster_runs import heard, make, wait
 
 # -- fault injection ------------------------------------------------------------------------------
 

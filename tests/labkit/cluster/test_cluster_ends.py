@@ -21,8 +21,8 @@ from labkit.nodes.node import Node
 from labkit.nodes.program import ProgramError
 from labkit.nodes.system import System
 from tests.labkit.cluster.controllers import interrupt_ends_the_wait, killed_kernel_leaves_nothing
-from tests.support import cluster_programs as p
-from tests.support.cluster_runs import heard, hurt_and_heal, make, wait
+from tests.testkit import cluster_programs as p
+from tests.testkit.cluster_runs import heard, hurt_and_heal, make, wait
 
 pytestmark = pytest.mark.slow
 

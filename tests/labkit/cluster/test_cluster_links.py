@@ -11,8 +11,8 @@ import pytest
 from labkit.cluster import Cluster, fleet, process
 from labkit.nodes.system import System
 from tests.labkit.cluster.heartbeats import beats  # noqa: F401
-from tests.support import cluster_programs as p
-from tests.support.cluster_runs import heard, make, wait
+from tests.testkit import cluster_programs as p
+from tests.testkit.cluster_runs import heard, make, wait
 
 pytestmark = pytest.mark.slow
 

@@ -23,8 +23,8 @@ from labkit.cluster.process import ProcessDied
 from labkit.cluster.session import _is_abandoned, _name, _root, session
 from labkit.figures import panel
 from labkit.notebook.start_cluster import Recorded
-from tests.support import cluster_programs as p
-from tests.support.cluster_runs import heard, make, wait
+from tests.testkit import cluster_programs as p
+from tests.testkit.cluster_runs import heard, make, wait
 
 pytestmark = pytest.mark.slow
 

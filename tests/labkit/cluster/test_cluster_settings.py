@@ -14,8 +14,8 @@ from labkit.cluster.launch_ray import RayLauncher
 from labkit.cluster.launch_subprocess import SubprocessLauncher
 from labkit.cluster.process import Spares
 from labkit.command import doctor, machines
-from tests.support.cluster_programs import Beat
-from tests.support.ray_runs import fresh
+from tests.testkit.cluster_programs import Beat
+from tests.testkit.ray_runs import fresh
 
 
 @pytest.fixture
@@ -124,7 +124,7 @@ IDLE = """
 import gc, time
 from labkit.cluster.session import session, users_of
 from labkit.cluster.tasks import on_ray
-from tests.support.ray_runs import eventually
+from tests.testkit.ray_runs import eventually
 is_released = lambda: not list(users_of(session().folder)) and not (session().folder / "r").exists()
 
 with Cluster(Beat, System.of(1, "Beat")) as first:

@@ -9,7 +9,7 @@ from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.runs.simulation import Simulation
-from tests.support.cluster_runs import wait
+from tests.testkit.cluster_runs import wait
 
 BUNDLE = Bundle(sections=(Section("given.py", Path(__file__).with_name("every_effect.py").read_text()),))
 ENDS = {"complete": "ok", "fail": "fail", "give_up": "info"}

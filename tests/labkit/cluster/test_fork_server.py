@@ -10,8 +10,8 @@ import pytest
 
 from labkit.cluster import Cluster, ClusterError, launchers
 from labkit.cluster.host.machine import send_signal, start_time
-from tests.support import cluster_programs as p
-from tests.support.cluster_runs import heard, make, wait
+from tests.testkit import cluster_programs as p
+from tests.testkit.cluster_runs import heard, make, wait
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the fork server runs only on Linux")
 

@@ -10,7 +10,7 @@ from jupyter_client.manager import start_new_kernel
 
 from labkit.cluster import process
 from labkit.cluster.interrupts import uninterrupted
-from tests.support.course_files import ROOT
+from tests.testkit.course_files import ROOT
 
 TIMEOUT_S = 180
 

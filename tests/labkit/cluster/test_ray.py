@@ -28,10 +28,10 @@ from tests.labkit.cluster.controllers import (
 from tests.labkit.cluster.heartbeats import PROGRAM
 from tests.labkit.judging.doubling import PROGRAM as DOUBLED
 from tests.labkit.judging.doubling import ROWS, SETTINGS
-from tests.support import cluster_programs as p
-from tests.support.cluster_runs import heard, hurt_and_heal, wait
-from tests.support.network_namespace import has_namespaces, isolated
-from tests.support.ray_runs import called, fresh, processes
+from tests.testkit import cluster_programs as p
+from tests.testkit.cluster_runs import heard, hurt_and_heal, wait
+from tests.testkit.network_namespace import has_namespaces, isolated
+from tests.testkit.ray_runs import called, fresh, processes
 
 pytestmark = pytest.mark.ray
 

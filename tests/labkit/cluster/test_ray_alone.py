@@ -36,7 +36,7 @@ os.environ["no_proxy"] = os.environ["NO_PROXY"] = "127.0.0.1,localhost"
 
 from labkit.cluster import Cluster, launch_ray
 from labkit.nodes.system import System
-from tests.support.cluster_programs import Beat
+from tests.testkit.cluster_programs import Beat
 {before}
 with Cluster(Beat, System.of(2, "Beat")) as cluster:
     time.sleep(5)

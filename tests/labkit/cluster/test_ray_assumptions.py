@@ -15,8 +15,8 @@ import pytest
 from labkit.cluster import Cluster, ray_refusals
 from labkit.cluster.session import SESSION_BYTES_MAX, SOCKET_BYTES, session, users_of
 from labkit.nodes.system import System
-from tests.support import cluster_programs as p
-from tests.support.ray_runs import called, fresh, processes
+from tests.testkit import cluster_programs as p
+from tests.testkit.ray_runs import called, fresh, processes
 
 pytestmark = pytest.mark.ray
 
@@ -82,7 +82,7 @@ INHERITED = """
 import os, subprocess, time
 from labkit.cluster import launch_ray
 from labkit.cluster.launchers import launcher_for
-from tests.support.ray_runs import called, processes
+from tests.testkit.ray_runs import called, processes
 launch_ray.LOCAL_OPTIONS["num_cpus"] = os.cpu_count()
 launcher_for("ray", None)
 import ray

@@ -12,7 +12,7 @@ import pytest
 from labkit.cluster.host import machine
 from labkit.cluster.launchers import launcher_for
 from labkit.cluster.session import session, users_of
-from tests.support.ray_runs import FRESH, ROOT, called, fresh, processes
+from tests.testkit.ray_runs import FRESH, ROOT, called, fresh, processes
 
 pytestmark = [pytest.mark.ray, pytest.mark.slow]
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.ray_hosts import (
+from tests.testkit.ray_hosts import (
     ADDRESSES,
     HEAD,
     RAY_ADDRESS,
@@ -23,8 +23,8 @@ from tests.support.ray_hosts import (
     kernel_on,
     ray_hosts,
 )
-from tests.support.ray_runs import eventually
-from tests.support.tiny import ADD, DOUBLE, copy_course, hand_in
+from tests.testkit.ray_runs import eventually
+from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 
 pytestmark = [
     pytest.mark.ray,
@@ -35,7 +35,7 @@ pytestmark = [
 SETUP = f"""
 import asyncio, os
 from labkit import Cluster, System, spacetime, start_cluster
-from tests.support.cluster_programs import Beat
+from tests.testkit.cluster_programs import Beat
 ADDRESS, HEAD = {RAY_ADDRESS!r}, {HEAD!r}
 
 def until(condition):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labkit.cluster import ClusterError, ray_refusals
-from tests.support.ray_runs import fresh
+from tests.testkit.ray_runs import fresh
 
 pytestmark = pytest.mark.ray
 

@@ -16,18 +16,18 @@ import pytest
 
 from labkit.cluster.host.machine import start_time
 from labkit.cluster.session import users_of
-from tests.support.network_namespace import loopback_only
-from tests.support.ray_hosts import can_create_hosts, kernel_on
-from tests.support.ray_runs import ROOT, called, eventually, watchdog_of
-from tests.support.students import Student
+from tests.testkit.network_namespace import loopback_only
+from tests.testkit.ray_hosts import can_create_hosts, kernel_on
+from tests.testkit.ray_runs import ROOT, called, eventually, watchdog_of
+from tests.testkit.students import Student
 
 START = """
 import asyncio, os
 from labkit import start_cluster
 from labkit.cluster.session import session
-from tests.support.cluster_programs import Beat
-from tests.support.ray_runs import processes
-from tests.support.students import Student
+from tests.testkit.cluster_programs import Beat
+from tests.testkit.ray_runs import processes
+from tests.testkit.students import Student
 cluster = start_cluster(Beat, nodes=2, launcher={launcher!r})
 asyncio.run(cluster.until(lambda: cluster.observe("n1").get("got", 0) > 3, 60))
 dict(

@@ -31,7 +31,7 @@ import asyncio, json, psutil
 from labkit import panel
 from labkit.cluster import Cluster
 from labkit.nodes.system import System
-from tests.support import cluster_programs as p
+from tests.testkit import cluster_programs as p
 """
 CHILDREN = "print(json.dumps([child.pid for child in psutil.Process().children()]), flush=True)"
 FAULTS = """

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labkit.__main__ import main
-from tests.support.tiny import hand_in
+from tests.testkit.tiny import hand_in
 
 NOTEBOOK, FILE = "90_tiny.ipynb", "lab90-hand-in.zip"
 

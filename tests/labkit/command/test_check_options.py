@@ -13,7 +13,7 @@ from labkit import debug, replay
 from labkit.__main__ import main
 from labkit.command import saved
 from labkit.notebook.checking import workers
-from tests.support.course_files import ROOT
+from tests.testkit.course_files import ROOT
 
 CHECKS = """
 from labkit import System, checks, expect, node_harness, scenarios

@@ -10,7 +10,7 @@ from labkit.__main__ import main
 from labkit.command import open as opening
 from labkit.notebook.course.lab import course_root, load_lab
 from labkit.notebook.program import answers
-from tests.support.updates import LAB, NOTEBOOK, ROOT, copy_lab, snapshot
+from tests.testkit.updates import LAB, NOTEBOOK, ROOT, copy_lab, snapshot
 
 
 @pytest.fixture

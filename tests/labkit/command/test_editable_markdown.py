@@ -1,7 +1,7 @@
 """A Markdown cell in which the student writes is unlocked, and updates keep its text."""
 
 from grading.content.source import read_source
-from tests.support.updates import NOTEBOOK, build_release, cells, editing, run_update, sources
+from tests.testkit.updates import NOTEBOOK, build_release, cells, editing, run_update, sources
 
 SOURCE = "# %% [markdown]\n# {}\n\n# %% [markdown] editable\n# {}\n"
 

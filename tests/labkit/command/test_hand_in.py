@@ -20,9 +20,9 @@ from labkit.notebook.program.hand_in_file import MANIFEST, ArchivedFile, is_mani
 from tests.grading.classroom.graded_records import FULL, grade, points
 from tests.labkit.command.hand_in_folder import FILE, NOTEBOOK, folder, run, write  # noqa: F401
 from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
-from tests.support.sample_class import save, with_answers
-from tests.support.tiny import ADD, DOUBLE
-from tests.support.top_level_cases import CALLS, TWICE
+from tests.testkit.sample_class import save, with_answers
+from tests.testkit.tiny import ADD, DOUBLE
+from tests.testkit.top_level_cases import CALLS, TWICE
 
 WRONG = DOUBLE.replace("2 *", "3 *")
 

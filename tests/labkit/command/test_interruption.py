@@ -15,10 +15,10 @@ from labkit.__main__ import main
 from labkit.cluster.host.machine import start_time
 from tests.labkit.nodes.mirror_commands import CHECK, HAND_IN, save
 from tests.labkit.notebook.own_test_folder import lab  # noqa: F401
-from tests.support.mirror import NAME, REFERENCE, notebook
-from tests.support.ray_runs import eventually
-from tests.support.terminal import TIMEOUT_S, finish, terminal
-from tests.support.tiny import copy_course
+from tests.testkit.mirror import NAME, REFERENCE, notebook
+from tests.testkit.ray_runs import eventually
+from tests.testkit.terminal import TIMEOUT_S, finish, terminal
+from tests.testkit.tiny import copy_course
 
 pytestmark = pytest.mark.slow
 MARK = "import os; os.makedirs({!r}, exist_ok=True)"

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from labkit.command.server import SETTINGS
-from tests.support.jupyter_servers import OWN_HOOK, SAVE_STATE, VIEWERS, Server, serving, write
+from tests.testkit.jupyter_servers import OWN_HOOK, SAVE_STATE, VIEWERS, Server, serving, write
 
 ROOT = Path(__file__).resolve().parents[3]
 LABKIT_LAB = [sys.executable, "-m", "labkit", "lab", "course"]

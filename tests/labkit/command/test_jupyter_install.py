@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.jupyter_servers import OWN_HOOK, SAVE_STATE, VIEWERS, environment, notebook, serving, write
+from tests.testkit.jupyter_servers import OWN_HOOK, SAVE_STATE, VIEWERS, environment, notebook, serving, write
 
 ROOT = Path(__file__).resolve().parents[3]
 SHARED = Path(sys.prefix, "share", "jupyter")

@@ -8,7 +8,7 @@ import pytest
 
 from grading.content.course import ROOT
 from labkit.command.pytest_entry import GRADER_OPTIONS
-from tests.support.project_folders import python
+from tests.testkit.project_folders import python
 
 pytestmark = pytest.mark.slow
 PYTEST = "-P", "-m", "pytest", "-p", "no:cacheprovider"

@@ -13,7 +13,7 @@ import pytest
 from labkit.__main__ import main
 from labkit.command import open as opening
 from labkit.command.update import files
-from tests.support.updates import (
+from tests.testkit.updates import (
     LAB,
     NOTEBOOK,
     build_release,

@@ -12,8 +12,8 @@ from labkit.command import singleuser
 from labkit.command.update.folder import lay
 from labkit.notebook.course.lab import CourseError, load_lab
 from labkit.notebook.course.minimum_kit import DECLARATION, SUPPORTED
-from tests.support.instructor import LAB, instructor, write_files  # noqa: F401
-from tests.support.updates import snapshot
+from tests.testkit.instructor import LAB, instructor, write_files  # noqa: F401
+from tests.testkit.updates import snapshot
 
 HANDOUT, MINE = Path("handout"), Path("mine")
 NEEDS = "need labkit 2099.01.02.0304 or newer"

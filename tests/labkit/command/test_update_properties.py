@@ -18,7 +18,7 @@ import nbformat
 import pytest
 
 from grading.content.source import SourceCell
-from tests.support.updates import (
+from tests.testkit.updates import (
     LAB,
     NOTEBOOK,
     Killed,

@@ -15,8 +15,8 @@ import pytest
 from grading.content.source import read_source
 from labkit.__main__ import main
 from labkit.command.update.folder import learners_files
-from tests.support.released_data import RELEASED, copy_released, unpack
-from tests.support.updates import (
+from tests.testkit.released_data import RELEASED, copy_released, unpack
+from tests.testkit.updates import (
     LAB,
     NOTEBOOK,
     ROOT,

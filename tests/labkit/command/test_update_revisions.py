@@ -14,8 +14,8 @@ from labkit.command.update.folder import update
 from labkit.command.update.revisions import REVISIONS_FILE, read_revisions, revision_of
 from labkit.notebook.course.cells import exercise_of, kind_of
 from labkit.notebook.course.changes import changed_requirements
-from tests.support.released_data import RELEASED, unpack
-from tests.support.updates import (
+from tests.testkit.released_data import RELEASED, unpack
+from tests.testkit.updates import (
     LAB,
     NOTEBOOK,
     ROOT,

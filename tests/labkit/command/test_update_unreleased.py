@@ -10,7 +10,7 @@ import pytest
 from labkit.command.update import folder as updater
 from labkit.command.update.folder import lay
 from labkit.command.update.record import read_record
-from tests.support.instructor import write_files
+from tests.testkit.instructor import write_files
 
 CELL = {"cell_type": "markdown", "id": "text-1", "metadata": {}, "source": "Hello"}
 NOTEBOOK = json.dumps({"cells": [CELL], "metadata": {}, "nbformat": 4, "nbformat_minor": 5})

@@ -24,10 +24,10 @@ from labkit.notebook.datasets import dataset_path
 from labkit.notebook.program import answers
 from labkit.notebook.program.exercise import recorder
 from labkit.notebook.program.hand_in_file import notebooks_in
-from tests.support.course_files import ROOT
-from tests.support.mirror import FILE, FORGETFUL, NAME, REFERENCE, copy_project, notebook
-from tests.support.sample_class import save, with_answers
-from tests.support.updates import snapshot
+from tests.testkit.course_files import ROOT
+from tests.testkit.mirror import FILE, FORGETFUL, NAME, REFERENCE, copy_project, notebook
+from tests.testkit.sample_class import save, with_answers
+from tests.testkit.updates import snapshot
 
 NOTEBOOK, ARCHIVE = f"{NAME}.ipynb", "lab91-hand-in.zip"
 

@@ -23,7 +23,7 @@ from labkit.consistency import (
 )
 from labkit.consistency.models import Counter, Register
 from labkit.nodes.history import History
-from tests.support import reference_consistency
+from tests.testkit import reference_consistency
 
 HISTORIES = int(os.environ.get("LABKIT_HISTORIES", "400"))  # per level; use 20,000 for a thorough run
 

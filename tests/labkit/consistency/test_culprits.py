@@ -10,8 +10,8 @@ import pytest
 from labkit.consistency.linearizability import check_linearizable
 from labkit.consistency.models import ILLEGAL, Counter, GrowSet, Lock, Log
 from labkit.nodes.history import History
-from tests.support import brute_force
-from tests.support.checker_workloads import WORKLOADS, histories
+from tests.testkit import brute_force
+from tests.testkit.checker_workloads import WORKLOADS, histories
 
 HISTORIES = int(os.environ.get("LABKIT_HISTORIES", "400"))
 

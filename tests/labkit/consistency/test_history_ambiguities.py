@@ -6,7 +6,7 @@ import pytest
 
 from labkit.consistency.formats import edn, main, read_history
 from labkit.consistency.formats.json_events import STRING
-from tests.support.history_files import FORMATS
+from tests.testkit.history_files import FORMATS
 
 
 @pytest.fixture

@@ -10,9 +10,9 @@ from random import Random
 import pytest
 
 from labkit.consistency.formats import BadInput, edn, main, read_history
-from tests.support import brute_force
-from tests.support.checker_workloads import WORKLOADS
-from tests.support.history_files import FORMATS, NEMESIS
+from tests.testkit import brute_force
+from tests.testkit.checker_workloads import WORKLOADS
+from tests.testkit.history_files import FORMATS, NEMESIS
 
 SAMPLES = Path(__file__).parents[2] / "data" / "histories"
 SAVED = {

@@ -11,8 +11,8 @@ import pytest
 
 from labkit.consistency.formats import main
 from labkit.nodes.history import History
-from tests.support import brute_force
-from tests.support.checker_workloads import WORKLOADS
+from tests.testkit import brute_force
+from tests.testkit.checker_workloads import WORKLOADS
 
 
 class Command:

@@ -20,8 +20,8 @@ from labkit.consistency.models import (
     Register,
 )
 from labkit.nodes.history import History, Operation
-from tests.support import brute_force
-from tests.support.checker_workloads import WORKLOADS, histories
+from tests.testkit import brute_force
+from tests.testkit.checker_workloads import WORKLOADS, histories
 
 HISTORIES = int(os.environ.get("LABKIT_HISTORIES", "400"))  # per workload; use 20,000 for a thorough run
 

@@ -15,9 +15,9 @@ from labkit.state.declaration import Snapshot
 from labkit.state.diff import differences
 from labkit.state.text import text
 from labkit.state.values import snapshot
-from tests.support.cluster_programs import Beat
-from tests.support.cluster_runs import heard, make, wait
-from tests.support.debugged import Ask, DurableVoter, Voter, election, faulty_run
+from tests.testkit.cluster_programs import Beat
+from tests.testkit.cluster_runs import heard, make, wait
+from tests.testkit.debugged import Ask, DurableVoter, Voter, election, faulty_run
 
 
 def test_the_debugger_opens_at_the_violation_and_navigates_back_to_the_cause(capsys):

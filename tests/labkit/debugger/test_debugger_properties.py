@@ -14,7 +14,7 @@ from labkit.nodes.handle import LocalHandle
 from labkit.nodes.history import Operation
 from labkit.nodes.trace import HANDLERS
 from labkit.runs.explorer import Experiment, random_walk
-from tests.support.debugged import PROGRAM, Tally, faulty_run, store_system
+from tests.testkit.debugged import PROGRAM, Tally, faulty_run, store_system
 
 
 def comparable(attributes):

@@ -8,7 +8,7 @@ from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.runs.network import Link
 from labkit.runs.scripted import ScriptedSimulation
-from tests.support.debugged import PROGRAM, Voter, store_system
+from tests.testkit.debugged import PROGRAM, Voter, store_system
 
 
 def recorded(program, system):

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 from labkit.diagnosis.fault_list import fault_lines
 from labkit.nodes.system import System
 from labkit.runs.scripted import ScriptedSimulation
-from tests.support.cluster_programs import Beat
+from tests.testkit.cluster_programs import Beat
 
 
 def test_a_fault_lasts_until_its_own_links_are_healed():

@@ -11,8 +11,8 @@ from labkit.figures.reading import scene_of
 from labkit.nodes.system import System
 from labkit.nodes.trace import Trace
 from labkit.runs.simulation import Simulation
-from tests.support.cluster_programs import Beat
-from tests.support.cluster_runs import heard, make, wait
+from tests.testkit.cluster_programs import Beat
+from tests.testkit.cluster_runs import heard, make, wait
 
 CASES = {
     "heal the isolated node": (lambda r: r.isolate("n1"), lambda r: r.heal("n1"), ["n1 | n2 n3"]),

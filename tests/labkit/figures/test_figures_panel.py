@@ -19,8 +19,8 @@ from labkit.nodes.node import Node
 from labkit.nodes.system import System
 from labkit.notebook.simulate import simulate
 from tests.browser.elections import cluster
-from tests.support import cluster_programs
-from tests.support.cluster_runs import heard, make, wait
+from tests.testkit import cluster_programs
+from tests.testkit.cluster_runs import heard, make, wait
 
 pytestmark = pytest.mark.slow
 

@@ -14,7 +14,7 @@ from labkit.nodes.history import History
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.runs.simulation import Simulation
-from tests.support.cluster_runs import wait
+from tests.testkit.cluster_runs import wait
 
 
 def raft(workload: dict[str, Any]) -> tuple[Any, System]:

@@ -7,7 +7,7 @@ import pytest
 from labkit.__main__ import main
 from tests.labkit.command.hand_in_folder import NOTEBOOK, folder, run, write  # noqa: F401
 from tests.labkit.notebook.tiny_kernel import tiny  # noqa: F401
-from tests.support.tiny import ADD, DOUBLE
+from tests.testkit.tiny import ADD, DOUBLE
 
 CALL = "__import__('_warnings').warn('old is deprecated', DeprecationWarning)"
 """Warns as a function of the standard library does. No real function is deprecated in every version."""

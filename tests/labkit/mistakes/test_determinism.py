@@ -17,7 +17,7 @@ from labkit.judging.verdict import Check, run_check
 from labkit.loading.bundle import Bundle, Section
 from labkit.mistakes.lint import advice_on, findings_in
 from labkit.nodes.program import LocalProgram
-from tests.support.second_process import differs_in_another_process
+from tests.testkit.second_process import differs_in_another_process
 
 COUNT = 0
 

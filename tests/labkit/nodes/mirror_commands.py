@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from tests.support.mirror import line_of
-from tests.support.mirror_modules import with_addition
+from tests.testkit.mirror import line_of
+from tests.testkit.mirror_modules import with_addition
 
 CHECK = "-m", "labkit", "check", "91.1", "--budget", "small"
 HAND_IN = "-m", "labkit", "hand-in", "91", "--budget", "small"

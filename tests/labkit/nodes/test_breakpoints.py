@@ -15,10 +15,10 @@ from tests.grading.classroom.project_submissions import embedded, submit, teache
 from tests.grading.untrusted.markers import needs_sandbox
 from tests.labkit.nodes.mirror_commands import CHECK, HAND_IN, save
 from tests.labkit.notebook.own_test_folder import PYTEST, lab  # noqa: F401
-from tests.support.mirror import FILE, NAME, REFERENCE
-from tests.support.project_folders import python
-from tests.support.terminal import TIMEOUT_S, finish, terminal
-from tests.support.tiny import ADD, DOUBLE, copy_course
+from tests.testkit.mirror import FILE, NAME, REFERENCE
+from tests.testkit.project_folders import python
+from tests.testkit.terminal import TIMEOUT_S, finish, terminal
+from tests.testkit.tiny import ADD, DOUBLE, copy_course
 
 pytestmark = pytest.mark.slow
 PROMPT = r"\(Pdb\) |ipdb> "

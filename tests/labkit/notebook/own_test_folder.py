@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.mirror import copy_project
+from tests.testkit.mirror import copy_project
 
 TEST = """\
 from given import Sum

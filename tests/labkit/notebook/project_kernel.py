@@ -8,7 +8,7 @@ import pytest
 
 from labkit.notebook.checking import workers
 from labkit.notebook.program.exercise import recorder
-from tests.support.mirror import FILE, copy_project
+from tests.testkit.mirror import FILE, copy_project
 
 ANSWER = "ex-91-1"
 

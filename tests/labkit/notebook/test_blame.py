@@ -13,7 +13,7 @@ from labkit.notebook.checking import blame
 from labkit.notebook.checking.runner import in_process, in_workers, run_job
 from labkit.notebook.checking.suite import Job
 from labkit.notebook.course.lab import load_lab
-from tests.support.course_files import ROOT
+from tests.testkit.course_files import ROOT
 
 pytestmark = pytest.mark.slow
 

@@ -8,9 +8,9 @@ import shutil
 import pytest
 
 from tests.labkit.notebook.own_test_folder import PYTEST, lab  # noqa: F401
-from tests.support.mirror import FILE, NAME, REFERENCE, line_of, notebook
-from tests.support.mirror_modules import with_addition
-from tests.support.project_folders import python
+from tests.testkit.mirror import FILE, NAME, REFERENCE, line_of, notebook
+from tests.testkit.mirror_modules import with_addition
+from tests.testkit.project_folders import python
 
 pytestmark = pytest.mark.slow
 PROGRAM = with_addition("if amount < 0:\n        raise ValueError(amount)")

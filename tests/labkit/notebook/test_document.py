@@ -9,7 +9,7 @@ import pytest
 
 from labkit.notebook.course.cells import cells_in
 from labkit.notebook.course.document import Document
-from tests.support.pictures import JPEG, pasted, png
+from tests.testkit.pictures import JPEG, pasted, png
 
 PASTED = "![image.png](attachment:image.png)"
 

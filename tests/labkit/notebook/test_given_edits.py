@@ -10,7 +10,7 @@ from labkit.__main__ import main
 from labkit.notebook.course import given_edits
 from labkit.notebook.course.folder import HANDOUT
 from labkit.notebook.course.lab import load_lab
-from tests.support.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
+from tests.testkit.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
 
 TOP = "import os\nfrom labkit import Node, message\n"
 NESTED = "def draw():\n    import json\n    import math\n"

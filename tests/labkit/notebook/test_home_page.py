@@ -21,7 +21,7 @@ from labkit.notebook.program import answers
 from labkit.notebook.program.check_history import LATEST_FAILED, PASSED_CODE
 from labkit.notebook.study.home_page import note_check, write_home_page
 from tests.labkit.notebook.file_modes import file_modes_enforced
-from tests.support.course_files import ROOT
+from tests.testkit.course_files import ROOT
 
 LABS = ("00", "02", "05", "09", "25")
 

@@ -11,7 +11,7 @@ from labkit.cluster import launchers, session
 from labkit.cluster.host import windows
 from labkit.cluster.process import ClusterError
 from labkit.notebook.program import answers
-from tests.support.tiny import copy_course
+from tests.testkit.tiny import copy_course
 
 
 def test_plain_processes_are_not_offered_where_they_cannot_start(monkeypatch, capsys, tmp_path):

@@ -10,7 +10,7 @@ from labkit.notebook.course.next_step import LabProgress, suggested_labs
 from labkit.notebook.course.places import places_of
 from labkit.notebook.course.prerequisites import read_listing
 from labkit.notebook.program import answers
-from tests.support.course_files import ROOT
+from tests.testkit.course_files import ROOT
 
 LISTINGS = {path.name[:2]: read_listing(path) for path in sorted(ROOT.glob("labs/[0-9][0-9]_*"))}
 

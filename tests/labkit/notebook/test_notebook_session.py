@@ -12,7 +12,7 @@ from nbclient import NotebookClient
 
 from labkit.notebook.course.lab import Lab
 from labkit.notebook.program import answers
-from tests.support.museum import COUNT, REPLY, SAVE, SETUP, answer, make_lab, program
+from tests.testkit.museum import COUNT, REPLY, SAVE, SETUP, answer, make_lab, program
 
 SOLVED = answer(COUNT, SAVE, REPLY)
 STUB = answer('raise NotImplementedError("Exercise 5.1: count the guest and reply")')

@@ -14,7 +14,7 @@ from labkit import Node, System, debug, drive, node_harness, scenarios, verify
 from labkit.notebook.checking import saved_tests
 from labkit.notebook.course.lab import CourseError
 from tests.labkit.notebook.own_test_folder import PYTEST, lab  # noqa: F401
-from tests.support.mirror import BROKEN, FILE, FORGETFUL, NAME, REFERENCE, notebook
+from tests.testkit.mirror import BROKEN, FILE, FORGETFUL, NAME, REFERENCE, notebook
 
 
 def python(folder, *arguments):

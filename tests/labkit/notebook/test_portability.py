@@ -19,7 +19,7 @@ from labkit.notebook.program.newer_syntax import RUNNING
 from labkit.notebook.program.portability import WARNINGS_MAX, obstacles_in, portability_warnings
 from tests.labkit.command.hand_in_folder import NOTEBOOK, folder, run, write  # noqa: F401
 from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
-from tests.support.tiny import ADD, DOUBLE
+from tests.testkit.tiny import ADD, DOUBLE
 
 NEWER = {
     "x = 1\ntype Key = str": (2, 12),

@@ -14,7 +14,7 @@ from labkit.notebook.course.cells import read_notebook
 from labkit.notebook.course.lab import CourseError, load_lab
 from labkit.notebook.program import answers
 from labkit.notebook.study.question_format import PRACTICE_FILE, Figure, Part, Question, Table, practice_text
-from tests.support.course_files import ROOT
+from tests.testkit.course_files import ROOT
 
 WIDGET = "application/vnd.jupyter.widget-view+json"
 PARTS = (

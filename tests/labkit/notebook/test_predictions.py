@@ -17,8 +17,8 @@ from labkit import predict, reveal
 from labkit.notebook.course.cells import kind_of, read_notebook
 from labkit.notebook.course.lab import CourseError, Lab, load_lab
 from labkit.notebook.study.predictions import REWORDED_FILE, reworded, saved_guess
-from tests.support.released_data import RELEASED, unpack
-from tests.support.tiny import copy_course
+from tests.testkit.released_data import RELEASED, unpack
+from tests.testkit.tiny import copy_course
 
 ROOT = Path(__file__).resolve().parents[3]
 OPTIONS = {"fresh": "the latest value", "stale": "a stale value"}

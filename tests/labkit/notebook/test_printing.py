@@ -15,7 +15,7 @@ from labkit.notebook.course.lab import Lab
 from labkit.runs.nemesis import busiest
 from labkit.runs.simulation import Simulation
 from tests.labkit.notebook.parallel_checks import check_part
-from tests.support.museum import COUNT, REPLY, SAVE, make_lab, program, reword
+from tests.testkit.museum import COUNT, REPLY, SAVE, make_lab, program, reword
 
 PRINT = 'print("count <", self.guests, ">")'
 

@@ -15,8 +15,8 @@ from labkit.notebook.checking import workers
 from labkit.notebook.checking.check import CheckFailed, check
 from labkit.notebook.display.report import Report
 from tests.labkit.notebook.project_kernel import file, lab  # noqa: F401 (fixtures)
-from tests.support.course_files import ROOT
-from tests.support.mirror import FILE, RAISING, REFERENCE, line_of
+from tests.testkit.course_files import ROOT
+from tests.testkit.mirror import FILE, RAISING, REFERENCE, line_of
 
 LOOPING = REFERENCE.replace("    return Account(account.total + amount)", "    while True:\n        pass")
 SKIPPED = "○ 91.2: skipped, because your code does not return in 91.1"

@@ -19,8 +19,8 @@ from labkit.notebook.course.folder import RECORD
 from labkit.notebook.program.exercise import current_bundle, recorder
 from labkit.notebook.program.imports import MODULES_MAX, PROGRAM_BYTES_MAX
 from labkit.runs.actor import _may_use_random
-from tests.support.mirror import FILE, REFERENCE, copy_project, line_of
-from tests.support.mirror_modules import ACCOUNTS, MODULES, NODES, PROGRAM, STYLES, with_addition
+from tests.testkit.mirror import FILE, REFERENCE, copy_project, line_of
+from tests.testkit.mirror_modules import ACCOUNTS, MODULES, NODES, PROGRAM, STYLES, with_addition
 
 ANSWER = "ex-91-1"
 WORKLOAD = {"c1": [("add", None, 2)]}
@@ -61,7 +61,7 @@ def failure(milestone="91.2"):
 def test_ordinary_imports_work(lab, style):
     save(lab, STYLES[style] | {"test_mirror.py": "raise SystemExit"})
     names = ("accounts", "protocol", "mirror")
-    before = [sys.modules.get(name) for name in names]  # pytest collects tests/support/mirror.py as "mirror"
+    before = [sys.modules.get(name) for name in names]  # pytest collects tests/testkit/mirror.py as "mirror"
     report = check("91.2")
     assert (report.passed, report.warnings) == (True, ()), report
     assert {one.name for one in current_bundle(lab).modules} == STYLES[style].keys() - {FILE}

@@ -14,7 +14,7 @@ from labkit.notebook.program.exercise import recorder
 from labkit.notebook.program.project import ProjectError, program_bundle
 from labkit.notebook.program.project_file import FILE_BYTES_MAX
 from tests.labkit.notebook.project_kernel import ANSWER, file, lab  # noqa: F401
-from tests.support.mirror import BROKEN, FILE, FIRST_MILESTONE, FORGETFUL, RAISING, REFERENCE, line_of
+from tests.testkit.mirror import BROKEN, FILE, FIRST_MILESTONE, FORGETFUL, RAISING, REFERENCE, line_of
 
 
 def results():

@@ -10,7 +10,7 @@ import pytest
 from labkit.nodes.counterexample import Counterexample
 from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.course.lab import Lab
-from tests.support.museum import COUNT, REPLY, SAVE, make_lab, program, reword
+from tests.testkit.museum import COUNT, REPLY, SAVE, make_lab, program, reword
 
 FORGETFUL, DURABLE = (COUNT, REPLY), (COUNT, SAVE, REPLY)
 CHECKS = {

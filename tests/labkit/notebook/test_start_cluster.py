@@ -15,7 +15,7 @@ from labkit.cluster.launch_subprocess import SubprocessLauncher
 from labkit.cluster.ray_refusals import WITHOUT
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.start_cluster import Recorded, _without_answers, start_cluster
-from tests.support import cluster_programs
+from tests.testkit import cluster_programs
 
 ROOT = Path(__file__).resolve().parents[3]
 LIVE_ONLY = {"since"}

@@ -10,7 +10,7 @@ import pytest
 from labkit.notebook.checking.runner import check_bundle
 from labkit.notebook.course.folder import RECORD
 from labkit.notebook.course.lab import CourseError
-from tests.support.museum import COUNT, REPLY, SAVE, make_lab, program
+from tests.testkit.museum import COUNT, REPLY, SAVE, make_lab, program
 
 
 def test_a_given_file_that_did_not_come_with_the_lab_is_ignored_with_a_warning(tmp_path: Path) -> None:

@@ -6,7 +6,7 @@ import pytest
 
 from labkit.notebook.program.exercise import recorder
 from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
-from tests.support.top_level_cases import CALLS, GRADED, NAMED, TWICE
+from tests.testkit.top_level_cases import CALLS, GRADED, NAMED, TWICE
 
 
 @pytest.mark.slow

@@ -16,8 +16,8 @@ from labkit.notebook.program.check_history import Standing
 from labkit.notebook.program.earlier import use_answers
 from labkit.notebook.program.exercise import current_bundle, recorder
 from labkit.notebook.tour.caveat import caveat, is_outdated
-from tests.support.course_files import ROOT
-from tests.support.tiny import DOUBLE, copy_course, hand_in
+from tests.testkit.course_files import ROOT
+from tests.testkit.tiny import DOUBLE, copy_course, hand_in
 
 WRONG = DOUBLE.replace("2 *", "3 *")
 NEVER, CHANGED, FAILED = "has not yet passed 90.2", "last version that passed 90.2", "check of 90.2 failed"

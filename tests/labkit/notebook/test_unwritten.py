@@ -37,7 +37,7 @@ from labkit.nodes import stops
 from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
 from labkit.notebook.program.dataflow import Dataflow
 from labkit.notebook.program.pending import Pending
-from tests.support.tiny import DOUBLE, copy_course
+from tests.testkit.tiny import DOUBLE, copy_course
 
 CELLS = {
     "define": """from labkit import Node, simulate, start_cluster

@@ -10,7 +10,7 @@ from IPython.core.interactiveshell import InteractiveShell
 import labkit
 from labkit.notebook.program.exercise import recorder
 from tests.labkit.notebook.shells import Shell
-from tests.support.tiny import copy_course
+from tests.testkit.tiny import copy_course
 
 SETUP = "from labkit import check, exercise, hint\nfrom given import *"
 

@@ -11,7 +11,7 @@ import pytest
 
 from labkit import Client, Link, Node, Simulation, System, message, simulate
 from labkit.nodes.program import LocalProgram
-from tests.support.cluster_programs import Beat
+from tests.testkit.cluster_programs import Beat
 
 ROOT = Path(__file__).resolve().parents[3]
 

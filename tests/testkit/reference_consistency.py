@@ -10,7 +10,7 @@ from typing import Any
 from labkit.consistency import check_causal, check_pram, check_sequential, check_sessions
 from labkit.consistency.models import Register
 from labkit.nodes.history import History, Operation
-from tests.support.brute_force import exists_order
+from tests.testkit.brute_force import exists_order
 
 Relation = set[tuple[int, int]]
 

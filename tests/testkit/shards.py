@@ -1,6 +1,6 @@
 """Divide the tests that ``make test`` leaves out into shards, to keep a CI run short.
 
-``python -m tests.support.shards`` prints the shard that the variables SHARD and FULL choose. It needs only
+``python -m tests.testkit.shards`` prints the shard that the variables SHARD and FULL choose. It needs only
 the standard library, so that ``.ci/run`` can reject a wrong value before it installs anything.
 """
 
@@ -12,7 +12,7 @@ import sys
 from collections.abc import Mapping
 from hashlib import sha256
 
-from tests.support.course_files import NOTEBOOKS, ROOT
+from tests.testkit.course_files import NOTEBOOKS, ROOT
 
 COUNT = 6
 """The number of shards. The matrix in ``.github/workflows/test.yml`` lists them all."""

@@ -14,8 +14,8 @@ from typing import Any
 
 import pytest
 
-from tests.support.course_files import LABS
-from tests.support.shards import COUNT, SHARDS, shard_of
+from tests.testkit.course_files import LABS
+from tests.testkit.shards import COUNT, SHARDS, shard_of
 
 PASSED = Path(os.environ.get("LABKIT_PASSED") or os.devnull)
 SUMMARY = pytest.StashKey[str]()

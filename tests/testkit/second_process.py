@@ -39,7 +39,7 @@ def differs_in_another_process(bundle: Bundle, system: System, *, seed: object =
 
 def _steps_in_process(request: str, hash_seed: str) -> list[Any]:
     output = subprocess.check_output(
-        [sys.executable, "-c", "from tests.support.second_process import answer; answer()"],
+        [sys.executable, "-c", "from tests.testkit.second_process import answer; answer()"],
         input=request,
         text=True,
         timeout=TIMEOUT_S,

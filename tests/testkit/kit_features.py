@@ -3,7 +3,7 @@
 A feature is an import (``labkit Node``), an attribute (``.send``), a keyword argument (``simulate(seed=)``)
 or a number of positional arguments (``simulate(2)``). Attributes and calls are matched by name, not by type.
 
-After raising ``SUPPORTED``, record the kit's features with ``python -m tests.support.kit_features``.
+After raising ``SUPPORTED``, record the kit's features with ``python -m tests.testkit.kit_features``.
 """
 
 from __future__ import annotations

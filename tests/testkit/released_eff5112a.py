@@ -5,7 +5,7 @@ from __future__ import annotations
 import shutil
 from pathlib import Path
 
-from tests.support.released_data import RELEASED, unpack
+from tests.testkit.released_data import RELEASED, unpack
 
 PINNED = RELEASED / "eff5112a"
 PASSED = {

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from textwrap import indent
 
-from tests.support.tiny import DOUBLE
+from tests.testkit.tiny import DOUBLE
 
 TIMES = DOUBLE.replace("2 * number", "FACTOR * number")
 SUMMED = DOUBLE.replace("2 * number", "sum(PARTS) * number")

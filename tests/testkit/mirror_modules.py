@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.support.mirror import FILE
+from tests.testkit.mirror import FILE
 
 PROTOCOL = """\
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 To record a release's interface, unpack the release into CHECKOUT and run:
 
-    PYTHONPATH=CHECKOUT python tests/support/released_interface.py CHECKOUT tests/data/released/COMMIT
+    PYTHONPATH=CHECKOUT python tests/testkit/released_interface.py CHECKOUT tests/data/released/COMMIT
 """
 
 from __future__ import annotations

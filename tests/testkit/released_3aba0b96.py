@@ -6,8 +6,8 @@ import shutil
 from pathlib import Path
 
 from grading.__main__ import main as grader
-from tests.support.released_data import RELEASED, unpack
-from tests.support.updates import run_update
+from tests.testkit.released_data import RELEASED, unpack
+from tests.testkit.updates import run_update
 
 PINNED = RELEASED / "3aba0b96"
 NEWER = "9999"

@@ -3,9 +3,9 @@
 You can use them to test another installation of the grader or another user account. Write the submissions,
 grade them, and compare the grades with the expected ones:
 
-    python -m tests.support.sample_class DIR
+    python -m tests.testkit.sample_class DIR
     labkit-grader grade DIR --out OUT --budget small
-    python -m tests.support.sample_class DIR OUT
+    python -m tests.testkit.sample_class DIR OUT
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from pathlib import Path
 
 from grading.content.course import open_lab
 from labkit.notebook.program.hand_in_file import ArchivedFile, packed
-from tests.support.released_data import RELEASED, unpack
+from tests.testkit.released_data import RELEASED, unpack
 
 LABS = ("01", "02", "11")
 

@@ -16,8 +16,8 @@ from typing import Any
 from jupyter_client.blocking import BlockingKernelClient
 
 from labkit.cluster.host.machine import send_signal, start_time
-from tests.support.direct_http import fetch
-from tests.support.ray_runs import ROOT, eventually
+from tests.testkit.direct_http import fetch
+from tests.testkit.ray_runs import ROOT, eventually
 
 TIMEOUT_S = 600
 LAB = "00_start_here"

@@ -48,7 +48,7 @@ import asyncio, sys
 sys.path.insert(0, {root!r})
 from labkit.cluster import Cluster, ClusterError, ray_refusals
 from labkit.nodes.system import System
-from tests.support.cluster_programs import Beat
+from tests.testkit.cluster_programs import Beat
 {body}
 """
 

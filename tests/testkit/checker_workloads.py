@@ -8,7 +8,7 @@ from typing import Any
 
 from labkit.consistency.models import Counter, GrowSet, KeyValue, Lock, Log, Model, Queue, Register
 from labkit.nodes.history import History
-from tests.support import brute_force
+from tests.testkit import brute_force
 
 Draw = Callable[[Random, int], tuple[str, Any]]
 

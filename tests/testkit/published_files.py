@@ -1,7 +1,7 @@
 """Write ``grading/teaching/published_files.txt`` from Git history.
 
 The list is complete, because later versions record a handout's source. If ``fingerprint`` changes, run
-``python -m tests.support.published_files``.
+``python -m tests.testkit.published_files``.
 """
 
 from __future__ import annotations

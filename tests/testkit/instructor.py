@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
-from tests.support.tiny import ADD, DOUBLE, copy_course
+from tests.testkit.tiny import ADD, DOUBLE, copy_course
 
 LAB = "90_tiny"
 SOLVED = {"ex1": ADD, "ex2": DOUBLE}

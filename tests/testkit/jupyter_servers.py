@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from labkit.notebook.saving import VIEW
-from tests.support.direct_http import fetch
+from tests.testkit.direct_http import fetch
 
 TOKEN = "labkit-tests"
 READY_S = 120

@@ -9,7 +9,7 @@ from typing import Any
 from labkit.cluster import Cluster
 from labkit.nodes.node import Node
 from labkit.nodes.system import System
-from tests.support import cluster_programs
+from tests.testkit import cluster_programs
 
 
 def make(role: type[Node], nodes: int = 2, **options: Any) -> Cluster:
