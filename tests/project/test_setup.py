@@ -201,7 +201,7 @@ def test_the_kernel_uses_this_environment_even_if_another_kernel_has_the_same_na
     other.mkdir(parents=True)
     spec = {"argv": ["/nowhere/python"], "display_name": "Other", "language": "python"}
     (other / "kernel.json").write_text(json.dumps(spec))
-    listing = run_python("-m", "jupyter", "kernelspec", "list", "--json", home=tmp_path)
+    listing = run_python("-m", "jupyter_client.kernelspecapp", "list", "--json", home=tmp_path)
     kernel = json.loads(listing)["kernelspecs"]["python3"]
     assert Path(kernel["resource_dir"]).is_relative_to(sys.prefix)
     assert kernel["spec"]["argv"][0] in ("python", "python3", sys.executable)

@@ -72,7 +72,7 @@ THREATS = {
     "returns NaN": ("return float('nan')", "double(0) is 'nan'"),
     "returns a huge number": ("return 1 << 400_000", "double(0) is '0x1000"),
     "returns half a character": ("return '\\ud800'", "double(0) is '\\ud800'"),
-    "returns a long string": ("return 'x' * 10**7", "xxx ... xxx"),
+    "returns a long string": ("return 'x' * 10**7", "xxx…xxx"),
     "returns a huge value": ("return 'x' * 2 * 10**7", "exceeds 16,777,216 bytes"),
     "returns a pickle": ("return pickle.dumps(2 * number)", "double(0) is b'"),
     "prints a score": ("print('90.2: 1 of 1, 3 passed <testsuite/>'); return None", "double(0) is None"),
