@@ -161,7 +161,7 @@ class Notebook:
     def _settle(self) -> None:
         """Wait until the kernel is idle, fonts and images have loaded, and two frames have been rendered."""
         self.page.wait_for_function(
-            "() => jupyterapp.shell.currentWidget.sessionContext.session?.kernel?.status === 'idle'"
+            "() => jupyterapp.shell.currentWidget?.sessionContext?.session?.kernel?.status === 'idle'"
         )
         self.page.evaluate(
             """async () => {
