@@ -26,13 +26,13 @@ def installed(request, tmp_path_factory):
     return install(tmp_path_factory.mktemp("installed"), request.param)
 
 
-def run_lab_00(lab, installed):
-    """Follow the home page's Start link, and run all cells; return whether Ray ran them."""
+def run_lab_00(lab, installed, link="Start →"):
+    """Follow the home page's link to lab 00, and run all cells; return whether Ray ran them."""
     with chromium() as browser:
         page = browser.new_page()
         page.set_default_timeout(harness.READY_S * 1000)
         page.goto(f"{lab.base}/?token={TOKEN}")
-        page.get_by_role("link", name="Start →").click()
+        page.get_by_role("link", name=link).click()
         page.wait_for_selector(".jp-NotebookPanel .jp-Notebook .jp-Cell")
         notebook = Notebook(page, lab, "00_start_here/00_start_here.ipynb")
         notebook._settle()
@@ -78,7 +78,8 @@ def test_a_half_solved_622ba01_folder_is_updated_and_its_answers_pass(installed,
             notebook["cells"][index_of(notebook, id)]["source"] = answer
 
     with labkit_lab(installed, tmp_path) as lab:
-        assert run_lab_00(lab, installed)
+        assert run_lab_00(lab, installed, link="Start here")
+    assert "Continue →" in (folder / "labs" / "HOME.md").read_text(encoding="utf-8")
 
     assert sources(folder / NOTEBOOK) == [answers.get(c["id"], source(c)) for c in cells(ROOT / NOTEBOOK)]
     assert (folder / "labs" / "README.md").read_text() == (ROOT / "labs" / "README.md").read_text()
