@@ -54,6 +54,13 @@ LEFT_BELOW = """element => {
   const top = element.getBoundingClientRect().top;
   return last.isConnected ? Math.max(40, last.getBoundingClientRect().bottom - top + 16) : 1e6;
 }"""
+# Sets window.hasOpenedUrl when JupyterLab has opened the file that the page's address names.
+WATCH_URL = """Object.defineProperty(window, "jupyterapp", {configurable: true, set(app) {
+  Object.defineProperty(window, "jupyterapp", {value: app, writable: true});
+  app.commands.commandExecuted.connect((_, {id, result}) => {
+    if (id === "filebrowser:open-path") result.then(() => { window.hasOpenedUrl = true; });
+  });
+}})"""
 # Closes the current notebook, lets pending rendering finish, and returns its kernel's id for OPEN to reuse.
 LEAVE = """async () => {
   const old = jupyterapp.shell.currentWidget, {id} = old.context.sessionContext.session.kernel;
@@ -161,7 +168,7 @@ class Notebook:
     def _settle(self) -> None:
         """Wait until the kernel is idle, fonts and images have loaded, and two frames have been rendered."""
         self.page.wait_for_function(
-            "() => jupyterapp.shell.currentWidget?.sessionContext?.session?.kernel?.status === 'idle'"
+            "() => jupyterapp.shell.currentWidget.sessionContext.session?.kernel?.status === 'idle'"
         )
         self.page.evaluate(
             """async () => {
@@ -306,6 +313,16 @@ def chromium(executable: str | Path | None = CHROMIUM) -> Iterator[Browser]:
             yield browser
         finally:
             browser.close()
+
+
+def open_first_page(page: Page, lab: Lab) -> None:
+    """Open the server's first page, and wait until JupyterLab has finished starting.
+
+    Its last step activates that page again, which would hide a notebook that a quick click has opened.
+    """
+    page.add_init_script(WATCH_URL)
+    page.goto(f"{lab.base}/?token={TOKEN}")
+    page.wait_for_function("() => window.hasOpenedUrl")
 
 
 def open_notebook(browser: Browser, lab: Lab, path: str, width: int = 1280) -> Notebook:

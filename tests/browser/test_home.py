@@ -5,7 +5,15 @@ import shutil
 import pytest
 from playwright.sync_api import expect
 
-from tests.browser.harness import NO_SPINNERS, READY_S, ROOT, TOKEN, Notebook, chromium, jupyterlab
+from tests.browser.harness import (
+    NO_SPINNERS,
+    READY_S,
+    ROOT,
+    Notebook,
+    chromium,
+    jupyterlab,
+    open_first_page,
+)
 
 pytestmark = pytest.mark.browser
 RUN = """async source => {
@@ -19,7 +27,7 @@ RUN = """async source => {
 def arrive(browser, lab):
     page = browser.new_page(viewport={"width": 1280, "height": 800})
     page.set_default_timeout(READY_S * 1000)
-    page.goto(f"{lab.base}/?token={TOKEN}")
+    open_first_page(page, lab)
     page.add_style_tag(content=NO_SPINNERS)
     page.locator(".jp-MarkdownViewer h1").wait_for()
     page.locator("#jupyterlab-splash").wait_for(state="detached")

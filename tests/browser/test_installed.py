@@ -12,7 +12,7 @@ import pytest
 
 from tests.browser import harness
 from tests.browser.acts import evaluate
-from tests.browser.harness import ROOT, TOKEN, Notebook, chromium
+from tests.browser.harness import ROOT, Notebook, chromium
 from tests.browser.installation import git_url, install, labkit_lab, wheel
 from tests.testkit.released_data import RELEASED, copy_released, unpack
 from tests.testkit.updates import NOTEBOOK, cells, editing, index_of, source, sources
@@ -31,9 +31,10 @@ def run_lab_00(lab, installed, link="Start →"):
     with chromium() as browser:
         page = browser.new_page()
         page.set_default_timeout(harness.READY_S * 1000)
-        page.goto(f"{lab.base}/?token={TOKEN}")
+        harness.open_first_page(page, lab)
         page.get_by_role("link", name=link).click()
         page.wait_for_selector(".jp-NotebookPanel .jp-Notebook .jp-Cell")
+        page.wait_for_function("() => jupyterapp.shell.currentWidget.title.label === '00_start_here.ipynb'")
         notebook = Notebook(page, lab, "00_start_here/00_start_here.ipynb")
         notebook._settle()
         assert notebook.run_all()
