@@ -179,7 +179,7 @@ class Fleet:
         epoch_us = self.clock.epoch_us
         if machine != machine_name():
             # Our clock reads 0 at the epoch, so the offset is the remote clock's reading at the epoch.
-            epoch_us, error_us = clock_offset(member.process, self.clock.now_us)
+            epoch_us, error_us = clock_offset(member.id, member.process, self.clock.now_us)
             self.skew_us = max(self.skew_us, error_us)
 
         settings = IncarnationConfig(

@@ -15,10 +15,10 @@ import sys
 import threading
 from collections.abc import Mapping
 from concurrent.futures import Future
-from pathlib import Path
 from typing import IO, Any
 
 from labkit.cluster import forking
+from labkit.cluster.environment import child_environment
 from labkit.cluster.host import windows
 from labkit.cluster.host.machine import remove, send_signal, start_time
 from labkit.cluster.host.record import read
@@ -37,20 +37,13 @@ def _start_python(arguments: list[str], **options: Any) -> subprocess.Popen[byte
     return subprocess.Popen(command, stdin=subprocess.PIPE, start_new_session=True, **options)
 
 
-def _environment() -> dict[str, str]:
-    """Return an environment in which a child imports this copy of labkit."""
-    labkit_parent = Path(__file__).parents[2]
-    path = [str(labkit_parent), os.environ.get("PYTHONPATH", "")]
-    return {**os.environ, "PYTHONPATH": os.pathsep.join(path)}
-
-
 def _start_host(session: ClusterSession, stderr: IO[bytes]) -> subprocess.Popen[bytes]:
     return _start_python(
         ["-P", "-m", "labkit.cluster.host.piped", str(session.folder)],
         stdout=subprocess.PIPE,
         stderr=stderr,
         cwd=session.folder,
-        env=_environment(),
+        env=child_environment(),
     )
 
 
@@ -164,7 +157,7 @@ class SubprocessLauncher:
 
     def __init__(self, session: ClusterSession) -> None:
         self._folder = session.folder
-        self._fork_server = forking.ForkServer(session, _environment()) if forking.is_enabled() else None
+        self._fork_server = forking.ForkServer(session, child_environment()) if forking.is_enabled() else None
         self._spares = Spares(lambda _place: Piped(session, self._fork_server))
         self.take = self._spares.take
         self.warm = self._spares.warm

@@ -188,12 +188,12 @@ def _result(node_id: str, future: Future[Any], command: str) -> Any:
         raise ClusterError(f"{node_id} failed to handle {command!r}: {error}") from None
 
 
-def clock_offset(process: Process, now_us: Callable[[], int]) -> tuple[int, int]:
+def clock_offset(node_id: str, process: Process, now_us: Callable[[], int]) -> tuple[int, int]:
     """Estimate how far the process's clock is ahead of ours. Return (offset, error bound) in microseconds.
 
     This is Cristian's algorithm, using the fastest of several round trips.
     """
-    fastest = min(_sample_clock(process, now_us) for _ in range(CLOCK_SAMPLES))
+    fastest = min(_sample_clock(node_id, process, now_us) for _ in range(CLOCK_SAMPLES))
     error_bound_us = fastest.round_trip_us // 2 + 1  # the 1 makes up for rounding down
     return fastest.offset_us, error_bound_us
 
@@ -205,11 +205,11 @@ class _ClockSample(NamedTuple):
     offset_us: int
 
 
-def _sample_clock(process: Process, now_us: Callable[[], int]) -> _ClockSample:
+def _sample_clock(node_id: str, process: Process, now_us: Callable[[], int]) -> _ClockSample:
     """Ask a process for its time, and assume that it read its clock halfway through the round trip."""
     sent_us = now_us()
     request = process.ask("hello")
-    (response,) = wait_for_responses({"": request}, CLOCK_TIMEOUT_S, "read the clock").values()
+    response = wait_for_responses({node_id: request}, CLOCK_TIMEOUT_S, "read the clock")[node_id]
     round_trip_us = now_us() - sent_us
 
     halfway_us = sent_us + round_trip_us // 2

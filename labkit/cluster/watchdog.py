@@ -13,6 +13,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+from labkit.cluster.environment import child_environment
 from labkit.cluster.host import windows
 
 CLEANER = "labkit.cluster.session"
@@ -41,7 +42,7 @@ class Watchdog:
                 stdout=subprocess.DEVNULL,
                 stderr=subprocess.DEVNULL,
                 cwd="/",
-                env=_environment(),
+                env=child_environment(),
                 start_new_session=True,
             )
         os.close(reader)
@@ -66,7 +67,7 @@ class WindowsWatchdog:
     def __init__(self, folder: Path) -> None:
         self._child = windows.start_python(
             ["-P", "-c", WINDOWS_SCRIPT, str(folder)],
-            env=_environment(),
+            env=child_environment(),
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
             cwd=folder.anchor,  # Windows cannot delete a process's current folder
@@ -78,12 +79,3 @@ class WindowsWatchdog:
         self._child.wait()
         if self._child.stdin is not None:
             self._child.stdin.close()
-
-
-def _environment() -> dict[str, str]:
-    """Return an environment in which the watchdog imports this copy of labkit."""
-    labkit_parent = Path(__file__).parents[2]
-    path = [str(labkit_parent)]
-    if inherited_path := os.environ.get("PYTHONPATH"):
-        path.append(inherited_path)
-    return {**os.environ, "PYTHONPATH": os.pathsep.join(path)}

@@ -22,10 +22,10 @@ from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, redirect_stdout, suppress
 from functools import partial
-from pathlib import Path
 from selectors import EVENT_READ, DefaultSelector
 from typing import TYPE_CHECKING, Any
 
+from labkit.cluster.environment import child_environment
 from labkit.judging import minimize
 from labkit.judging.explanation import seeks_cause_of_storm
 from labkit.judging.parallel import decoded, encoded
@@ -163,8 +163,6 @@ def _started() -> Popen[str]:
     """Start a worker process that imports this copy of labkit."""
     import subprocess  # imported late: this module must also load in a browser (Pyodide)
 
-    labkit_parent = Path(__file__).parents[3]
-    path = os.pathsep.join([str(labkit_parent), os.environ.get("PYTHONPATH", "")])
     return subprocess.Popen(
         [sys.executable, "-P", "-c", WORKER_CODE],  # -P: a file in the lab's folder must not replace a module
         stdin=subprocess.PIPE,
@@ -172,7 +170,7 @@ def _started() -> Popen[str]:
         stderr=subprocess.DEVNULL,
         text=True,
         encoding="utf-8",
-        env={**os.environ, "PYTHONPATH": path.strip(os.pathsep)},
+        env=child_environment(),
     )
 
 
