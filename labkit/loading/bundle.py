@@ -241,6 +241,11 @@ class Bundle:
         loaded.namespace["__builtins__"] = builtin_names | guards
         return loaded
 
+    def without_answers(self) -> Bundle:
+        """Return only the code that the labs provide, here and in the earlier labs that this builds on."""
+        bases = tuple((lab_id, base.without_answers()) for lab_id, base in self.bases)
+        return Bundle(self.given, bases=bases)
+
     def encoded(self) -> dict[str, Any]:
         """Serialize the bundle to JSON values."""
         raw: dict[str, Any] = {

@@ -111,7 +111,10 @@ def _program(node: type[Node]) -> Bundle | type[Node]:
 
 
 def _save_at_end(cluster: Any, path: Path) -> None:
-    """Make the cluster save its recording at `path`, without any answers, when it is closed."""
+    """Make the cluster save its recording at `path` when it is closed.
+
+    Recordings are distributed to learners, so the answers are removed.
+    """
     close: Callable[[], None] = cluster.close
 
     def save_and_close() -> None:
@@ -119,23 +122,11 @@ def _save_at_end(cluster: Any, path: Path) -> None:
         path.parent.mkdir(exist_ok=True)
         cluster.save_recording(path)
         recording = json.loads(path.read_text(encoding="utf-8"))
-        recording["bundle"] = _without_answers(recording["bundle"])
+        recording["bundle"] = Bundle.from_encoded(recording["bundle"]).without_answers().encoded()
         path.write_text(json.dumps(recording, separators=(",", ":")) + "\n", encoding="utf-8")
         close()
 
     cluster.close = save_and_close
-
-
-def _without_answers(bundle: dict[str, Any]) -> dict[str, Any]:
-    """Return a copy of an encoded program with all answers removed, even those from earlier labs.
-
-    Recordings are distributed to learners, so they must not contain solutions.
-    """
-    stripped = {**bundle, "sections": []}  # the sections hold the notebook's cells
-    earlier_labs = [[lab_id, _without_answers(base)] for lab_id, base in bundle.get("bases", ())]
-    if earlier_labs:
-        stripped["bases"] = earlier_labs
-    return stripped
 
 
 def _load_recorded_cluster(path: Path) -> Recorded:

@@ -15,7 +15,6 @@ from typing import Any
 from labkit.cluster.recording import ENDS, load_recording
 from labkit.figures.guide import Narration
 from labkit.figures.tour import Slides
-from labkit.loading.bundle import Bundle
 from labkit.nodes.trace import Trace
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.start_cluster import Recorded
@@ -88,17 +87,10 @@ def save_tour(tour: Any, path: Path) -> None:
     trace = Trace(recording.trace.nodes, [tuple(event) for event in recording.trace.of_kind(*RECORDED_KINDS)])
     stripped = replace(
         recording,
-        bundle=_without_answers(recording.bundle),
+        bundle=recording.bundle.without_answers(),
         trace=trace,
         observations={},
         snapshots=tour.snapshots,
     )
     path.parent.mkdir(exist_ok=True)
     stripped.save(path)
-
-
-def _without_answers(bundle: Bundle) -> Bundle:
-    """Keep only the code that the labs provide, in a program and in the earlier labs that it builds on."""
-    return Bundle(
-        bundle.given, bases=tuple((lab_id, _without_answers(base)) for lab_id, base in bundle.bases)
-    )

@@ -13,8 +13,9 @@ from labkit import panel
 from labkit.cluster import Cluster, ClusterError, launchers
 from labkit.cluster.launch_subprocess import SubprocessLauncher
 from labkit.cluster.ray_refusals import WITHOUT
+from labkit.loading.bundle import Bundle
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.start_cluster import Recorded, _without_answers, start_cluster
+from labkit.notebook.start_cluster import Recorded, start_cluster
 from tests.testkit import cluster_programs
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -69,8 +70,9 @@ def test_a_recording_for_students_contains_no_solutions(tmp_path, monkeypatch):
     raw = json.loads((tmp_path / "recorded" / "beats.json").read_text())
     assert raw["trace"]
     assert raw["bundle"]["sections"] == []
-    earlier = {"given": "...", "sections": [["exercise 9.1", "secret"]]}
-    assert "secret" not in str(_without_answers({**earlier, "bases": [["09", earlier]]}))
+    earlier = {"given": "...", "sections": [["exercise 9.1", "secret"]], "modules": [["log.py", "secret"]]}
+    bundle = Bundle.from_encoded({**earlier, "bases": [["09", earlier]]})
+    assert "secret" not in str(bundle.without_answers().encoded())
 
 
 def test_plain_processes_are_used_if_ray_cannot_start(monkeypatch, capsys):
