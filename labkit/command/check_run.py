@@ -40,8 +40,8 @@ class _TargetResult(NamedTuple):
 
     @property
     def counts_as_pass(self) -> bool:
-        """Whether the checks passed or, for a system that is wrong on purpose, did not pass."""
-        return self.report.passed != self.target.should_fail
+        """Whether the checks passed or, for a system that is wrong on purpose, failed."""
+        return self.report.has_failed if self.target.should_fail else self.report.passed
 
 
 def run_targets(targets: Sequence[Target], options: argparse.Namespace) -> int:

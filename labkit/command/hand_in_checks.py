@@ -88,7 +88,7 @@ class HandInChecker:
             warnings += report.warnings
 
             # Some questions check a system that is wrong on purpose, and then a failure is the right result.
-            counts_as_pass = report.passed != should_fail.get(question, False)
+            counts_as_pass = report.has_failed if should_fail.get(question) else report.passed
             if counts_as_pass:
                 self.passed += 1
                 print(f"  ✓ {question}", flush=True)

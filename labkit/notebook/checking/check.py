@@ -98,7 +98,7 @@ def check(
     report = mark_not_run(runner_report, lab, job.bundle)
     has_unrun_cell = report.verdicts != runner_report.verdicts
 
-    as_expected = report.passed == (should == "pass")
+    as_expected = report.passed if should == "pass" else report.has_failed
     _save_progress(job, report, as_expected=as_expected)
     counterexample_path = failures.note_latest(lab, exercise, report.verdicts)
     if strict and not as_expected:

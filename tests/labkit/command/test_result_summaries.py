@@ -125,3 +125,10 @@ def test_an_unknown_budget_writes_nothing(folder):
     with pytest.raises(ValueError, match="is not valid"):
         write_and_check([], None, "huge")
     assert not list(folder.glob("*.zip"))
+
+
+@pytest.mark.parametrize("command", ["check", "hand-in"])
+def test_unwritten_code_is_not_the_expected_failure(folder, capsys, command):
+    save_work(folder, "0; raise NotImplementedError", first_check='check("93.1", should="fail")')
+    assert main([command]) == 1
+    assert "0 of 2 pass" in capsys.readouterr().out

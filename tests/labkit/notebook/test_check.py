@@ -208,6 +208,17 @@ def test_progress_counts_passed_checks(notebook):
 
 
 @pytest.mark.slow
+def test_unwritten_code_does_not_complete_a_check_that_is_expected_to_fail(notebook):
+    notebook(
+        "ex-01-1",
+        '@exercise("1.1", into=EchoServer)\ndef on_echo(self, s, r):\n'
+        '    raise NotImplementedError("Exercise 1.1")',
+    )
+    check("1.1", should="fail")
+    assert "●○○" not in repr(progress())
+
+
+@pytest.mark.slow
 def test_a_check_that_is_expected_to_fail_is_complete_once_it_fails(notebook):
     notebook("ex-01-1", '@exercise("1.1", into=EchoServer)\ndef on_echo(self, s, r):\n    pass')
     for _ in range(3):
