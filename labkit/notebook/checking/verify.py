@@ -10,7 +10,7 @@ a return value or an exception. While it runs, ``trial()`` returns the record of
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import wraps
 from types import ModuleType, TracebackType
 from warnings import warn
@@ -57,37 +57,17 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
         raise TypeError(
             "verify(check, *classes) needs the check first, and then one or more Node subclasses or modules"
         )
-    first_error: Exception | None = None  # a verdict has only text, and re-raising needs the exception
 
-    @wraps(check)
-    def run(program: Program) -> None:
-        nonlocal first_error
-        trial().is_own_test = True
-        try:
-            require_executed("check", check(program))
-        except Exception as error:
-            if first_error is None:
-                first_error = error
-            if isinstance(error, AttributeError) and error.obj is program:  # it was used like a driver
-                error.add_note(SCENARIO_MIXUP_ADVICE)
-            harness_steps = trial().taken  # the handler calls made through ``node_harness``
-            if type(error) is AssertionError and harness_steps:  # report the failure with those steps
-                raise CheckViolation(assertion_text(error)) from None
-            raise
-        _require_exploration()
-
+    errors: list[Exception] = []  # a verdict has only text, and re-raising needs the exception
     title = getattr(check, "__name__", "check").replace("<lambda>", "check")
-    wrapped_check = Check(exercise="", title=title, function=run)
+    wrapped_check = Check(exercise="", title=title, function=_as_lab_check(check, errors))
     verdict = run_check(wrapped_check, saved_tests.program_of(classes), seed=str(seed))
-    if Cause.IGNORED_BREAKPOINT in verdict.causes:
-        warn(verdict.causes[Cause.IGNORED_BREAKPOINT], stacklevel=2)
-
+    for warning in _warnings(verdict):
+        warn(warning, stacklevel=2)
     if verdict.passed:
-        # pytest does not show the returned summary
-        if EvidenceOutcome.GOALS_MISSED in verdict.outcomes and not is_in_notebook():
-            warn(f"a part of the test never ran: {verdict.evidence}", stacklevel=2)
         return verdict.evidence
 
+    first_error = errors[0] if errors else None
     is_bug_in_test = Cause.MALFORMED_RESULT in verdict.causes or Cause.CHECK_CRASHED in verdict.causes
     if first_error is not None and is_bug_in_test:
         raise _without_kit_frames(first_error)  # its traceback is more useful than a report
@@ -96,6 +76,36 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
 
     lines = _save_and_describe(verdict, wrapped_check, classes)
     raise AssertionError(_with_advice(lines, verdict))
+
+
+def _as_lab_check(check: Callable[[Program], object], errors: list[Exception]) -> Callable[[Program], None]:
+    """Wrap a learner's check so that it fails if it runs nothing. Its exceptions are added to `errors`."""
+
+    @wraps(check)
+    def run(program: Program) -> None:
+        trial().is_own_test = True
+        try:
+            require_executed("check", check(program))
+        except Exception as error:
+            errors.append(error)
+            if isinstance(error, AttributeError) and error.obj is program:  # it was used like a driver
+                error.add_note(SCENARIO_MIXUP_ADVICE)
+            harness_steps = trial().taken  # the handler calls made through ``node_harness``
+            if type(error) is AssertionError and harness_steps:  # report the failure with those steps
+                raise CheckViolation(assertion_text(error)) from None
+            raise
+        _require_exploration()
+
+    return run
+
+
+def _warnings(verdict: Verdict) -> Iterator[str]:
+    if Cause.IGNORED_BREAKPOINT in verdict.causes:
+        yield verdict.causes[Cause.IGNORED_BREAKPOINT]
+
+    passed_with_missed_goals = verdict.passed and EvidenceOutcome.GOALS_MISSED in verdict.outcomes
+    if passed_with_missed_goals and not is_in_notebook():  # pytest does not show the returned summary
+        yield f"a part of the test never ran: {verdict.evidence}"
 
 
 def _with_advice(lines: list[str], verdict: Verdict) -> str:
