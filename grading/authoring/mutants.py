@@ -245,7 +245,7 @@ def _expression_changes(node: ast.AST) -> Iterator[Change]:
         case ast.BoolOp():
             yield from _dropped_operands(node)
         case ast.UnaryOp(op=ast.Not(), operand=operand):
-            yield _replacement(node, ast.unparse(operand))
+            yield _replacement(node, _operand_text(operand))
         case ast.Constant(value=bool(value)):
             yield _replacement(node, str(not value))
         case ast.Constant(value=int(value)):
@@ -256,6 +256,14 @@ def _expression_changes(node: ast.AST) -> Iterator[Change]:
             yield _replacement(node, f"({ast.unparse(right)})")
         case ast.Call(func=ast.Name(id="max" | "min" as name)):
             yield _replacement(node.func, "min" if name == "max" else "max")
+
+
+def _operand_text(operand: ast.expr) -> str:
+    """Return the source of an operand, in parentheses if a surrounding ``and`` would split it."""
+    match operand:
+        case ast.BoolOp(op=ast.Or()) | ast.IfExp():
+            return f"({ast.unparse(operand)})"
+    return ast.unparse(operand)
 
 
 def _dropped_operands(node: ast.BoolOp) -> Iterator[Change]:

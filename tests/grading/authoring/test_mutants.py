@@ -145,3 +145,9 @@ def test_a_test_of_equality_becomes_one_sided_unless_it_compares_strings() -> No
 def test_removing_an_assignment_to_a_local_variable_is_no_protocol_mistake() -> None:
     removed = {before for before, _ in of_kind(MutationKind.STATEMENT_REMOVED)}
     assert removed == {"self.send(to, self.vote)", "self.vote = to", "self.count += 1", "self.reply(to)"}
+
+
+@pytest.mark.parametrize("operand", ["b or c", "b if c else a"])
+def test_dropping_a_negation_keeps_the_grouping(operand: str) -> None:
+    source = f"def decide(a, b, c):\n    return a and not ({operand})\n"
+    assert source.replace("not ", "") in [mutant.text for mutant in mutants(source)]
