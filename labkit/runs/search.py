@@ -179,7 +179,8 @@ def stuck(
     """
     bounds = bounds or Bounds()
     space = _space(experiment, bounds)
-    start, _ = space.start()
+    start, violation = space.start()
+    _require_safe(violation)
     reachable = _search_from(space, start, bounds)
     reachable.run(bounds.states_max)
     _require_complete(reachable, bounds)
@@ -200,9 +201,13 @@ def stuck(
     return None
 
 
-def _require_complete(finished: Search, bounds: Bounds) -> None:
-    if finished.violation:
-        summary = finished.violation.what.splitlines()[0]
+def _require_safe(violation: Violation | None) -> None:
+    if violation:
+        summary = violation.what.splitlines()[0]
         raise LookupError(f"the search ended at a safety violation: {summary}")
+
+
+def _require_complete(finished: Search, bounds: Bounds) -> None:
+    _require_safe(finished.violation)
     if not finished.is_complete:
         raise LookupError(f"more than {bounds.states_max:,} states: tighten the bounds, or raise states_max")

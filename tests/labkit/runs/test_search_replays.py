@@ -114,3 +114,13 @@ def test_a_search_for_the_goal_that_hits_its_limit_proves_no_dead_state():
 def test_a_violation_is_not_reported_as_too_many_states():
     with pytest.raises(LookupError, match="ValueError"):
         stuck(Experiment(Directly, System.of(1, "Directly")), lambda _: True, Bounds(restarts=1))
+
+
+class NeverStarts(Node):
+    def on_start(self):
+        raise ValueError("no configuration")
+
+
+def test_a_violation_at_the_start_is_not_taken_for_a_live_system():
+    with pytest.raises(LookupError, match="no configuration"):
+        stuck(Experiment(NeverStarts, System.of(1, "NeverStarts")), lambda _: True)
