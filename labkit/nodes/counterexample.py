@@ -134,7 +134,7 @@ class Counterexample:
             if "results" in raw:
                 steps = tuple(starmap(_with_results, zip(steps, raw["results"], strict=True)))
             if "leaders" in raw:
-                steps = tuple(map(_with_leaders, steps, raw["leaders"]))
+                steps = tuple(starmap(_with_leaders, zip(steps, raw["leaders"], strict=True)))
             plain_fields = {name: raw[name] for name in ("check", "rule", "what", "events", "seed", "setup")}
             replicas = Comparison.from_encoded(raw["replicas"]) if "replicas" in raw else None
             evidence = tuple((str(label), str(text)) for label, text in raw.get("evidence", ()))

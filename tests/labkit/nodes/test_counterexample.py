@@ -49,7 +49,17 @@ def test_a_saved_counterexample_round_trips(tmp_path):
     assert [p.name for p in path.parent.iterdir()] == [path.name]
 
 
-@pytest.mark.parametrize("raw", [{}, [], None, {"steps": [[1]]}, {**EXAMPLE.encoded(), "steps": [["x"]]}])
+@pytest.mark.parametrize(
+    "raw",
+    [
+        {},
+        [],
+        None,
+        {"steps": [[1]]},
+        {**EXAMPLE.encoded(), "steps": [["x"]]},
+        {**EXAMPLE.encoded(), "leaders": []},
+    ],
+)
 def test_malformed_data_is_rejected_with_a_clear_error(raw):
     with pytest.raises(ValueError, match="not a counterexample"):
         Counterexample.from_encoded(raw, {"Vote": Vote})
