@@ -72,7 +72,7 @@ def test_the_output_ends_with_a_line_for_each_student_also_in_parallel(small_cla
         "total": "5", "max_points": "5", "flags": "",
     }  # fmt: skip
     assert serial.text.splitlines()[-4:-1] == [
-        "=bob [2]             2 of   5  ! cell 3 of 90_tiny.ipynb fails in the kernel",
+        "=bob [2]             2 of   5  ! cell 4 of 90_tiny.ipynb fails in the kernel",
         "ada@example.org      5 of   5",
         "cat                  0 of   5  ! nothing handed in: the folder is empty or cannot be read",
     ]
@@ -218,7 +218,8 @@ def test_saved_outputs_are_compared_unless_they_vary_by_design(tmp_path):
     execute(lab, name, text, "as a learner", strict=False, cluster="subprocess")
     saved = executed_path(lab, "as a learner", name).read_text(encoding="utf-8")
     notebooks = {name: json.loads(saved.replace("Your guess: none yet", "Your guess: yes"))}
-    chart = next(cell for cell in cells_of(notebooks) if cell["id"].startswith("chart"))
+    charts = [cell for cell in cells_of(notebooks) if cell["id"].startswith("chart")]
+    chart = next(cell for cell in charts if cell["outputs"][0]["output_type"] == "stream")
     chart["outputs"][0]["text"] = "another output"
     save(notebooks, tmp_path / "submitted" / "ada")
     result = run(tmp_path, mode="--nbval")
