@@ -129,7 +129,7 @@ class _WorkerPool:
         where ``select`` would not see it. Progress is shown only for the task with the index `awaited`.
         """
         assert process.stdout is not None
-        task_index = self._busy.pop(process)
+        task_index = self._busy.pop(process, None)
         line = process.stdout.readline()
 
         is_progress_update = line.strip().isdigit()
@@ -141,7 +141,7 @@ class _WorkerPool:
             return
 
         has_exited = not line
-        if task_index is not None:  # otherwise the worker was loading, and the line is "ready" or EOF
+        if task_index is not None:  # otherwise the worker was loading or idle, and the line is "ready" or EOF
             self._results[task_index] = _DEATH_VERDICT if has_exited else json.loads(line)
 
         if has_exited:
