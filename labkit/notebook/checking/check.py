@@ -73,6 +73,8 @@ def check(
     """
     if on not in ("here", "ray"):
         raise ValueError(f'on={on!r} is not valid; use on="here" or on="ray"')
+    if should not in ("pass", "fail"):
+        raise ValueError(f'should={should!r} is not valid; use should="pass" or should="fail"')
 
     # Read these before the learner's code runs, since it could change the directory or the environment.
     lab = lab_of(exercise)
