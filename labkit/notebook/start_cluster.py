@@ -20,8 +20,8 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes.node import Client, Node
 from labkit.nodes.system import System
 from labkit.notebook.course.lab import CourseError, current_lab_id, load_lab
-from labkit.notebook.program.exercise import current_bundle
-from labkit.notebook.program.project import ProjectError
+from labkit.notebook.program.current import current_bundle
+from labkit.notebook.program.project_code import ProjectError
 from labkit.notebook.recorded_cluster import Recorded as Recorded
 from labkit.runs.network import Link
 

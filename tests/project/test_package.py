@@ -18,7 +18,7 @@ from grading.content.source import is_mark
 from labkit.command.server import SETTINGS
 from labkit.command.tree import learners_files
 from labkit.notebook.course.lab import load_lab
-from labkit.notebook.program import answers
+from labkit.notebook.program import answers, reference_solutions
 
 ROOT = Path(__file__).resolve().parents[2]
 COURSE = "labkit/course/"
@@ -123,6 +123,6 @@ def test_the_reference_solutions_are_a_separate_package(
     (tmp_path / "labs").symlink_to(ROOT / "labs")
     lab = load_lab("09", tmp_path)
     assert answers.find(lab, "9.1") == (answers.NOBODY, [])
-    monkeypatch.setattr(answers, "SOLUTIONS", tmp_path / "labkit_solutions")
+    monkeypatch.setattr(reference_solutions, "SOLUTIONS", tmp_path / "labkit_solutions")
     whose, (cell,) = answers.find(lab, "9.1")
     assert (whose, cell.source) == (answers.COURSE, open_lab("09").exercises["9.1"].solved)

@@ -9,19 +9,22 @@ A *verdict* is the result of one check, and its *advice* tells the learner where
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import ast
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import replace
 
 from labkit.judging.evidence import Cause
 from labkit.judging.explanation import headline
 from labkit.judging.verdict import Verdict, main_cause
+from labkit.loading.bundle import Section
+from labkit.loading.statements import statements_in
+from labkit.loading.syntax import find_nodes
 from labkit.nodes.legacy_text import read_exception
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.blame import advice_for_exercise, advice_for_part
 from labkit.notebook.checking.suite import Job, Suite
-from labkit.notebook.course.cells import is_part
+from labkit.notebook.course.cells import answered_in, is_part
 from labkit.notebook.program.project import project_of
-from labkit.notebook.program.warnings import unused_return_value
 
 
 def with_advice(suite: Suite, verdicts: tuple[Verdict, ...]) -> tuple[Verdict, ...]:
@@ -33,7 +36,7 @@ def with_advice(suite: Suite, verdicts: tuple[Verdict, ...]) -> tuple[Verdict, .
 
 def _with_return_value_advice(suite: Suite, verdicts: tuple[Verdict, ...]) -> tuple[Verdict, ...]:
     """If the answer returns a message instead of sending it, make that the advice of every check."""
-    advice = unused_return_value(suite.job.bundle.sections, suite.job.exercise, suite.program.classes)
+    advice = _unused_return_value(suite.job.bundle.sections, suite.job.exercise, suite.program.classes)
     if not advice:
         return verdicts
     return tuple(replace(verdict, check=replace(verdict.check, look_at=advice)) for verdict in verdicts)
@@ -73,3 +76,18 @@ def _should_search_for_blame(failure: Verdict) -> bool:
     is_explained = traceback_names_exercise or main_cause(failure) is not None
     exits_or_hangs = failure.what == workers.DEATH_MESSAGE or Cause.NEVER_RETURNED in failure.causes
     return failure.check.runtime == "simulation" and not exits_or_hangs and not is_explained
+
+
+def _unused_return_value(sections: Iterable[Section], exercise: str, messages: Container[str]) -> str:
+    """Return advice if the exercise's handler returns a message instead of sending it, or else ""."""
+    sources = (section.source for section in sections if exercise in answered_in(section.source))
+    code = [use.statement for use in statements_in(sources)]
+    handlers = [
+        function for function in find_nodes(ast.FunctionDef, *code) if function.name.startswith("on_")
+    ]
+    for statement in find_nodes(ast.Return, *handlers):
+        if isinstance(statement.value, ast.Call):
+            name = ast.unparse(statement.value.func)
+            if name in messages:
+                return f"return {name}(...): a handler's return value is ignored; use self.send"
+    return ""

@@ -24,7 +24,7 @@ from labkit.loading.statements import answers_within, marked_exercise, parsed, r
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.suite import Job, Suite
 from labkit.notebook.course.cells import Cell, answered_in, is_part, written_in
-from labkit.notebook.program.answers import course_answer
+from labkit.notebook.program.reference_solutions import course_answer
 
 UNSUCCESSFUL = ("failed", "not exercised", "unknown")
 

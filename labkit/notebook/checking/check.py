@@ -41,8 +41,8 @@ from labkit.notebook.course.lab import Lab, is_strict, lab_of
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.display.ticker import Ticker
-from labkit.notebook.program import answers, check_history
-from labkit.notebook.program.exercise import CurrentProgram, current_program
+from labkit.notebook.program import answers, check_history, progress_file
+from labkit.notebook.program.current import CurrentProgram, current_program
 from labkit.notebook.program.not_run import mark_not_run
 from labkit.notebook.program.portability import portability_warnings
 from labkit.notebook.study.help import advice_when_stuck, hint
@@ -118,7 +118,7 @@ def check(
 
 def _record_attempt(lab: Lab, exercise: str) -> int:
     """Increment the saved number of attempts at an exercise, and return it."""
-    return answers.count(lab, "attempts", exercise)
+    return progress_file.count(lab, "attempts", exercise)
 
 
 def _local_executor(program: CurrentProgram, exercise: str, *, strict: bool) -> Executor:
@@ -130,7 +130,7 @@ def _local_executor(program: CurrentProgram, exercise: str, *, strict: bool) -> 
 def _save_progress(job: Job, report: Report, *, as_expected: bool) -> None:
     """Save the result and any passing answers, and update the learner's home page."""
     if as_expected:
-        answers.remember(job.lab, "passed", job.exercise, job.bundle.digest)
+        progress_file.remember(job.lab, "passed", job.exercise, job.bundle.digest)
     if report.passed:
         answers.keep_answers(job.lab, job.bundle, job.exercise)
         check_history.record_pass(job.lab, job.bundle, job.exercise)

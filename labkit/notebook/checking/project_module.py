@@ -24,8 +24,10 @@ from labkit.notebook.course.cells import Cell, lab_in, read_notebook
 from labkit.notebook.course.lab import CourseError, Lab, lab_around
 from labkit.notebook.course.lab_files import notebooks_of
 from labkit.notebook.display.shell import notebook_shell
-from labkit.notebook.program.exercise import current_bundle, recorder
-from labkit.notebook.program.project import Project, ProjectCode, ProjectError, project_of
+from labkit.notebook.program.current import current_bundle
+from labkit.notebook.program.exercise import recorder
+from labkit.notebook.program.project import Project, project_of
+from labkit.notebook.program.project_code import ProjectCode, ProjectError
 from labkit.notebook.program.project_file import saved_code
 
 LAB_ATTRIBUTE = "__lab__"

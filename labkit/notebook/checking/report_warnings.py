@@ -17,8 +17,8 @@ from labkit.notebook.course.cells import is_part
 from labkit.notebook.course.changes import changed_requirements
 from labkit.notebook.course.given_edits import given_warnings
 from labkit.notebook.display.report import Report
+from labkit.notebook.program.local_files import data_file_warnings
 from labkit.notebook.program.project import project_of
-from labkit.notebook.program.warnings import data_file_warnings
 
 
 def all_warnings(suite: Suite, report: Report, verdicts: Sequence[Verdict]) -> Iterator[str]:

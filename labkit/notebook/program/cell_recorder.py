@@ -14,7 +14,8 @@ from pathlib import Path
 from labkit.loading.bundle import Section
 from labkit.notebook.course.cells import OWN, Cell, answered_in, kind_of, program_cells, read_notebook
 from labkit.notebook.display.shell import notebook_file, notebook_shell
-from labkit.notebook.program.warnings import Ran, program_warnings
+from labkit.notebook.program.executed_cells import Ran
+from labkit.notebook.program.warnings import program_warnings
 
 
 class Recorder:

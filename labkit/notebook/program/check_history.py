@@ -4,25 +4,21 @@ A pass is saved with a *fingerprint*: a hash of the syntax of the learner's answ
 uses. After ``record_pass``, ``standing`` returns PASSED even if the learner edits a comment or an unrelated
 cell, but CHANGED once the learner edits the code of the answer or of a helper.
 
-A *bundle* is the program's source, with a section for each cell. A ``Uses`` is a top-level statement, with
-the global names that it defines and reads.
+A *bundle* is the program's source, with a section for each cell.
 """
 
 from __future__ import annotations
 
-import ast
-import hashlib
-from collections.abc import Iterable, Sequence
 from enum import Enum
-from typing import NamedTuple
+from typing import Any
 
 from labkit.loading.bundle import Bundle
-from labkit.loading.effects import effects_of
-from labkit.loading.statements import ASSIGNMENTS, DEFINITIONS, Uses, names_defined_by, parsed, statements_in
-from labkit.notebook.course.cells import answered_in
 from labkit.notebook.course.lab import Lab
-from labkit.notebook.program import answers
-from labkit.notebook.program.project import project_of
+from labkit.notebook.program import progress_file
+from labkit.notebook.program.fingerprint import (
+    answer_fingerprint,
+    fingerprint,
+)
 
 # Sections of the progress file, by exercise. The files of older releases have neither.
 LATEST_FAILED = "latest_failed"
@@ -30,7 +26,7 @@ PASSED_CODE = "passed_code"
 
 
 class Standing(Enum):
-    """What the checks so far say about an answer."""
+    """An answer's status, according to the checks so far."""
 
     PASSED = "passed"
     FAILED = "failed"
@@ -38,139 +34,35 @@ class Standing(Enum):
     NEVER_PASSED = "never passed"
 
 
-class AssignedAttribute(NamedTuple):
-    """The target of an assignment such as ``Server.helper = helper``."""
-
-    owner: str
-    name: str
-
-
 def record_pass(lab: Lab, bundle: Bundle, exercise: str) -> None:
     """Remember that the program in `bundle` has passed all checks of an exercise or a milestone."""
-    answers.remember(lab, PASSED_CODE, exercise, fingerprint(lab, bundle, exercise))
-    answers.remember(lab, LATEST_FAILED, exercise, value=False)
+    progress_file.remember(lab, PASSED_CODE, exercise, fingerprint(lab, bundle, exercise))
+    progress_file.remember(lab, LATEST_FAILED, exercise, value=False)
 
 
 def record_failure(lab: Lab, exercise: str) -> None:
     """Remember that a check of an exercise or a milestone has failed."""
-    answers.remember(lab, LATEST_FAILED, exercise, value=True)
+    progress_file.remember(lab, LATEST_FAILED, exercise, value=True)
 
 
 def standing(lab: Lab, bundle: Bundle, exercise: str) -> Standing:
     """Compare the answer in `bundle` with the record. Comments, docstrings and formatting do not matter."""
-    record = answers.kept(lab)
+    record = progress_file.kept(lab)
     if record.get(LATEST_FAILED, {}).get(exercise):
         return Standing.FAILED
-    # Older releases recorded a pass only as the bundle's digest and, in a guided lab, as the saved answer.
-    passed_digests = {record.get(PASSED_CODE, {}).get(exercise), record["passed"].get(exercise)} - {None}
-    if saved := record["answers"].get(exercise):
-        helper_cells = saved["own"]
-        passed_digests.add(_digest(_answer_code([*helper_cells, saved["source"]], exercise)))
+    passed_digests = _passed_digests(record, exercise)
     if not passed_digests:
         return Standing.NEVER_PASSED
     current_digests = {bundle.digest, fingerprint(lab, bundle, exercise)}
     return Standing.PASSED if current_digests & passed_digests else Standing.CHANGED
 
 
-def answer_cell(sources: Sequence[str], exercise: str) -> str:
-    """Return the last of `sources` that answers an exercise, or ""."""
-    return next((source for source in reversed(sources) if exercise in answered_in(source)), "")
-
-
-def fingerprint(lab: Lab, bundle: Bundle, exercise: str) -> str:
-    """Return a digest of an answer and its helpers or, in a project, of the whole program."""
-    sources = [section.source for section in bundle.sections]
-    project = project_of(lab)
-    if project is None:
-        return _digest(_answer_code(sources, exercise))
-    in_modules = [use for module in bundle.modules for use in parsed(module.source).statements]
-    return _digest([*_definitions(project.classes, sources), *in_modules])
-
-
-def _answer_code(sources: Sequence[str], exercise: str) -> list[Uses]:
-    """Return the imports, definitions and assignments of an answer's cell, and the helpers that they use."""
-    statements = parsed(answer_cell(sources, exercise)).always_loaded
-    names = {name for use in statements for name in _mentioned(use)}
-    return [*statements, *_definitions(names, sources)]
-
-
-def _definitions(names: Iterable[str], sources: Sequence[str]) -> list[Uses]:
-    """Return the statements that define these names and all that they depend on, without the imports."""
-    by_name = _statements_by_name(sources)
-    definitions = []
-    waiting = list(names)
-    while waiting:
-        for use in by_name.pop(waiting.pop(), ()):
-            definitions.append(use)
-            waiting += _mentioned(use)
-    return definitions
-
-
-def _statements_by_name(sources: Sequence[str]) -> dict[str, list[Uses]]:
-    """Map each name to its latest definition, and to the later statements that change its value.
-
-    ``Server.helper = helper`` is listed under ".helper" rather than "Server", so that it counts only for the
-    answers that use an attribute of that name.
-    """
-    statements = statements_in(sources)
-    variables = names_defined_by(use for use in statements if isinstance(use.statement, ASSIGNMENTS))
-    by_name: dict[str, list[Uses]] = {}
-    class_attributes: dict[AssignedAttribute, Uses] = {}
-    for use in statements:
-        attribute = _assigned_attribute(use.statement)
-        if attribute and attribute.owner not in variables:
-            class_attributes[attribute] = use
-        elif not isinstance(use.statement, ast.Import | ast.ImportFrom):
-            _add_statement(by_name, use)
-    for attribute, use in class_attributes.items():
-        by_name.setdefault(f".{attribute.name}", []).append(use)
-    return by_name
-
-
-def _add_statement(by_name: dict[str, list[Uses]], use: Uses) -> None:
-    """Append a statement to the names that it updates (``n += 1``), and restart those that it redefines."""
-    changed = effects_of(use.statement).changed | (use.defined_names & use.read_immediately)
-    for name in changed & by_name.keys():
-        by_name[name].append(use)
-    for name in use.defined_names - changed:
-        by_name[name] = [use]
-
-
-def _assigned_attribute(statement: ast.stmt) -> AssignedAttribute | None:
-    match statement:
-        case ast.Assign(targets=[ast.Attribute(ast.Name(owner), name)]):
-            return AssignedAttribute(owner, name)
-        case ast.Expr(ast.Call(ast.Name("setattr"), [ast.Name(owner), ast.Constant(str(name)), _])):
-            return AssignedAttribute(owner, name)
-    return None
-
-
-def _mentioned(use: Uses) -> set[str]:
-    """Return the globals and attributes that a statement uses: {"log", ".append"} for ``log.append(1)``."""
-    attributes = {f".{node.attr}" for node in ast.walk(use.statement) if isinstance(node, ast.Attribute)}
-    return attributes | use.read
-
-
-def _digest(statements: Iterable[Uses]) -> str:
-    texts = sorted({_normalized(use.statement) for use in statements})
-    return hashlib.sha256(ascii(texts).encode()).hexdigest()
-
-
-def _normalized(statement: ast.stmt) -> str:
-    """List a statement's syntax without its docstrings. Unlike ``ast.dump``, this handles any depth."""
-    tokens = []
-    waiting: list[object] = [statement]
-    while waiting:
-        part = waiting.pop()
-        if isinstance(part, ast.AST):
-            fields = {name: value for name, value in ast.iter_fields(part) if value not in (None, [])}
-            if isinstance(part, DEFINITIONS) and ast.get_docstring(part) is not None:
-                fields["body"] = part.body[1:]
-            tokens += [type(part).__name__, *fields]
-            waiting += fields.values()
-        elif isinstance(part, list):
-            tokens.append(str(len(part)))
-            waiting += part
-        else:
-            tokens.append(repr(part))
-    return " ".join(tokens)
+def _passed_digests(record: dict[str, Any], exercise: str) -> set[str]:
+    """Return the digests of the code that has passed, in each format that the progress file has."""
+    digests = {record.get(PASSED_CODE, {}).get(exercise)}
+    # Older releases recorded no fingerprint, only the whole bundle's digest and the answer's source.
+    digests.add(record["passed"].get(exercise))
+    if saved := record["answers"].get(exercise):
+        helper_cells = saved["own"]
+        digests.add(answer_fingerprint([*helper_cells, saved["source"]], exercise))
+    return digests - {None}

@@ -7,20 +7,17 @@ The chosen answer becomes part of the program, like a cell of the current notebo
 
 from __future__ import annotations
 
-import ast
 import types
-from collections.abc import Iterable, Sequence
-from pathlib import Path
 
 from labkit.loading.bundle import base, base_module
 from labkit.loading.cell_loading import run_statements
 from labkit.loading.selection import select
-from labkit.loading.statements import parsed
-from labkit.loading.syntax import find_nodes
-from labkit.notebook.course.cells import Cell, is_in_program, written_in
 from labkit.notebook.course.lab import lab_of, load_lab
 from labkit.notebook.display.shell import notebook_shell
-from labkit.notebook.program.answers import NOBODY, find, program
+from labkit.notebook.program import answers
+from labkit.notebook.program.earlier_cells import used_answers as used_answers
+from labkit.notebook.program.earlier_cells import with_earlier as with_earlier
+from labkit.notebook.program.earlier_cells import with_unsaved_answers as with_unsaved_answers
 from labkit.notebook.program.exercise import recorder
 
 
@@ -32,13 +29,13 @@ def use_answers(*exercises: str) -> None:
     """
     by_origin: dict[str, list[str]] = {}
     for exercise in exercises:
-        origin, cells = find(lab_of(exercise), exercise)
+        origin, cells = answers.find(lab_of(exercise), exercise)
         by_origin.setdefault(origin, []).append(exercise)
         for cell in cells:
             recorder.note(cell.source, cell.id, is_in_notebook=False)
         _execute([cell.source for cell in cells], f"exercise {exercise}")
     print("; ".join(f"{_listed(ids)}: {origin}" for origin, ids in by_origin.items()))
-    has_unsolved = NOBODY in by_origin
+    has_unsolved = answers.NOBODY in by_origin
     if has_unsolved:
         print("Solve the missing exercises in this lab's earlier notebooks first: the checks here need them.")
 
@@ -50,59 +47,18 @@ def earlier_lab(id: str, *, quiet: bool = False) -> types.ModuleType:
     loads the earlier lab and lists any unsolved exercises. With `quiet`, it prints nothing, and the calling
     lab must report those exercises.
     """
-    if bundled := base(id):
+    if bundled := base(id):  # the copy in the program that is being loaded
         return bundled
     lab = load_lab(id)
     exercises = [question for question in lab.questions() if question[-1].isdigit()]  # "9.1", but not "9.E"
-    unsolved = []
-    for exercise in exercises:
-        origin, _ = find(lab, exercise)
-        if origin == NOBODY:
-            unsolved.append(exercise)
+    unsolved = [exercise for exercise in exercises if answers.find(lab, exercise).origin == answers.NOBODY]
     if unsolved and not quiet:
         noun, pronoun = ("exercises", "them") if len(unsolved) > 1 else ("exercise", "it")
         print(
             f"This lab builds on {noun} {_listed(unsolved)}. "
             f"Solve {pronoun} first, or install the reference solutions (see labs/README.md)."
         )
-    return base_module(program(lab), id)
-
-
-def with_earlier(cells: Iterable[Cell], root: Path | None = None) -> list[Cell]:
-    """Return a saved notebook's cells, with the answers inserted after each ``use_answers`` call."""
-    expanded = []
-    for cell in cells:
-        expanded.append(cell)
-        if cell.cell_type == "code" and "use_answers(" in cell.source:
-            for exercise in used_answers(cell.source):
-                _, answer_cells = find(lab_of(exercise, root), exercise)
-                expanded += answer_cells
-    return expanded
-
-
-def with_unsaved_answers(earlier: Sequence[Cell], cells: Sequence[Cell]) -> list[Cell]:
-    """Prepend the cells of `earlier` notebooks if only they have an answer that `cells` use.
-
-    An answer is saved when its check passes in a notebook, which may have happened on a partner's machine.
-    """
-    used: set[str] = set()
-    for cell in filter(is_in_program, cells):
-        used.update(used_answers(cell.source))
-    solved_here = {exercise for cell in cells for exercise in written_in(cell)}
-    missing = used - solved_here
-    if any(missing & written_in(cell) for cell in earlier):
-        return [*earlier, *cells]
-    return list(cells)
-
-
-def used_answers(source: str) -> list[str]:
-    """The exercises that a cell passes to ``use_answers``."""
-    arguments = []
-    for use in parsed(source).statements:
-        for call in find_nodes(ast.Call, use.statement):
-            if isinstance(call.func, ast.Name) and call.func.id == "use_answers":
-                arguments += call.args
-    return [str(argument.value) for argument in arguments if isinstance(argument, ast.Constant)]
+    return base_module(answers.program(lab), id)
 
 
 def _execute(sources: list[str], name: str) -> None:

@@ -2,8 +2,9 @@
 
 Each import names the function that contains it, so that the caller can ignore those in unused functions:
 
->>> [(found.name, found.scope) for found in imports_in("raft.py", "import log\\ndef plot(): import altair")]
-[('log', ('raft.py', '')), ('altair', ('raft.py', 'plot'))]
+>>> for found in imports_in("raft.py", "def plot(): import altair"):
+...     print(found.name, found.scope)
+altair FileScope(file='raft.py', function='plot')
 
 Imports in a *main block*, ``if __name__ == "__main__":``, are not listed, because a node never runs it.
 """
@@ -11,21 +12,21 @@ Imports in a *main block*, ``if __name__ == "__main__":``, are not listed, becau
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from typing import NamedTuple
 
+from labkit.loading.bundle import Section
 from labkit.loading.statements import IMPORTS, imported_names, names_read_by, parsed
 from labkit.loading.syntax import find_nodes
 from labkit.notebook.program.unused_functions import (
     TOP_LEVEL,
-    function_name,
+    FileScope,
     is_main_block,
     is_test,
+    scope_name,
 )
 
 TYPE_GUARDS = ("TYPE_CHECKING", "typing.TYPE_CHECKING")
-NEVER_RUNS = "a block that never runs"
-"""The scope of imports under ``if TYPE_CHECKING``. No function has this name, so it never counts as used."""
 IMPORT_FUNCTIONS = ("importlib.import_module", "import_module", "__import__")
 
 
@@ -33,35 +34,48 @@ class Import(NamedTuple):
     """An import of the module `name`."""
 
     name: str
-    place: str
-    """The start of a message about the import, such as "raft.py, line 3,"."""
+    section: str
+    """The name of the file or cell."""
+    line: int
     must_exist: bool
     """Whether a missing module is an error: in a top-level import, and in code that uses ``sys.path``."""
     is_call: bool = False
     """True for a call such as ``importlib.import_module("log")``, as opposed to a statement."""
-    scope: tuple[str, str] | None = None
-    """The file and the function that contain the import, or None for an import in a cell."""
+    scope: FileScope | None = None
+    """If set, the import counts only if the program uses this function."""
+    is_for_types: bool = False
+    """True under ``if TYPE_CHECKING`` in a file, where the import never runs."""
+
+    def runs_in(self, used: Container[FileScope]) -> bool:
+        """Whether a program that uses these functions may run the import."""
+        return not self.is_for_types and (self.scope is None or self.scope in used)
+
+    def unconditional(self) -> Import:
+        """Return a copy that runs in every program."""
+        return self._replace(scope=None, is_for_types=False)
 
 
-def imports_in(name: str, source: str, statements: Iterable[ast.stmt] | None = None) -> Iterator[Import]:
-    """Yield the imports at any depth of a file, or of some of the top-level `statements` of a cell."""
+def imports_in(name: str, source: str) -> Iterator[Import]:
+    """Yield the imports at any depth of the file `name`, each with its scope."""
     code = parsed(source).statements
     names_read = names_read_by(code)
-    uses_path = "sys.path" in source and any(
-        _uses_search_path(use.statement) for use in code if not is_main_block(use.statement)
-    )
-    if statements is not None:
-        for statement in statements:
-            yield from _imports_of(statement, name, uses_path=uses_path)
-        return
-
+    uses_path = _source_uses_search_path(source)
     for use in code:
-        function = _effective_scope(use.statement, names_read)
-        for import_ in _imports_of(use.statement, name, uses_path=uses_path):
-            yield import_._replace(scope=(name, function))
+        statement = use.statement
+        scope = FileScope(name, _effective_scope(statement, names_read))
+        is_for_types = _is_type_checking_block(statement) and not _imports_dynamically(statement)
+        for import_ in _imports_of(statement, name, uses_path=uses_path):
+            yield import_._replace(scope=scope, is_for_types=is_for_types)
 
 
-def _imports_of(statement: ast.stmt, file: str, *, uses_path: bool) -> Iterator[Import]:
+def imports_in_cell(cell: Section, statements: Iterable[ast.stmt]) -> Iterator[Import]:
+    """Yield the imports at any depth of some of a cell's top-level `statements`. All of them count."""
+    uses_path = _source_uses_search_path(cell.source)
+    for statement in statements:
+        yield from _imports_of(statement, cell.name, uses_path=uses_path)
+
+
+def _imports_of(statement: ast.stmt, section: str, *, uses_path: bool) -> Iterator[Import]:
     """Yield the imports in a top-level statement. Of a main block, only the ``else`` branch counts."""
     parts = [statement]
     if isinstance(statement, ast.If) and is_main_block(statement):
@@ -71,25 +85,31 @@ def _imports_of(statement: ast.stmt, file: str, *, uses_path: bool) -> Iterator[
         if isinstance(node, IMPORTS):
             must_exist = uses_path or node is statement
             for module in imported_names(node):
-                yield Import(module, f"{file}, line {node.lineno},", must_exist)
+                yield Import(module, section, node.lineno, must_exist)
         elif isinstance(node, ast.Call) and (module := _imported_by(node)):
-            yield Import(module, f"{file}, line {node.lineno},", must_exist=uses_path, is_call=True)
+            yield Import(module, section, node.lineno, must_exist=uses_path, is_call=True)
 
 
 def _effective_scope(statement: ast.stmt, names_read: set[str]) -> str:
     """Return the function that the program must use for a statement's imports to count, or TOP_LEVEL."""
-    function = _lexical_scope(statement)
+    function = scope_name(statement)
     has_known_caller = is_test(function) or function in names_read
     if not has_known_caller and _imports_dynamically(statement):
         return TOP_LEVEL  # such code probably calls its functions dynamically too
     return function
 
 
-def _lexical_scope(statement: ast.stmt) -> str:
-    """Return the name under which ``used_functions`` lists a top-level statement, if it is used."""
-    if isinstance(statement, ast.If) and ast.unparse(statement.test) in TYPE_GUARDS and not statement.orelse:
-        return NEVER_RUNS
-    return function_name(statement)
+def _is_type_checking_block(statement: ast.stmt) -> bool:
+    return (
+        isinstance(statement, ast.If) and ast.unparse(statement.test) in TYPE_GUARDS and not statement.orelse
+    )
+
+
+def _source_uses_search_path(source: str) -> bool:
+    statements = [use.statement for use in parsed(source).statements]
+    return "sys.path" in source and any(
+        _uses_search_path(statement) for statement in statements if not is_main_block(statement)
+    )
 
 
 def _imports_dynamically(statement: ast.stmt) -> bool:

@@ -9,16 +9,14 @@ from __future__ import annotations
 
 import ast
 import os
-from collections.abc import Iterator, Sequence, Set
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from labkit.loading.bundle import Bundle, main_file, own_sources
+from labkit.loading.bundle import Bundle
 from labkit.loading.moved import moved_modules
 from labkit.loading.selection import select
 from labkit.loading.statements import (
     IMPORTS,
-    Uses,
-    answers_within,
     statements_in,
 )
 from labkit.loading.syntax import find_nodes, last_name, package_of
@@ -28,6 +26,7 @@ from labkit.notebook.course.cells import (
     is_in_program,
     kind_of,
 )
+from labkit.notebook.program.graded_code import affects_answer, graded_statements
 
 LOCAL_MODULE = "{} is a local module, but only the notebook is graded. Copy its code into a cell."
 FILE_READERS = frozenset(
@@ -37,7 +36,7 @@ FILE_READERS = frozenset(
 
 def data_file_warnings(bundle: Bundle, folder: Path) -> Iterator[str]:
     """Yield a warning for each file that the program reads from the lab's `folder` or the current one."""
-    code = [use.statement for use in _graded_statements(bundle)]
+    code = [top_level.statement for top_level in graded_statements(bundle)]
     calls = list(find_nodes(ast.Call, *code))
     if not any(last_name(call.func) in FILE_READERS for call in calls):
         return
@@ -53,24 +52,6 @@ def data_file_warnings(bundle: Bundle, folder: Path) -> Iterator[str]:
                 f"Your program reads {name}, but data files are not handed in, so it fails in the grader. "
                 "Write the data as constants in your code."
             )
-
-
-def _graded_statements(bundle: Bundle) -> list[Uses]:
-    """Return the statements of the program's modules, and those of its sections that may affect an answer."""
-    sources = own_sources(bundle.sections)
-    needed = select(sources).needed
-    main_runs_whole = bundle.modules and main_file(bundle.sections)
-
-    statements = statements_in(module.source for module in bundle.modules)
-    for use in statements_in(sources):
-        if _affects_answer(use, needed) or main_runs_whole:
-            statements.append(use)
-    return statements
-
-
-def _affects_answer(use: Uses, needed: Set[str]) -> bool:
-    """Whether a top-level statement defines a name that answers depend on, or contains an answer."""
-    return bool(use.defined_names & needed or answers_within(use))
 
 
 def _written_file(node: ast.AST) -> str:
@@ -99,9 +80,9 @@ def _needed_imports(cells: Sequence[Cell]) -> Iterator[ast.Import | ast.ImportFr
     """Yield the imports, at any depth, that the answers depend on. The lab's setup cells are ignored."""
     program = list(filter(is_in_program, cells))
     needed = select(tuple(cell.source for cell in program)).needed
-    for use in statements_in(cell.source for cell in program if kind_of(cell.id) != "setup"):
-        if _affects_answer(use, needed):
-            yield from (node for node in ast.walk(use.statement) if isinstance(node, IMPORTS))
+    for top_level in statements_in(cell.source for cell in program if kind_of(cell.id) != "setup"):
+        if affects_answer(top_level, needed):
+            yield from (node for node in ast.walk(top_level.statement) if isinstance(node, IMPORTS))
 
 
 def _imported_packages(statement: ast.Import | ast.ImportFrom) -> list[str]:

@@ -18,7 +18,7 @@ from labkit.notebook.course.cells import answered_in, read_notebook
 from labkit.notebook.course.lab import Lab
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_file, notebook_shell
-from labkit.notebook.program import answers
+from labkit.notebook.program import progress_file
 
 NOT_RUN = "not run yet"
 NOT_RUN_ADVICE = f"{NOT_RUN}. Run the cell with your answer, then run this cell again."
@@ -38,7 +38,9 @@ def not_run(lab: Lab, executed: Iterable[Section]) -> list[str]:
             saved = _written(cell.source for cell in read_notebook(file) if cell.cell_type == "code")
             return [exercise for exercise in saved if exercise not in run_answers]
     run_answers_and_stubs = {exercise for source in sources for exercise in answered_in(source)}
-    return [exercise for exercise in answers.kept(lab)["answers"] if exercise not in run_answers_and_stubs]
+    return [
+        exercise for exercise in progress_file.kept(lab)["answers"] if exercise not in run_answers_and_stubs
+    ]
 
 
 def mark_not_run(report: Report, lab: Lab, bundle: Bundle) -> Report:

@@ -17,20 +17,17 @@ from __future__ import annotations
 
 import ast
 import builtins
-import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
 
-from labkit.loading.cell_loading import left_out, quote_line
-from labkit.loading.cell_text import lines_of
+from labkit.loading.cell_loading import quote_line
 from labkit.loading.mutations import ANSWER, Mutations
 from labkit.loading.selection import is_method, select
 from labkit.loading.statements import (
     DEFINITIONS,
     IMPORTS,
-    LOADED_BY_DEFAULT,
     Uses,
     answers_within,
     first_line,
@@ -39,14 +36,11 @@ from labkit.loading.statements import (
     rewritten,
     statements_in,
 )
-from labkit.notebook.course.cells import Cell, answered_in, exercise_of, is_in_program, kind_of, written_in
+from labkit.notebook.course.cells import Cell, exercise_of, is_in_program, kind_of
+from labkit.notebook.program.check_cutoff import last_counted_cell
 from labkit.notebook.program.scratch_code import QUOTES_MAX
 from labkit.notebook.program.scratch_code import without_scratch_code as without_scratch_code
-
-DEFINING_MAGIC = r"\s*(%run\b|%store\s+-r|%load\s|[\w, ]*\b{name}\b[\w, ]*=\s*[%!])"
-"""A pattern for a line of IPython syntax that may define the variable `name`, such as ``name = !ls``."""
-UNGRADED_CELL_WORDS = {"check": "check", "hint": "hint", "predict": "prediction", "text": "text"}
-"""The word that a warning uses for each kind of ungraded cell."""
+from labkit.notebook.program.ungraded_definitions import why_undefined
 
 
 class NameChange(NamedTuple):
@@ -63,7 +57,11 @@ class _CellStatement(NamedTuple):
     cell_index: int
     use: Uses
     affected: frozenset[str]
-    """The names that it defines or mutates. They include the marker ANSWER if it defines an answer."""
+    """The names that it defines or mutates."""
+
+    @property
+    def defines_answer(self) -> bool:
+        return ANSWER in self.affected  # the analysis reports ``@exercise`` as a change to this name
 
 
 class RunOrder:
@@ -139,46 +137,8 @@ class RunOrder:
         defined = names_defined_by(statement.use for statement in self._statements)
         predefined = {ANSWER, "*", *self._given_names, *vars(builtins)}  # "*" marks a wildcard import
         for name in sorted(self._needed - defined - predefined):
-            warning = (
-                self._ungraded_cell_warning(name) or self._magic_warning(name) or self._exec_warning(name)
-            )
-            if warning:
+            if warning := why_undefined(name, self.cells):
                 yield warning
-
-    def _ungraded_cell_warning(self, name: str) -> str | None:
-        """Return a warning if a cell that is not part of the program defines `name`."""
-        for cell_index, cell in self._code_cells().items():
-            if cell_index in self._program_cells:
-                continue
-            for use in parsed(cell.source).statements:
-                if name in use.defined_names:
-                    kind = UNGRADED_CELL_WORDS.get(kind_of(cell.id), "demonstration")
-                    reason = f"a {kind} cell is not graded. Define {name} in a new cell above your answer"
-                    return left_out(f"a {kind} cell", cell.source, first_line(use.statement), reason)
-        return None
-
-    def _magic_warning(self, name: str) -> str | None:
-        """Return a warning if an IPython magic may define `name`."""
-        for cell_index, cell in self._code_cells().items():
-            for number, line in enumerate(lines_of(cell.source), 1):
-                if re.match(DEFINING_MAGIC.format(name=name), line):
-                    reason = f"IPython magics do not run in a node. Define {name} in plain Python"
-                    return left_out(self._cell_name(cell_index), cell.source, number, reason)
-        return None
-
-    def _exec_warning(self, name: str) -> str | None:
-        """Return a warning if a skipped statement may define `name` through ``exec`` or ``globals``."""
-        for cell_index, use, _ in self._statements:
-            runs_by_default = isinstance(use.statement, LOADED_BY_DEFAULT)
-            if use.read_immediately & {"exec", "globals"} and not runs_by_default:
-                reason = f"names that it creates cannot be traced. Define {name} with a plain assignment"
-                return left_out(
-                    self._cell_name(cell_index), self.cells[cell_index].source, use.statement.lineno, reason
-                )
-        return None
-
-    def _code_cells(self) -> dict[int, Cell]:
-        return {cell_index: cell for cell_index, cell in enumerate(self.cells) if cell.cell_type == "code"}
 
     @cached_property
     def _mutations(self) -> Mutations:
@@ -199,41 +159,10 @@ class RunOrder:
         return select(tuple(cell.source for cell in self._program_cells.values())).needed
 
     def _cutoff(self, question: str) -> int:
-        """Return the index of the last cell that counts toward a question's check.
-
-        This is the check cell, unless a later cell redefines one of the answers under test. Without a check
-        cell, all cells count.
-        """
+        """Return the index of the last cell that counts toward a question's check."""
         if question in self._milestones:
             question = self._milestones[-1]
-        check_index = self._find_check_cell(question)
-        if check_index is None:
-            return len(self.cells)
-
-        under_test: set[str] = set()
-        is_single_exercise = question[-1].isdigit()
-        if is_single_exercise:
-            under_test.add(question)
-        else:
-            for cell in self.cells[:check_index]:
-                under_test.update(answered_in(cell.source))  # includes stubs
-
-        last_index = check_index
-        for cell_index, cell in self._program_cells.items():
-            redefines_answer = cell_index > check_index and bool(under_test & written_in(cell))
-            if redefines_answer:
-                last_index = cell_index
-        return last_index
-
-    def _find_check_cell(self, question: str) -> int | None:
-        """Return the index of the first cell that calls ``check(question)``, preferring the lab's cells."""
-        # Matches ``check("9.1"``, except in a comment.
-        call = re.compile(rf"""(?m)^[^#\n]*\bcheck\(\s*["']{re.escape(question)}["']""")
-        indices = [cell_index for cell_index, cell in self._code_cells().items() if call.search(cell.source)]
-        for cell_index in indices:
-            if kind_of(self.cells[cell_index].id) == "check":
-                return cell_index
-        return indices[0] if indices else None
+        return last_counted_cell(self.cells, question)
 
     def _changes_below(self, cutoff: int) -> Iterator[NameChange]:
         """Yield the statements below the cell at `cutoff` that override a needed name from above."""
@@ -271,7 +200,7 @@ def _overridden_names(
     """
     statement = later.use.statement
     redefined = later.use.defined_names & defined_above
-    if ANSWER in later.affected:
+    if later.defines_answer:
         is_global_definition = isinstance(statement, DEFINITIONS) and not is_method(statement)
         return redefined if is_global_definition else frozenset()
     if isinstance(statement, IMPORTS):

@@ -1,58 +1,46 @@
 """Remove a student's top-level experiments, so that a failed check can be retried without them.
 
-For example, a student tries ``PEERS.pop()`` in a cell, and so breaks an *answer* (a definition marked
-``@exercise``) that reads ``PEERS``. The statement is replaced with ``pass``, and a warning quotes it.
+Suppose that an *answer* (a definition marked ``@exercise``) reads ``PEERS``, which makes that name *needed*::
 
-A *bundle* is the program's source, with a section for each cell. A name is *needed* if an answer uses it.
+    the student's cell          the cell for the retry
+    PEERS = ["n1", "n2"]        PEERS = ["n1", "n2"]
+    PEERS.append("n9")          pass
+    last = PEERS.pop()          pass
+    import my_patches           pass
+
+A *bundle* is the program's source, with a section for each cell.
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Set
+from collections.abc import Iterator, Mapping, Set
 from dataclasses import replace
 
-from labkit.loading.bundle import Bundle, Section, own_sources
+from labkit.loading.bundle import Bundle, Section, main_file, own_sources
 from labkit.loading.cell_loading import quote_line
+from labkit.loading.module_calls import sources_by_module
 from labkit.loading.mutations import ANSWER, Mutations
-from labkit.loading.selection import select
+from labkit.loading.selection import Choice, select
 from labkit.loading.statements import (
-    Uses,
+    IMPORTS,
+    imported_names,
     parsed,
     rewritten,
     statements_in,
 )
-from labkit.notebook.program.cell_imports import without_optional_modules
+from labkit.notebook.program.cell_imports import needed_imports
+from labkit.notebook.program.imports import find_modules
 
 QUOTES_MAX = 3
 """The maximum number of statements that a warning quotes."""
 
 
 def without_scratch_code(bundle: Bundle) -> tuple[Bundle, str] | None:
-    """Remove top-level scratch code, such as loops, calls and imports, that changes what the answers use.
-
-    A student may experiment after an answer has passed, and break the answer by accident. Return (cleaned
-    bundle, warning), or None if there is nothing to remove. The warning applies when the cleaned bundle
-    passes but the original fails.
-    """
-    bundle, quotes = without_optional_modules(bundle)
-    sources = own_sources(bundle.sections)
-    selection = select(sources)
-    mutations = Mutations(statements_in(sources))
-
-    sections = []
-    for section, source, choices in zip(bundle.sections, sources, selection.choices, strict=True):
-        cell = parsed(source)
-        scratch = []
-        for index, choice in choices.items():  # loops, calls and others that do not run by default
-            if choice.run and ANSWER not in choice.changed:
-                scratch.append(cell.statements[index].statement)
-        for use in cell.always_loaded:
-            if _is_scratch_assignment(use, selection.needed, mutations):
-                scratch.append(use.statement)
-        quotes += [quote_line(section.name, source, statement.lineno) for statement in scratch]
-        sections.append(Section(section.name, rewritten(section.source, dict.fromkeys(scratch, "pass"))))
-
+    """Return the cleaned bundle and the warning to show if only it passes, or None if nothing is removed."""
+    bundle, import_quotes = _without_optional_modules(bundle)
+    bundle, mutation_quotes = _without_mutations(bundle)
+    quotes = import_quotes + mutation_quotes
     if not quotes:
         return None
     listed = ", ".join(quotes[:QUOTES_MAX])
@@ -60,14 +48,73 @@ def without_scratch_code(bundle: Bundle) -> tuple[Bundle, str] | None:
         "the answer passes only without top-level code that changes a name it uses "
         f"({listed}). Delete that code, or use other names in it."
     )
-    return replace(bundle, sections=tuple(sections)), warning
+    return bundle, warning
 
 
-def _is_scratch_assignment(use: Uses, needed: Set[str], mutations: Mutations) -> bool:
-    """Whether an assignment to an unused variable mutates a needed one, as in ``last = table.pop()``."""
-    assigns_variable = isinstance(use.statement, ast.Assign) and use.defined_names
-    if not assigns_variable or use.defined_names & needed:
-        return False
-    changed = mutations.changed(use)
-    marks_an_answer = ANSWER in changed
-    return bool(changed & needed) and not marks_an_answer
+def _without_optional_modules(bundle: Bundle) -> tuple[Bundle, list[str]]:
+    """Remove the modules that no answer needs, and their imports. Also return a quotation of each import."""
+    has_cells_with_modules = bundle.modules and main_file(bundle.sections) is None
+    if not has_cells_with_modules:
+        return bundle, []
+    sources = sources_by_module(bundle.modules)
+    needed = find_modules(needed_imports(bundle.sections, sources.get), sources.get, cells=bundle.sections)
+    optional = sources.keys() - sources_by_module(needed.modules).keys()
+
+    sections = []
+    quotes = []
+    for cell in bundle.sections:
+        replacements = {}
+        for use in parsed(cell.source).statements:
+            if isinstance(use.statement, IMPORTS) and optional.issuperset(imported_names(use.statement)):
+                replacements[use.statement] = "pass"
+                quotes.append(quote_line(cell.name, cell.source, use.statement.lineno))
+        sections.append(Section(cell.name, rewritten(cell.source, replacements)))
+
+    if not quotes:
+        return bundle, []
+    return replace(bundle, sections=tuple(sections), modules=needed.modules), quotes
+
+
+def _without_mutations(bundle: Bundle) -> tuple[Bundle, list[str]]:
+    """Remove the statements that change a needed name. Also return a quotation of each."""
+    sources = own_sources(bundle.sections)
+    selection = select(sources)  # the loader's plan: the needed names, and its choices for each cell
+    mutations = Mutations(statements_in(sources))
+
+    sections = []
+    quotes = []
+    for section, source, choices in zip(bundle.sections, sources, selection.choices, strict=True):
+        scratch = [
+            *_scratch_actions(source, choices),
+            *_scratch_assignments(source, selection.needed, mutations),
+        ]
+        quotes += [quote_line(section.name, source, statement.lineno) for statement in scratch]
+        sections.append(Section(section.name, rewritten(section.source, dict.fromkeys(scratch, "pass"))))
+    return replace(bundle, sections=tuple(sections)), quotes
+
+
+def _scratch_actions(source: str, choices: Mapping[int, Choice]) -> Iterator[ast.stmt]:
+    """Yield calls and loops such as ``PEERS.append("n9")``.
+
+    The loader runs those only if they change a needed name. `choices` has its decisions, by statement index.
+    """
+    for index, choice in choices.items():
+        is_run = choice.run is not None
+        if is_run and not _defines_answer(choice.changed):
+            yield parsed(source).statements[index].statement
+
+
+def _scratch_assignments(source: str, needed: Set[str], mutations: Mutations) -> Iterator[ast.stmt]:
+    """Yield assignments to an unneeded variable that mutate a needed one, such as ``last = PEERS.pop()``."""
+    for use in parsed(source).always_loaded:  # imports, definitions and assignments
+        assigns_variable = isinstance(use.statement, ast.Assign) and use.defined_names
+        if not assigns_variable or use.defined_names & needed:
+            continue
+        changed = mutations.changed(use)
+        if changed & needed and not _defines_answer(changed):
+            yield use.statement
+
+
+def _defines_answer(changed_names: Set[str]) -> bool:
+    """Whether a statement applies ``exercise``, which the analysis reports as a change to the name ANSWER."""
+    return ANSWER in changed_names

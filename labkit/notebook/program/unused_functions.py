@@ -1,15 +1,19 @@
-"""Find the functions of a project's files that its nodes never call, such as ``main`` or a test.
+"""Tell the functions that a project's nodes may call from those they never do, such as ``main`` or a test.
 
-The imports in such a function need not work in the grader. Here, the top level ("") uses only ``size``:
+The imports in an unused function need not work in the grader. Here, ``plot`` is unused:
 
->>> sorted(used_functions({"raft.py": "def size(): return 3\\ndef plot(): pass\\nN = size()"}))
-[('raft.py', ''), ('raft.py', 'size')]
+>>> files = {
+...     "raft.py": "import log\\nN = log.size()",
+...     "log.py": "def size(): return 3\\ndef plot(): import altair",
+... }
+>>> {scope for scope in used_functions(files) if scope.function != TOP_LEVEL}
+{FileScope(file='log.py', function='size')}
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -27,6 +31,40 @@ class UsedNames(NamedTuple):
     members: set[str]
 
 
+class FileScope(NamedTuple):
+    """A function or class of a file, or the file's TOP_LEVEL."""
+
+    file: str
+    function: str
+
+
+def used_functions(files: Mapping[str, str]) -> set[FileScope]:
+    """Return all code that the top level of `files` leads to, without main blocks."""
+    imported = {f"{name}.py" for source in files.values() for name in _imported_modules(source)}
+    used = {FileScope(file, TOP_LEVEL) for file in files}
+    waiting = list(used)
+    while waiting:
+        new = _callees(waiting.pop(), files, imported) - used
+        used |= new
+        waiting += new
+    return used
+
+
+def _callees(caller: FileScope, files: Mapping[str, str], imported: set[str]) -> set[FileScope]:
+    """Return the functions that `caller` mentions, in its own file and in the `imported` files."""
+    mentioned = _mentions(files[caller.file])[caller.function]
+    callees: set[FileScope] = set()
+    for file, source in files.items():
+        if file == caller.file:
+            names = mentioned.names
+        elif file in imported:
+            names = mentioned.names | mentioned.members
+        else:
+            continue
+        callees.update(FileScope(file, name) for name in _mentions(source) if name in names)
+    return callees
+
+
 def is_main_block(statement: ast.stmt) -> bool:
     """Whether this is ``if __name__ == "__main__":``."""
     return isinstance(statement, ast.If) and ast.unparse(statement.test) in MAIN_GUARDS
@@ -37,7 +75,7 @@ def is_test(name: str) -> bool:
     return name.startswith(("test_", "Test"))
 
 
-def function_name(statement: ast.stmt) -> str:
+def scope_name(statement: ast.stmt) -> str:
     """Return the name of a function or class that runs only if other code names it, or else TOP_LEVEL.
 
     A decorator or a base class may register a definition, so such a one is never considered unused.
@@ -47,28 +85,6 @@ def function_name(statement: ast.stmt) -> str:
     if isinstance(statement, ast.ClassDef) and statement.bases:
         return TOP_LEVEL
     return TOP_LEVEL if statement.decorator_list and not is_test(statement.name) else statement.name
-
-
-def used_functions(files: Mapping[str, str]) -> set[tuple[str, str]]:
-    """Return (file, function) for all code that the top level of `files` leads to, without main blocks."""
-    used = {(file, TOP_LEVEL) for file in files}
-    modules = {name for source in files.values() for name in _imported_modules(source)}
-    imported = {f"{name}.py" for name in modules}  # only these can be called from another file
-    waiting = list(used)
-    while waiting:
-        file, function = waiting.pop()
-        names, members = _mentions(files[file])[function]
-        for other, source in files.items():
-            if other == file:
-                visible = names
-            elif other in imported:
-                visible = names | members
-            else:
-                continue
-            new = {(other, name) for name in visible & _mentions(source).keys()} - used
-            used |= new
-            waiting += new
-    return used
 
 
 @lru_cache(maxsize=128)
@@ -88,13 +104,18 @@ def _mentions(source: str) -> dict[str, UsedNames]:
     for use in parsed(source).statements:
         if is_main_block(use.statement) and not getattr(use.statement, "orelse", ()):
             continue
-        names, members = by_function.setdefault(function_name(use.statement), UsedNames(set(), set()))
-        names |= use.read
-        for node in ast.walk(use.statement):
-            if isinstance(node, ast.Attribute) and getattr(node.value, "id", "") != "self":
-                members.add(node.attr)
-            elif isinstance(node, ast.alias):
-                members.add(node.name)
-            elif isinstance(node, ast.Constant) and isinstance(node.value, str):  # for getattr
-                members.add(node.value)
+        mentioned = by_function.setdefault(scope_name(use.statement), UsedNames(set(), set()))
+        mentioned.names.update(use.read)
+        mentioned.members.update(_possible_members(use.statement))
     return by_function
+
+
+def _possible_members(statement: ast.stmt) -> Iterator[str]:
+    """Yield "size" for each of ``log.size``, ``from log import size`` and ``getattr(log, "size")``."""
+    for node in ast.walk(statement):
+        if isinstance(node, ast.Attribute) and getattr(node.value, "id", "") != "self":
+            yield node.attr
+        elif isinstance(node, ast.alias):
+            yield node.name
+        elif isinstance(node, ast.Constant) and isinstance(node.value, str):
+            yield node.value

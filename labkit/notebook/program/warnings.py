@@ -4,21 +4,18 @@ A check uses the code that the kernel has executed, whereas the grader reads onl
 may have been deleted or edited since it ran, two cells may define the same name, or a cell may import a file
 that is not submitted.
 
-An *answer* is a definition marked ``@exercise``, and a name is *needed* if an answer depends on it.
+An *answer* is a definition marked ``@exercise``. ``parsed(source).statements`` lists all top-level
+statements, and ``uses(source)`` only the imports, definitions and assignments.
 """
 
 from __future__ import annotations
 
 import ast
 import sys
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import NamedTuple
 
-from labkit.loading.bundle import Section
-from labkit.loading.cell_text import lines_of
-from labkit.loading.mutations import Mutations
-from labkit.loading.selection import is_method, select
+from labkit.loading.selection import is_method
 from labkit.loading.statements import (
     ASSIGNMENTS,
     IMPORTS,
@@ -26,40 +23,21 @@ from labkit.loading.statements import (
     names_defined_by,
     names_read_by,
     parsed,
-    statements_in,
     uses,
 )
-from labkit.loading.syntax import find_nodes
 from labkit.nodes.handle import is_given
 from labkit.notebook.course.cells import (
     Cell,
     answered_in,
-    is_in_program,
-    kind_of,
     program_cells,
-    read_notebook,
 )
-from labkit.notebook.program.local_files import (
-    LOCAL_MODULE,
-    data_file_warnings,
-    local_imports,
-)
+from labkit.notebook.program.executed_cells import Ran as Ran
+from labkit.notebook.program.executed_cells import changed_since_run
+from labkit.notebook.program.executed_cells import unsaved as unsaved
+from labkit.notebook.program.local_files import LOCAL_MODULE as LOCAL_MODULE
+from labkit.notebook.program.local_files import data_file_warnings as data_file_warnings
+from labkit.notebook.program.local_files import local_imports as local_imports
 from labkit.notebook.program.run_order import RunOrder
-
-__all__ = [
-    "LOCAL_MODULE", "Ran", "data_file_warnings", "doubts", "local_imports", "program_warnings", "unsaved",
-    "unused_return_value",
-]  # fmt: skip
-
-CLOCK_SKEW_S = 10
-"""The tolerance for clock skew: a file on a network disk gets its timestamp from another machine."""
-
-
-class Ran(NamedTuple):
-    """An executed cell. `when` is the Unix time of execution, or None if it has no id in this notebook."""
-
-    cell: Cell
-    when: float | None
 
 
 def program_warnings(
@@ -76,11 +54,11 @@ def program_warnings(
     cells = [ran.cell for ran in program]
     used = _used_names(cells).union(classes)
 
-    # Warn of needed names that only an IPython magic or an ungraded cell defines.
+    # Warn of names that only an IPython magic or an ungraded cell defines.
     yield from RunOrder([ran.cell for ran in executed], _given_names()).misplaced()
 
     # Ignore cells that ran without an id, because two versions of such a cell look like separate cells.
-    identified = [ran for ran in program if ran.when is not None]
+    identified = [ran for ran in program if ran.has_id]
     for name in sorted(_defined_twice(identified) & used):
         yield f"{name} is defined in two cells, and only the last one counts. Remove or rename one."
 
@@ -89,7 +67,7 @@ def program_warnings(
         for name in local_imports(cells, Path()):
             yield LOCAL_MODULE.format(name)
 
-    yield from _changed_cell_warnings(_changed_since_run(identified, file), used)
+    yield from _changed_cell_warnings(changed_since_run(identified, file), used)
 
 
 def _used_names(cells: Iterable[Cell]) -> set[str]:
@@ -119,57 +97,6 @@ def _changed_cell_warnings(changed_cells: Iterable[Cell], used: set[str]) -> Ite
             yield f"the cell that defines {lost[0]} was deleted or edited after it ran. Restore or run it."
 
 
-def unused_return_value(sections: Iterable[Section], exercise: str, messages: Container[str]) -> str:
-    """Return advice if the exercise's handler returns a message instead of sending it, or else ""."""
-    sources = (section.source for section in sections if exercise in answered_in(section.source))
-    code = [use.statement for use in statements_in(sources)]
-    handlers = [
-        function for function in find_nodes(ast.FunctionDef, *code) if function.name.startswith("on_")
-    ]
-    for statement in find_nodes(ast.Return, *handlers):
-        if isinstance(statement.value, ast.Call):
-            name = ast.unparse(statement.value.func)
-            if name in messages:
-                return f"return {name}(...): a handler's return value is ignored; use self.send"
-    return ""
-
-
-def unsaved(executed: Sequence[Ran], files: Sequence[Path]) -> str:
-    """Detect unsaved work: code that ran after the last save and is missing from `files`.
-
-    Return the name of the first affected exercise or variable, or "" if there is none. A variable counts only
-    if an answer needs it.
-    """
-    saved_at = max(file.stat().st_mtime for file in files)
-    saved_sources = [_source_lines(cell) for file in files for cell in read_notebook(file)]
-    program = [ran for ran in executed if is_in_program(ran.cell) and kind_of(ran.cell.id) != "setup"]
-    sources = tuple(ran.cell.source for ran in program)
-    needed = select(sources).needed - {"*"}  # "*" stands for wildcard imports, and is no variable
-    mutations = Mutations(statements_in(sources))
-
-    for cell, ran_at in program:
-        ran_after_save = ran_at and ran_at > saved_at
-        if not ran_after_save or _source_lines(cell) in saved_sources:
-            continue
-        if answered := answered_in(cell.source):
-            return f"exercise {answered[0]}"
-        if names := needed & _affected_names(cell, mutations):
-            return min(names)
-    return ""
-
-
-def _affected_names(cell: Cell, mutations: Mutations) -> set[str]:
-    """Return the names that a cell defines or mutates."""
-    names: set[str] = set()
-    for use in parsed(cell.source).statements:
-        names |= use.defined_names | mutations.changed(use)
-    return names
-
-
-def _source_lines(cell: Cell) -> list[str]:
-    return lines_of(cell.source.strip())
-
-
 def _defined_twice(program: Iterable[Ran]) -> set[str]:
     """Return the names that two cells define with different code."""
     versions: dict[str, set[str]] = {}
@@ -188,21 +115,6 @@ def _last_definitions(cell: Cell) -> dict[str, ast.stmt]:
         for name in use.defined_names - use.read_immediately:
             definitions[name] = use.statement
     return definitions
-
-
-def _changed_since_run(program: Iterable[Ran], file: Path | None) -> Iterator[Cell]:
-    """Yield the cells that were deleted or edited after they ran, according to the saved notebook."""
-    if file is None:
-        return
-    try:
-        saved_at = file.stat().st_mtime
-        saved_sources = {cell.source.strip() for cell in read_notebook(file)}
-    except (OSError, ValueError):  # the file is being saved, or is too large
-        return
-    for cell, ran_at in program:
-        ran_before_save = (ran_at or 0) + CLOCK_SKEW_S < saved_at
-        if ran_before_save and cell.source.strip() not in saved_sources:
-            yield cell
 
 
 doubts = program_warnings  # the name in earlier releases

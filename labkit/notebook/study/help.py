@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError, Lab, is_strict, lab_of
-from labkit.notebook.program import answers
+from labkit.notebook.program import progress_file, reference_solutions
 from labkit.notebook.program.project import project_of
 from labkit.notebook.study.predictions import VerbatimText, predict
 from labkit.notebook.study.progress_report import progress
@@ -123,13 +123,13 @@ class _CollapsedHints(VerbatimText):
 def solution(exercise: str) -> VerbatimText:
     """Show the reference solution, if the solutions are installed and you have run the exercise's check."""
     lab = lab_of(exercise)
-    if not answers.course_sources(lab):
+    if not reference_solutions.course_sources(lab):
         raise CourseError("the reference solutions are not installed; see labs/README.md to get them")
-    if not answers.kept(lab)["attempts"].get(exercise):
+    if not progress_file.kept(lab)["attempts"].get(exercise):
         raise CourseError(
             f'try exercise {exercise} first: the solution is available once you have run check("{exercise}")'
         )
-    source = answers.course_answer(lab, exercise)
+    source = reference_solutions.course_answer(lab, exercise)
     if source is None:
         raise CourseError(f"lab {lab.id} has no exercise {exercise!r}")
     return VerbatimText(source)

@@ -13,7 +13,7 @@ from pathlib import Path
 from labkit.nodes.atomic_file import open_atomic
 from labkit.notebook.course.folder import HOME_IGNORE, HOME_PAGE
 from labkit.notebook.course.lab import CourseError, Lab, course_around, is_strict, is_under_nbgrader
-from labkit.notebook.program.answers import locked
+from labkit.notebook.program.progress_file import locked
 from labkit.notebook.study.overview import labs_in, read_overview, record_latest_check
 from labkit.notebook.study.overview_html import render_overview
 

@@ -28,7 +28,7 @@ from labkit.notebook.course.next_step import suggested_labs
 from labkit.notebook.course.places import Place, places_of, running_notebook
 from labkit.notebook.course.prerequisites import Listing, read_listings
 from labkit.notebook.course.settings import CourseSettings, read_course_settings
-from labkit.notebook.program import answers
+from labkit.notebook.program import progress_file
 from labkit.notebook.program.check_history import LATEST_FAILED, PASSED_CODE
 
 LATEST_CHECK_SECTION = "position"
@@ -154,11 +154,11 @@ def record_latest_check(lab: Lab, question: str) -> None:
     """Remember that the learner is working on `question` now."""
     notebook = running_notebook()
     latest = LatestCheck(question, time.time(), notebook.name if notebook else "")
-    answers.remember(lab, LATEST_CHECK_SECTION, "latest", latest._asdict())
+    progress_file.remember(lab, LATEST_CHECK_SECTION, "latest", latest._asdict())
 
 
 def _read_lab(lab: Lab, listing: Listing, ungraded: Collection[str]) -> LabOverview:
-    record = answers.kept(lab)
+    record = progress_file.kept(lab)
     latest = _latest_check(lab, record)
     places = places_of(lab, latest.notebook)
     questions = list(places)
@@ -186,7 +186,7 @@ def _latest_check(lab: Lab, record: Mapping[str, Any]) -> LatestCheck:
     match _section(record, LATEST_CHECK_SECTION).get("latest"):
         case {"question": str(question), "time": float(seconds), "notebook": str(notebook)}:
             return LatestCheck(question, seconds, notebook)
-    return LatestCheck(question="", time=answers.saved_at(lab))
+    return LatestCheck(question="", time=progress_file.saved_at(lab))
 
 
 def _furthest_attempted(questions: Sequence[str], record: Mapping[str, Any]) -> str:

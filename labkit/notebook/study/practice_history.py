@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from labkit.notebook.course.lab import Lab, is_strict
-from labkit.notebook.program import answers
+from labkit.notebook.program import progress_file
 
 
 @dataclass(frozen=True, order=True, slots=True)
@@ -54,7 +54,7 @@ class QuestionSequence:
 
     def _load_history(self) -> list[_Seen]:
         """Return each question's history. Automated runs ignore the saved history, to be reproducible."""
-        saved = {} if is_strict() else answers.kept(self.lab).get("practice", {})
+        saved = {} if is_strict() else progress_file.kept(self.lab).get("practice", {})
         for fingerprint in self._fingerprints:
             match saved.get(fingerprint):
                 case {"answered": bool(answered), "turn": int(turn)} if turn > self._seen[fingerprint].turn:
@@ -68,4 +68,4 @@ class QuestionSequence:
         answered = answered or self._seen[fingerprint].answered
         self._seen[fingerprint] = _Seen(answered, turn)
         if not is_strict():
-            answers.remember(self.lab, "practice", fingerprint, {"answered": answered, "turn": turn})
+            progress_file.remember(self.lab, "practice", fingerprint, {"answered": answered, "turn": turn})

@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from labkit.notebook.course.lab import CourseError, Lab, is_strict, lab_of, load_lab
-from labkit.notebook.program import answers
+from labkit.notebook.program import progress_file
 
 REWORDED_FILE = "reworded_predictions.json"
 
@@ -55,7 +55,7 @@ class PosedQuestion:
         """Save a guess, given as an option's key or label, and return the stored value."""
         if self._has_stable_key:
             guess = self.option(guess)
-        answers.remember(self.lab, "predictions", self.key, guess)
+        progress_file.remember(self.lab, "predictions", self.key, guess)
         return guess
 
     def option(self, value: Any) -> Any:
@@ -161,7 +161,7 @@ def _read_guess(lab: Lab, key: str) -> Any:
     Entries in the old format are converted on each read and left unchanged on disk, because old notebooks
     still use them.
     """
-    saved = answers.kept(lab)["predictions"]
+    saved = progress_file.kept(lab)["predictions"]
     if key in saved:
         return saved[key]
     for old_text, migration in reworded(lab).items():

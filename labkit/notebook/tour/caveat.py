@@ -13,10 +13,12 @@ from collections.abc import Sequence
 from labkit.figures.guide import listed
 from labkit.loading.bundle import Bundle
 from labkit.notebook.course.lab import CourseError, Lab, is_under_nbgrader, lab_of
-from labkit.notebook.program import answers
-from labkit.notebook.program.check_history import Standing, answer_cell, fingerprint, standing
-from labkit.notebook.program.earlier import used_answers
-from labkit.notebook.program.exercise import current_bundle, recorder
+from labkit.notebook.program import reference_solutions
+from labkit.notebook.program.check_history import Standing, standing
+from labkit.notebook.program.current import current_bundle
+from labkit.notebook.program.earlier_cells import used_answers
+from labkit.notebook.program.exercise import recorder
+from labkit.notebook.program.fingerprint import answer_cell, fingerprint
 
 SENTENCES = {
     Standing.FAILED: "The latest check of {} failed.",
@@ -73,4 +75,4 @@ def _is_from_earlier_notebook(exercise: str) -> bool:
 
 def _is_reference_solution(lab: Lab, bundle: Bundle, exercise: str) -> bool:
     source = answer_cell([section.source for section in bundle.sections], exercise)
-    return source in (lab.released_answers().get(exercise), answers.course_answer(lab, exercise))
+    return source in (lab.released_answers().get(exercise), reference_solutions.course_answer(lab, exercise))

@@ -18,7 +18,7 @@ from labkit.figures.guide import listed
 from labkit.loading.bundle import Bundle
 from labkit.notebook.course.cells import Cell, written_in
 from labkit.notebook.course.lab import Lab, current_lab_id, is_strict, load_lab
-from labkit.notebook.program.exercise import current_program
+from labkit.notebook.program.current import current_program
 from labkit.notebook.start_cluster import has_processes
 from labkit.notebook.tour.caveat import caveat, is_outdated
 from labkit.notebook.tour.failure import NAMED_MAX

@@ -213,7 +213,7 @@ def test_a_later_notebook_is_checked_with_the_handed_in_answers_if_none_are_save
     folder = shutil.copytree(lab.lab.folder, tmp_path / "labs" / lab.name)
     monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
     monkeypatch.setattr("labkit.notebook.program.exercise.recorder._cells", {})
-    monkeypatch.setattr("labkit.notebook.program.answers.course_sources", lambda _lab: [])
+    monkeypatch.setattr("labkit.notebook.program.reference_solutions.course_sources", lambda _lab: [])
     save(with_answers(lab, lambda cell: cell.solved), folder)
     assert "use_answers(" in (folder / list(lab.cells_by_notebook)[1]).read_text()
     status, output = run("4")

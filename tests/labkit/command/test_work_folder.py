@@ -377,7 +377,7 @@ def test_lab_21_finds_its_data_in_a_copied_folder(tmp_path, run):
 def test_a_later_notebook_is_checked_with_a_partners_earlier_answers(tmp_path, run, monkeypatch):
     lab = open_lab("04")
     folder = shutil.copytree(lab.lab.folder, tmp_path / "team")
-    monkeypatch.setattr("labkit.notebook.program.answers.course_sources", lambda _lab: [])
+    monkeypatch.setattr("labkit.notebook.program.reference_solutions.course_sources", lambda _lab: [])
     save(with_answers(lab, lambda cell: cell.solved), folder)
     last = [id for id in lab.lab.questions() if not id[-1].isdigit()][-1]
     status, output = run(folder, "check", last, "--budget", "small")

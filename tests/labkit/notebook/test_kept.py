@@ -17,7 +17,7 @@ from nbclient import NotebookClient
 from grading.content.course import open_lab
 from labkit.notebook.checking.check import check
 from labkit.notebook.course.lab import CourseError, load_lab
-from labkit.notebook.program import answers
+from labkit.notebook.program import progress_file
 from labkit.notebook.program.answers import OWN, find, kept
 from labkit.notebook.study.help import progress, solution
 from tests.labkit.notebook.file_modes import file_modes_enforced
@@ -30,7 +30,7 @@ VSCODE = "vscode-notebook-cell:/home/ada/labs/01.ipynb#W5sZmlsZQ%3D%3D"
 def reset_state(monkeypatch):
     """Disable nbgrader mode and reset the messages that are printed only once."""
     monkeypatch.delenv("NBGRADER_EXECUTION", raising=False)
-    answers._print_once.cache_clear()
+    progress_file._print_once.cache_clear()
 
 
 @contextmanager
@@ -93,7 +93,7 @@ def test_answers_are_saved_without_file_locking_support(notebook, monkeypatch, c
     def refuse(*_):
         raise OSError(errno.ENOLCK, "No locks available")
 
-    monkeypatch.setattr(answers.fcntl, "flock", refuse)
+    monkeypatch.setattr(progress_file.fcntl, "flock", refuse)
     pass_first(notebook)
     assert "1.1" in kept(load_lab("01"))["answers"]
     assert capsys.readouterr().out == ""

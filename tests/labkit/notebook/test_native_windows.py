@@ -10,7 +10,7 @@ import pytest
 from labkit.cluster import launchers, session
 from labkit.cluster.host import windows
 from labkit.cluster.process import ClusterError
-from labkit.notebook.program import answers
+from labkit.notebook.program import progress_file
 from tests.testkit.tiny import copy_course
 
 
@@ -38,5 +38,5 @@ def test_an_answer_is_saved_although_another_program_briefly_has_the_file_open(t
         return replace(path, target)
 
     monkeypatch.setattr(Path, "replace", busy)
-    answers._update_file(lab, lambda record: record.update(note="saved"))
-    assert (refusals, answers._read(lab)["note"]) == ([], "saved")
+    progress_file._update_file(lab, lambda record: record.update(note="saved"))
+    assert (refusals, progress_file._read(lab)["note"]) == ([], "saved")

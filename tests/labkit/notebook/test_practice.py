@@ -12,7 +12,7 @@ import pytest
 from labkit import practice
 from labkit.notebook.course.cells import read_notebook
 from labkit.notebook.course.lab import CourseError, load_lab
-from labkit.notebook.program import answers
+from labkit.notebook.program import answers, progress_file
 from labkit.notebook.study.question_format import PRACTICE_FILE, Figure, Part, Question, Table, practice_text
 from tests.testkit.course_files import ROOT
 
@@ -164,7 +164,7 @@ def test_the_form_marks_answers_and_ignores_a_click_on_a_replaced_question():
 
 
 def test_the_form_moves_on_even_if_nothing_can_be_saved(monkeypatch):
-    monkeypatch.setattr(answers, "remember", lambda *_: None)
+    monkeypatch.setattr(progress_file, "remember", lambda *_: None)
     session = practice("09")
     session.apply({"number": 1})
     assert session.number == 2

@@ -1,0 +1,93 @@
+"""Find the learner's current program in a running notebook.
+
+A check calls ``current_bundle(lab)`` for a *bundle*: the program's source code, together with the *given*
+code that the lab provides.
+
+In a *guided* lab, the program is the executed cells, which ``recorder`` has collected. In a *project* lab,
+the learner writes a whole program, either in cells or in a file next to the notebook.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from labkit.loading.bundle import Bundle
+from labkit.nodes.loading_guard import refuse_while_loading
+from labkit.notebook.course.cells import read_notebook
+from labkit.notebook.course.lab import CourseError, Lab, is_strict
+from labkit.notebook.display.report import Report
+from labkit.notebook.display.shell import notebook_file, notebook_shell
+from labkit.notebook.program import answers
+from labkit.notebook.program.cell_recorder import recorder
+from labkit.notebook.program.embedding import is_embedded
+from labkit.notebook.program.not_run import NOT_RUN_ADVICE
+from labkit.notebook.program.project import Project, project_of
+from labkit.notebook.program.project_code import ProjectCode
+from labkit.notebook.program.project_file import saved_code
+from labkit.notebook.program.project_source import in_dependency_order
+
+
+@dataclass(frozen=True, slots=True)
+class CurrentProgram:
+    """The learner's program for `lab` in this kernel. `project` and `code` are None in a guided lab."""
+
+    lab: Lab
+    project: Project | None
+    code: ProjectCode | None
+
+    def cannot_run(self, milestone: str) -> Report | None:
+        """Return a report that explains why a project's program is missing or unusable, if it is."""
+        return self.code.report(milestone) if self.code else None
+
+    def bundle(self) -> Bundle:
+        """Bundle the program with the lab's given code, and with the earlier labs that it builds on."""
+        refuse_while_loading()
+        sections = recorder.sections()
+        given = self.lab.given_source
+        if not sections and notebook_shell() is None:
+            raise CourseError(
+                "check() only works inside a lab notebook; from a terminal, run: labkit check NOTEBOOK"
+            )
+        bases = answers.bases(given, self.lab.root)
+        return self.code.bundle(given, bases) if self.code else Bundle(given, sections, bases)
+
+    def warnings(self) -> tuple[str, ...]:
+        """Return a warning for each difference between the saved notebook and the executed cells."""
+        is_in_file = bool(self.code and self.code.file_text)
+        if is_in_file:
+            return ()
+        return recorder.program_warnings(self.project.classes if self.project else ())
+
+
+def current_program(lab: Lab) -> CurrentProgram:
+    """Find the learner's program: the executed cells or, in a project, possibly a source file."""
+    project = project_of(lab)
+    return CurrentProgram(lab, project, _project_code(lab, project) if project else None)
+
+
+def current_bundle(lab: Lab) -> Bundle:
+    """Bundle the learner's program for `lab`, from the executed cells or a project's source file."""
+    return current_program(lab).bundle()
+
+
+def current_code(lab: Lab) -> ProjectCode | None:
+    """Return a project's code from the learner's file or executed cells, or None for a non-project lab."""
+    return current_program(lab).code
+
+
+def _project_code(lab: Lab, project: Project) -> ProjectCode:
+    """Find a project's program in the learner's file, the executed cells, or files embedded by a hand-in."""
+    shell = notebook_shell()
+    saved_cells = []
+    file = notebook_file(shell) if shell else None
+    with suppress(ValueError):  # the notebook is being saved, or is too large
+        saved_cells = read_notebook(file) if file else []
+    cells = [*in_dependency_order(recorder.cells()), *filter(is_embedded, saved_cells)]
+    folder = file.resolve().parent if file and not is_strict() else Path.cwd()
+    likely_wrong_folders = (folder.parent, lab.root)
+    code = saved_code(project, cells, folder, lab.folder, *likely_wrong_folders)
+    if code.unwritten and project.defining(saved_cells):  # written, but not run in this kernel
+        return replace(code, unwritten=NOT_RUN_ADVICE)
+    return code

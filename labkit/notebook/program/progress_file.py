@@ -1,0 +1,145 @@
+"""A lab's progress file, such as ``.labkit/answers/09.json``, with the learner's answers and attempts::
+
+    count(lab, "attempts", "9.1")                      # add one to a counter
+    remember(lab, "predictions", "stale_read", "no")   # set an entry
+    kept(lab)   # {"attempts": {"9.1": 1}, "predictions": {"stale_read": "no"}, ...}
+
+The file is replaced atomically under a lock, so that concurrent notebooks lose no updates. Under nbgrader,
+nothing is saved or loaded, so that answers cannot leak between students.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from functools import cache
+from pathlib import Path
+from typing import Any, TypeVar
+
+from labkit.nodes.atomic_file import open_atomic
+from labkit.notebook.course.lab import (
+    Lab,
+    folder_in_home,
+    is_under_nbgrader,
+)
+
+try:
+    import fcntl
+except ImportError:  # browsers and Windows lack fcntl, so concurrent notebooks are unsafe there
+    fcntl = None  # type: ignore[assignment]
+
+
+T = TypeVar("T")
+EMPTY: dict[str, Any] = {"attempts": {}, "passed": {}, "hints": {}, "predictions": {}, "answers": {}}
+"""The sections that every progress file has. Other modules add their own through ``remember``.
+
+- "attempts" and "hints": a counter for each exercise.
+- "passed": for each exercise, the digest of the program that passed its checks.
+- "predictions": the learner's guess for each prediction question.
+- "answers": for each exercise, {"source": the answer's cell, "own": the cells that the learner added}.
+"""
+
+
+def kept(lab: Lab) -> dict[str, Any]:
+    """Return the learner's saved answers and progress for a lab, as a dict with the keys of ``EMPTY``."""
+    try:
+        return _read(lab)
+    except OSError as error:
+        _print_once(f"Your saved answers cannot be read: {error.filename} ({error.strerror}).")
+        return dict(EMPTY)
+
+
+def saved_at(lab: Lab) -> float:
+    """Return the Unix time at which a lab's progress was last saved, or 0 if the time is unknown."""
+    try:
+        return _path(lab).stat().st_mtime
+    except OSError:
+        return 0
+
+
+def count(lab: Lab, what: str, exercise: str) -> int:
+    """Increment an exercise's counter and return the new value. `what` is "attempts" or "hints"."""
+
+    def add(record: dict[str, Any]) -> int:
+        counts: dict[str, int] = dict(record[what])
+        record[what] = counts
+        counts[exercise] = counts.get(exercise, 0) + 1
+        return counts[exercise]
+
+    return _update_file(lab, add)
+
+
+def remember(lab: Lab, what: str, name: str, value: Any) -> None:
+    """Save `value` under `name` in a lab's progress file. `what` names the section, such as "passed"."""
+    remember_all(lab, what, {name: value})
+
+
+def remember_all(lab: Lab, section: str, entries: dict[str, Any]) -> None:
+    """Add several entries to a section in one atomic update."""
+
+    def put(record: dict[str, Any]) -> None:
+        record[section] = {**record.get(section, {}), **entries}
+
+    _update_file(lab, put)
+
+
+def _read(lab: Lab) -> dict[str, Any]:
+    """Read a lab's progress file. A corrupt file gets the suffix ``.damaged`` and is treated as empty."""
+    # Fall back on answers that were saved before the course folder became read-only, or by a release that
+    # used the installed package's lab in place of a standalone one.
+    former_folder = folder_in_home() if lab.is_standalone else lab.root / ".labkit"
+    path = _path(lab)
+    former = former_folder / "answers" / f"{lab.id}.json"
+    if not os.path.exists(path) and os.access(former, os.R_OK):
+        path = former
+    if is_under_nbgrader() or not os.path.exists(path):
+        return dict(EMPTY)
+    try:
+        stored = {**json.loads(path.read_text(encoding="utf-8"))}  # TypeError unless it is a JSON object
+        if not isinstance(stored.get("practice", {}), dict):  # drop a corrupt section; keep the answers
+            del stored["practice"]
+        return EMPTY | stored
+    except (ValueError, TypeError):
+        with suppress(OSError):
+            path.replace(path.with_suffix(".damaged"))
+        return dict(EMPTY)
+
+
+def _update_file(lab: Lab, change: Callable[[dict[str, Any]], T]) -> T:
+    """Lock the lab's progress file, apply `change` to the data, and save. Return the result of `change`."""
+    path = _path(lab)
+    if is_under_nbgrader():
+        return change(dict(EMPTY))
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        with locked(path.parent / "lock"):
+            record = _read(lab)
+            result = change(record)
+            with open_atomic(path, "w", encoding="utf-8") as file:
+                json.dump(record, file, indent=1, sort_keys=True)
+    except OSError as error:  # the lab still works, but nothing is saved
+        _print_once(f"Your answers cannot be saved in {path.parent} ({error.strerror}).")
+        return change(dict(EMPTY))
+    return result
+
+
+@contextmanager
+def locked(path: Path) -> Iterator[None]:
+    """Hold an exclusive lock on `path`. Run unlocked if locking fails, as on some network file systems."""
+    with ExitStack() as opened:
+        with suppress(OSError):
+            lock = opened.enter_context(path.open("a"))
+            if fcntl is not None:
+                fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+@cache
+def _print_once(sentence: str) -> None:
+    print(sentence)
+
+
+def _path(lab: Lab) -> Path:
+    return lab.own_folder / "answers" / f"{lab.id}.json"

@@ -1,0 +1,130 @@
+"""Turn a project's main file or notebook cells into a program that loads as in any other lab.
+
+1. Find the student's modules that the code imports.
+2. Append a cell that marks the required classes, such as ``Raft``, as answers. Other labs use ``@exercise``.
+3. Look for a *problem* that keeps the program from running: a size limit, a syntax error or a missing class.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+
+from labkit.loading.bundle import Section
+from labkit.loading.statements import (
+    names_defined_by,
+    statements_in,
+)
+from labkit.nodes.phrases import NOT_WRITTEN
+from labkit.notebook.course.cells import Cell, is_in_program, program_cells
+from labkit.notebook.program.cell_imports import modules_of_cells
+from labkit.notebook.program.import_statements import imports_in
+from labkit.notebook.program.imports import find_modules
+from labkit.notebook.program.module_origin import ReadModule
+from labkit.notebook.program.module_search import ImportedModules
+from labkit.notebook.program.project_code import ProjectCode
+from labkit.notebook.program.project_source import (
+    file_syntax_error,
+    syntax_error,
+    without_main,
+)
+from labkit.notebook.program.required_classes import RequiredClasses
+
+MARK_AS_ANSWER = '_marked = [exercise("{milestone}")({cls}) for exercise in [_labkit.exercise]]'
+"""A code template that applies ``@exercise`` to a class.
+
+Static analysis recognizes answers by the name ``exercise``. The comprehension binds that name locally, so the
+template cannot overwrite a student's variable of the same name.
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class ProjectBuilder:
+    """Builds the program of one project. `read` returns the source of a student's module by name."""
+
+    required: RequiredClasses
+    milestones: Sequence[str]
+    read: ReadModule
+
+    def from_file(self, text: str) -> ProjectCode:
+        """Build the program whose main file contains `text`."""
+        main = Section(self.required.file, text)
+        cells = [Cell(main.name, without_main(text))]
+        imported = find_modules(imports_in(main.name, text), self.read, main)
+        # Without modules, the main file is loaded like a cell, so it need not compile as a file.
+        must_compile = [*imported.modules, main] if imported.modules else []
+        return replace(self._build(cells, imported, must_compile), file_text=text)
+
+    def from_cells(self, cells: Sequence[Cell]) -> ProjectCode:
+        """Build the program in a notebook's cells."""
+        marked = [*cells, self._marking_cell(self._defined_classes(cells, modules=()))]
+        imported, omissions = modules_of_cells(program_cells(marked), self.read)
+        return replace(
+            self._build(cells, imported, must_compile=imported.modules), omissions=tuple(omissions)
+        )
+
+    def from_starter(self, starter: str) -> ProjectCode:
+        """Build the placeholder for a student who has not started."""
+        cells = [Cell(self.required.file, starter)]
+        return replace(self._build(cells, ImportedModules(), must_compile=()), unwritten=NOT_WRITTEN)
+
+    def _build(
+        self, cells: Sequence[Cell], imported: ImportedModules, must_compile: Sequence[Section]
+    ) -> ProjectCode:
+        modules = imported.modules
+        if imported.over_limit:
+            return ProjectCode(problem=imported.over_limit, modules=modules, import_errors=imported.errors)
+        defined = self._defined_classes(cells, modules)
+        return ProjectCode(
+            cells=[*cells, self._marking_cell(defined)],
+            problem=_first_syntax_error(must_compile) or self._class_problem(defined, cells, modules),
+            modules=modules,
+            import_errors=imported.errors,
+        )
+
+    def _defined_classes(self, cells: Sequence[Cell], modules: Sequence[Section]) -> list[str]:
+        """Return the required classes that the cells define or import."""
+        defined = names_defined_by(statements_in(section.source for section in program_cells(cells)))
+        if "*" in defined:  # ``from module import *`` may provide the classes
+            defined |= names_defined_by(statements_in(module.source for module in modules))
+        return [name for name in self.required.names if name in defined]
+
+    def _marking_cell(self, classes: Sequence[str]) -> Cell:
+        calls = [MARK_AS_ANSWER.format(milestone=self.milestones[0], cls=name) for name in classes]
+        return Cell(id="", source="\n".join(["import labkit as _labkit", *calls]))
+
+    def _class_problem(
+        self, defined: Sequence[str], cells: Sequence[Cell], modules: Sequence[Section]
+    ) -> str:
+        """Explain why the program has no required class, or return "" if it has one."""
+        if defined and any(self.required.implementations(cell) for cell in filter(is_in_program, cells)):
+            return ""
+        # No cell implements one. It may be hidden by a syntax error, imported, or missing.
+        if error := self._syntax_error_in_answer(program_cells(cells)):
+            return error
+        return "" if defined else self._missing_class_message(cells, modules)
+
+    def _syntax_error_in_answer(self, sections: Iterable[Section]) -> str:
+        """Return the first syntax error in a section that should define a required class, or ""."""
+        for section in sections:
+            is_answer = section.name.startswith(
+                ("exercise", self.required.file)
+            ) or self.required.has_header_in(section.source)
+            if is_answer and (error := syntax_error(section.source)):
+                return f"{section.name}, {error}"
+        return ""
+
+    def _missing_class_message(self, cells: Sequence[Cell], modules: Sequence[Section]) -> str:
+        place = self.required.file if cells[0].id == self.required.file else "the notebook"
+        advice = "Give your node class that name."
+        for module in modules:
+            if self.required.has_header_in(module.source):
+                advice = self.required.import_advice(module.name)
+        return f"{place} does not define class {self.required.names[0]}. {advice}"
+
+
+def _first_syntax_error(files: Iterable[Section]) -> str:
+    for file in files:
+        if error := file_syntax_error(file.source):
+            return f"{file.name}, {error}"
+    return ""
