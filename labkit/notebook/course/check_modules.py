@@ -8,15 +8,45 @@ unique names in ``sys.modules``, and their ``import`` statements are resolved he
 from __future__ import annotations
 
 import builtins
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 from importlib.util import resolve_name
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
+from labkit.judging.verdict import Check
 from labkit.loading.bundle import run_text
 from labkit.loading.modules import fresh_module, program_builtins
+from labkit.notebook.course.lab_files import module_name
+
+
+def load_modules(
+    paths: Iterable[Path],
+    given: ModuleType | None,
+    known: Mapping[str, ModuleType] | None = None,
+    moved: Mapping[str, str] | None = None,
+) -> dict[str, ModuleType]:
+    """Load these files as modules, and return them by name.
+
+    Each file can import `given`, the `known` modules and the other files. `moved` maps the former names of
+    these modules to their current ones.
+    """
+    importable = dict(known or {})
+    if given is not None:
+        importable["given"] = given
+    files = {module_name(path): path for path in paths}
+    return Importer(files, importable, moved or {}).load()
+
+
+def checks_in(modules: Iterable[ModuleType]) -> list[Check]:
+    """Return the checks that these modules define, in order, excluding imported ones."""
+    checks = []
+    for module in modules:
+        for value in vars(module).values():
+            if isinstance(value, Check) and value.function.__module__ == module.__name__:
+                checks.append(value)
+    return checks
 
 
 class Modules(dict[str, ModuleType]):

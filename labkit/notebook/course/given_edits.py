@@ -1,19 +1,19 @@
 """Find a learner's edits of the given code. Local checks use them, but the grader has its own copy.
 
-*Given* code is the code that a lab provides, in ``given*.py``. Reformatting it does not count as an edit.
+*Given* code is the code that a lab provides, in ``given*.py``. Reformatting it does not count as an edit,
+unless the original is known only by its hash.
 """
 
 from __future__ import annotations
 
-import ast
 import hashlib
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-from labkit.loading.statements import IMPORTS
 from labkit.notebook.course.folder import released_files
 from labkit.notebook.course.lab import Lab, installed_course
+from labkit.notebook.course.same_code import is_same_code, is_same_except_imports
 
 STRAY_FILE_WARNING = (
     "{} did not come with the lab, so checks ignore it, as the grader does. Rename or delete it."
@@ -44,7 +44,7 @@ def clone_warnings(lab: Lab) -> Iterator[str]:
     commit = _git(lab.folder, "merge-base", "HEAD", "@{upstream}").decode().strip() or "HEAD"
     for path in lab.files("given"):
         original = _git(lab.folder, "cat-file", "blob", f"{commit}:./{path.name}")
-        if original and _normalized(original) != _normalized(path.read_bytes()):
+        if original and not is_same_code(original, path.read_bytes()):
             yield EDITED_FILE_WARNING.format(path.name, lab.remedy)
 
 
@@ -60,7 +60,7 @@ def _is_edited(lab: Lab, path: Path) -> bool:
     """Compare a file with the installed one, and with the versions that its course folder has received."""
     source = path.read_bytes().replace(b"\r\n", b"\n")
     originals = [file.read_bytes() for file in installed_course().glob(f"labs/{lab.id}_*/{path.name}")]
-    if source in originals or _matches_any(source, originals):
+    if source in originals or any(is_same_code(source, original) for original in originals):
         return False
     differs_from_installed = bool(originals)
     if lab.is_standalone:  # outside a course folder, there is nothing else to compare it with
@@ -69,56 +69,13 @@ def _is_edited(lab: Lab, path: Path) -> bool:
     # The course folder may be from another release than the installed package. So also compare the file with
     # the SHA-256 prefixes that ``labkit lab`` recorded when it copied the course.
     digests = tuple(released_files(lab.folder).get(path.name, ()))
-    if not digests:
-        # There is no record, as in a Git clone, so a difference may be due to another release. Report an
-        # edit only if the file matches the original in everything but its imports.
-        return _matches_any(source, originals, with_imports=False)
+    if digests:
+        return not (_has_digest(source, digests) or _has_digest(path.read_bytes(), digests))
 
-    line_ending_variants = (source, path.read_bytes())
-    return not any(hashlib.sha256(data).hexdigest().startswith(digests) for data in line_ending_variants)
-
-
-def _matches_any(source: bytes, originals: list[bytes], *, with_imports: bool = True) -> bool:
-    """Whether `source` is the same code as one of `originals`, apart from its formatting."""
-    code = _normalized(source, with_imports=with_imports)
-    return any(code == _normalized(original, with_imports=with_imports) for original in originals)
+    # There is no record, as in a Git clone, so a difference may be due to another release.
+    # Only one difference points to the learner: a change to nothing but the imports.
+    return any(is_same_except_imports(source, original) for original in originals)
 
 
-def _normalized(data: bytes, *, with_imports: bool = True) -> str:
-    """Return a form of Python source that a formatter or an import sorter does not change."""
-    try:
-        tree = ast.parse(data)
-    except (SyntaxError, ValueError):
-        return repr(data)
-    if not with_imports:
-        tree.body = [statement for statement in tree.body if not _is_import(statement)]
-    for node in ast.walk(tree):
-        for _, block in ast.iter_fields(node):
-            if isinstance(block, list):
-                block[:] = _with_sorted_imports(block)
-
-    # Remove all whitespace, because a formatter may indent a docstring.
-    dump = ast.dump(tree).replace("\\n", " ")
-    return "".join(dump.split())
-
-
-def _is_import(statement: ast.stmt) -> bool:
-    """Whether a statement is an import, or an ``if`` or ``try`` around one."""
-    if isinstance(statement, ast.If | ast.Try):
-        return any(map(_is_import, statement.body))
-    return isinstance(statement, IMPORTS)
-
-
-def _with_sorted_imports(block: list[ast.AST]) -> list[ast.AST]:
-    """Return `block` with its imports first: sorted, without duplicates, and with one name in each."""
-    imports: list[ast.AST] = []
-    others = []
-    for node in block:
-        if isinstance(node, ast.Import):
-            imports += [ast.Import([alias]) for alias in node.names]
-        elif isinstance(node, ast.ImportFrom):
-            imports += [ast.ImportFrom(node.module, [alias], node.level) for alias in node.names]
-        else:
-            others.append(node)
-    by_text = {ast.dump(node): node for node in imports}
-    return [by_text[text] for text in sorted(by_text)] + others
+def _has_digest(data: bytes, prefixes: tuple[str, ...]) -> bool:
+    return hashlib.sha256(data).hexdigest().startswith(prefixes)

@@ -1,7 +1,15 @@
 """Find the files of one kind in a lab's folder, such as its given code or its checks. Nothing is run.
 
 *Given* code is the code that a lab provides to learners. A lab with several notebooks labels them with a
-letter and a topic, such as ``b_log``.
+letter and a topic, such as ``b_log``::
+
+    file                    kind      module name
+    given.py                given     given
+    given_b_log.py          given     given_b_log
+    checks_b_log.py         checks    checks_b_log     (ignored if the package checks/ exists)
+    checks/driver.py        checks    checks.driver
+    a_election/hidden.py    hidden    hidden           (the first notebook's modules have no suffix)
+    b_log/hidden.py         hidden    hidden_b_log
 """
 
 from __future__ import annotations
@@ -24,16 +32,16 @@ _DUPLICATE_NAME = re.compile(r"(?P<original>\w+)(?: \(.*\)| \d+| copy(?: \d+)?| 
 
 
 def files_of(folder: Path, name: str) -> list[Path]:
-    """Return the files of one kind in a lab's folder, in the order of its notebooks.
+    """Return the files of the kind `name` in a lab's folder, in the order of its notebooks.
 
-    Files for a single notebook have a suffix (``checks_b_log.py``) or a subfolder (``b_log/hidden.py``).
-    If the lab has the package ``checks/``, then its files are the checks, and ``checks*.py`` are ignored.
     Duplicates that a file manager or JupyterLab made are left out, because they would override the original.
     """
-    if name == CHECKS and _is_package(folder / name):
-        paths = _files_in_package(folder / name)
+    if name == CHECKS:
+        paths = _check_files(folder)
+    elif name == "given":
+        paths = _given_files(folder)
     else:
-        paths = [*_flat_files(folder, name), *folder.glob(f"[a-z]_*/{name}.py")]
+        paths = [*folder.glob(f"{name}*.py"), *_in_notebook_folders(folder, name)]
     return sorted(path for path in paths if not _is_duplicate(path))
 
 
@@ -45,17 +53,28 @@ def notebooks_of(id: str, folder: Path) -> list[Path]:
 
 def ignored_checks(folder: Path) -> list[Path]:
     """Return the files ``checks*.py`` of a lab that are not loaded, because it has ``checks/`` too."""
-    return sorted(_flat_files(folder, CHECKS)) if _is_package(folder / CHECKS) else []
+    return sorted(_flat_check_files(folder)) if _is_package(folder / CHECKS) else []
 
 
-def _flat_files(folder: Path, name: str) -> list[Path]:
-    """Return the files ``NAME*.py``, except unrelated ones such as a student's ``checksum.py``."""
-    paths = list(folder.glob(f"{name}*.py"))
-    if name == "given":
-        return [path for path in paths if is_given(path.stem)]
-    if name == CHECKS:
-        return [path for path in paths if not UNRELATED_TO_CHECKS.match(path.stem) or _declares_checks(path)]
-    return paths
+def _given_files(folder: Path) -> list[Path]:
+    flat = [path for path in folder.glob("given*.py") if is_given(path.stem)]
+    return flat + _in_notebook_folders(folder, "given")
+
+
+def _check_files(folder: Path) -> list[Path]:
+    if _is_package(folder / CHECKS):
+        return _files_in_package(folder / CHECKS)
+    return _flat_check_files(folder) + _in_notebook_folders(folder, CHECKS)
+
+
+def _flat_check_files(folder: Path) -> list[Path]:
+    """Return the files ``checks*.py``, except unrelated ones such as a student's ``checksum.py``."""
+    paths = folder.glob(f"{CHECKS}*.py")
+    return [path for path in paths if not UNRELATED_TO_CHECKS.match(path.stem) or _declares_checks(path)]
+
+
+def _in_notebook_folders(folder: Path, kind: str) -> list[Path]:
+    return list(folder.glob(f"[a-z]_*/{kind}.py"))
 
 
 def is_checks(module: str) -> bool:

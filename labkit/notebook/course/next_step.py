@@ -12,12 +12,16 @@ Here, lab 01 is finished, and lab 03 has to wait for lab 02:
 ['02']
 
 Learners may skip work, so suggestions continue from the *current* lab, the one that was used most recently.
-A lab is *started* once one of its questions has passed.
+A learner who has *started* lab 03, by passing one of its questions, is not sent back to lab 02:
+
+>>> labs["03"] = LabProgress(Listing(requires=["02"]), questions=["3.1", "3.2"], passed={"3.1"})
+>>> suggested_labs(labs)
+['03']
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping
 
 from labkit.notebook.course.lab_progress import LabProgress
 from labkit.notebook.course.prerequisites import GROUPS, ancestors
@@ -32,20 +36,19 @@ def suggested_labs(labs: Mapping[str, LabProgress]) -> list[str]:
     current_id = in_progress[0] if in_progress else ""
     others = sorted(labs.keys() - in_progress, key=lambda lab_id: _sort_key(labs, lab_id, current_id))
 
-    done = _finished_labs(labs, current_id) | _waived_prerequisites(labs, current_id)
-    ready = [lab_id for lab_id in others if _can_work_on(labs[lab_id], done)]
-    suggested = [lab_id for lab_id in in_progress + ready if lab_id not in done]
-    return suggested or _labs_with_skipped_work(labs, in_progress + others)
+    ranked = in_progress + others
 
+    settled = _labs_without_next_question(labs, current_id) | _waived_prerequisites(labs, current_id)
 
-def _can_work_on(lab: LabProgress, done: Collection[str]) -> bool:
-    """Whether the learner has started the lab already, or has done its prerequisites."""
-    return lab.is_started or lab.listing.is_ready(done)
+    def is_open(lab_id: str) -> bool:
+        if lab_id in settled:
+            return False
+        return lab_id == current_id or labs[lab_id].is_started or labs[lab_id].listing.is_ready(settled)
 
-
-def _labs_with_skipped_work(labs: Mapping[str, LabProgress], ids: Sequence[str]) -> list[str]:
-    """Return the labs among `ids` that still have unsolved graded questions. They are the last resort."""
-    return [lab_id for lab_id in ids if labs[lab_id].unsolved_graded]
+    if open_labs := list(filter(is_open, ranked)):
+        return open_labs
+    # Nothing lies ahead, so return to the work that the learner skipped.
+    return [lab_id for lab_id in ranked if labs[lab_id].unsolved_graded]
 
 
 def _labs_in_progress(labs: Mapping[str, LabProgress]) -> list[str]:
@@ -62,14 +65,14 @@ def _labs_in_progress(labs: Mapping[str, LabProgress]) -> list[str]:
     return in_progress
 
 
-def _finished_labs(labs: Mapping[str, LabProgress], current_id: str) -> set[str]:
+def _labs_without_next_question(labs: Mapping[str, LabProgress], current_id: str) -> set[str]:
     """Return the labs with no question to continue with. Optional work counts only in the current lab."""
-    finished = set()
+    lab_ids = set()
     for lab_id, lab in labs.items():
         has_only_optional_work = not lab.unsolved_graded
         if not lab.suggestions or (has_only_optional_work and lab_id != current_id):
-            finished.add(lab_id)
-    return finished
+            lab_ids.add(lab_id)
+    return lab_ids
 
 
 def _waived_prerequisites(labs: Mapping[str, LabProgress], current_id: str) -> set[str]:

@@ -17,16 +17,15 @@ from labkit.notebook.course.lab import (
     Lab,
     load_lab,
 )
-from labkit.notebook.program.progress_file import EMPTY as EMPTY
-from labkit.notebook.program.progress_file import count as count
-from labkit.notebook.program.progress_file import kept as kept
-from labkit.notebook.program.progress_file import locked as locked
-from labkit.notebook.program.progress_file import remember as remember
-from labkit.notebook.program.progress_file import remember_all
-from labkit.notebook.program.progress_file import saved_at as saved_at
-from labkit.notebook.program.reference_solutions import REFERENCE_PROGRAM as REFERENCE_PROGRAM
-from labkit.notebook.program.reference_solutions import course_answer as course_answer
-from labkit.notebook.program.reference_solutions import course_sources as course_sources
+from labkit.notebook.program.progress_file import EMPTY, count, kept, locked, remember, remember_all, saved_at
+from labkit.notebook.program.reference_solutions import REFERENCE_PROGRAM, course_answer, course_sources
+
+# Callers and released labs also import the names of the neighbouring modules from here.
+__all__ = [
+    "COURSE", "EMPTY", "NOBODY", "OWN", "REFERENCE_PROGRAM", "RELEASED", "SETUP", "FoundAnswer", "bases",
+    "count", "course_answer", "course_sources", "earlier_labs", "find", "keep_answers", "kept", "locked",
+    "program", "remember", "saved_at",
+]  # fmt: skip
 
 SETUP = "from labkit import exercise\nfrom given import *"
 

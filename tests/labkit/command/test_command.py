@@ -23,7 +23,7 @@ from labkit.cluster import ray_refusals, session
 from labkit.command import doctor, machines
 from labkit.command.open import arguments
 from labkit.command.server import SETTINGS
-from labkit.notebook.course import lab
+from labkit.notebook.course import location
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program import answers
 from tests.project.project_metadata import PROJECT
@@ -95,7 +95,7 @@ def test_the_packaged_course_is_used_outside_a_course_folder(
     """The installed package contains a course, whose state is saved in the home directory."""
     packed = tmp_path / "site-packages" / "labkit" / "course"
     (packed / "labs" / "00_start_here").mkdir(parents=True)
-    monkeypatch.setattr(lab, "PACKED", packed)
+    monkeypatch.setattr(location, "PACKED", packed)
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.chdir("/")
     assert load_lab("00").root == packed

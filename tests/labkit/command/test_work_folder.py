@@ -18,6 +18,7 @@ from labkit.command.update.cells import digest_of
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.check import check
 from labkit.notebook.course import lab as labs
+from labkit.notebook.course import location
 from labkit.notebook.course.folder import RECORD
 from labkit.notebook.course.lab import CourseError, load_lab
 from labkit.notebook.datasets import dataset_path
@@ -43,7 +44,7 @@ def home(built, tmp_path, monkeypatch):
     package = tmp_path / "site-packages" / "labkit" / "course"
     shutil.copytree(built.lab.folder, package / "labs" / NAME)
     (home := tmp_path / "home").mkdir()
-    monkeypatch.setattr(labs, "PACKED", package)
+    monkeypatch.setattr(location, "PACKED", package)
     monkeypatch.setattr(workers, "PROCESSES", 0)
     monkeypatch.setattr(sys, "dont_write_bytecode", True)
     monkeypatch.setattr(sys, "path", list(sys.path))
@@ -155,10 +156,10 @@ def test_labkit_lab_opens_a_copied_folder_as_it_is(copy, run, monkeypatch):
 
 @pytest.mark.parametrize("command", ["check", "hand-in"])
 def test_a_command_that_finds_no_work_says_so(home, run, command):
-    for folder in (home, labs.PACKED, labs.PACKED / "labs" / NAME):
+    for folder in (home, location.PACKED, location.PACKED / "labs" / NAME):
         status, output = run(folder, command, "91")
         assert (status, output.startswith(f"No work on lab 91 was found in {folder}.")) == (2, True)
-    status, output = run(home, command, labs.PACKED / "labs" / NAME / NOTEBOOK)
+    status, output = run(home, command, location.PACKED / "labs" / NAME / NOTEBOOK)
     assert (status, "is part of the installed package" in output) == (2, True)
     assert not list(home.rglob("*.zip"))
 
@@ -191,7 +192,7 @@ def test_the_students_own_files_are_enough(built, home, run):
     assert run(home, "check", "91", folder / "final.ipynb")[0] == 0
     assert run(home, "hand-in", folder / "final.ipynb")[0] == 0
     assert handed_in(folder).endswith(REFERENCE)
-    assert "inside the installed package" in run(folder, "hand-in", "91", "--to", labs.PACKED)[1]
+    assert "inside the installed package" in run(folder, "hand-in", "91", "--to", location.PACKED)[1]
 
 
 def test_the_only_copy_below_is_used_and_several_are_listed(copy, home, run):
@@ -232,7 +233,7 @@ def test_a_backup_in_labs_does_not_hide_the_lab(built, copy, home, run, is_whole
 
 def test_a_data_set_is_found_in_a_repository_that_has_only_one_lab(copy, home, monkeypatch):
     monkeypatch.chdir(copy(f"labs/{NAME}"))
-    monkeypatch.setattr(labs, "PACKED", ROOT)
+    monkeypatch.setattr(location, "PACKED", ROOT)
     assert dataset_path("region_round_trips").is_relative_to(ROOT)
 
 
