@@ -13,16 +13,13 @@ and selects the checks. A *part*, such as "9.E", is a group of checks on the sys
 
 from __future__ import annotations
 
-import ast
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from labkit.judging.explanation import fix_first
-from labkit.judging.verdict import Check, Trial, Verdict, run_trial
-from labkit.loading.bundle import Section
-from labkit.loading.statements import answers_within, marked_exercise, parsed, rewritten
-from labkit.notebook.checking import workers
-from labkit.notebook.checking.suite import Job, Suite
+from labkit.judging.verdict import Verdict
+from labkit.notebook.checking.suite import Job
+from labkit.notebook.checking.what_if import rerun_gives, with_source, with_stubs
 from labkit.notebook.course.cells import Cell, answered_in, is_part, written_in
 from labkit.notebook.program.reference_solutions import course_answer
 
@@ -44,8 +41,8 @@ def advice_for_part(job: Job, failure: Verdict) -> str:
         is_suspect = _fails_own_checks(job, exercise) and _uses_answer(failed_check, exercise)
         if not is_suspect:
             continue
-        isolated = _with_stubs(job, [*suspects, *_written_after(job, exercise)])
-        if _fails_own_checks(isolated, exercise):
+        stubbed = [*suspects, *_written_after(job, exercise)]
+        if _fails_own_checks(job, exercise, stubbed):
             return fix_first(exercise)
         suspects.append(exercise)
 
@@ -57,11 +54,11 @@ def advice_for_part(job: Job, failure: Verdict) -> str:
 def advice_for_exercise(job: Job) -> str:
     """Return advice that names a later exercise, if only that one is at fault. Otherwise, return ""."""
     later = _written_after(job, job.exercise)
-    if not later or _fails_own_checks(_with_stubs(job, later), job.exercise):
+    if not later or _fails_own_checks(job, job.exercise, later):
         return ""
     for exercise in later:
-        isolated = _with_stubs(job, [job.exercise, *_written_after(job, exercise)])
-        if _fails_own_checks(isolated, exercise) and _fails_own_checks(job, exercise):
+        stubbed = [job.exercise, *_written_after(job, exercise)]
+        if _fails_own_checks(job, exercise, stubbed) and _fails_own_checks(job, exercise):
             return fix_first(exercise)
     return ""
 
@@ -85,7 +82,7 @@ def _is_failing_prerequisite(job: Job, exercise: str) -> bool:
     is_earlier = is_part(job.exercise) or _number(exercise) < _number(job.exercise)
     if not is_earlier or not _fails_own_checks(job, exercise):
         return False
-    return _rerun_gives(_with_stubs(job, [exercise]), "waits")
+    return rerun_gives(with_stubs(job, [exercise]), "waits")  # the check reached the stub
 
 
 def _written_exercises(job: Job) -> list[str]:
@@ -105,38 +102,18 @@ def _number(exercise: str) -> int:
     return int(exercise.partition(".")[2])
 
 
-def _with_stubs(job: Job, exercises: Collection[str]) -> Job:
-    """Return the job with stubs in place of the functions that answer these exercises."""
-    return _with_sections(job, [_stubbed(section, exercises) for section in job.bundle.sections])
-
-
-def _stubbed(section: Section, exercises: Collection[str]) -> Section:
-    """Return the section with a ``raise`` as the first statement of each answer to these exercises."""
-    stubs: dict[ast.stmt, str] = {}
-    for statement in parsed(section.source).statements:
-        for answer in answers_within(statement):
-            exercise = marked_exercise(answer)
-            if isinstance(answer, ast.FunctionDef) and exercise in exercises:
-                stubs[answer.body[0]] = f'raise NotImplementedError("Exercise {exercise}: not written yet")'
-    return replace(section, source=rewritten(section.source, stubs))
-
-
-def _with_sections(job: Job, sections: list[Section]) -> Job:
-    return replace(job, bundle=replace(job.bundle, sections=tuple(sections)))
-
-
 def _uses_answer(failed_check: Job, exercise: str) -> bool:
     """Whether the check calls the answer to `exercise` before it fails."""
-    stubbed = _with_stubs(failed_check, [exercise])
+    stubbed = with_stubs(failed_check, [exercise])
     if stubbed == failed_check:  # only functions are stubbed, so this is a class, which counts as used
         return True
-    return not _rerun_gives(stubbed, "failed")  # a check that reaches the stub waits instead
+    return not rerun_gives(stubbed, "failed")  # a check that reaches the stub waits instead
 
 
-def _fails_own_checks(job: Job, exercise: str) -> bool:
-    """Whether the job's program fails any of the checks of `exercise`."""
-    all_own_checks = replace(job, exercise=exercise, names=())
-    return _rerun_gives(all_own_checks, "failed")
+def _fails_own_checks(job: Job, exercise: str, stubbed: Collection[str] = ()) -> bool:
+    """Whether the job's program fails a check of `exercise`, with stubs for the `stubbed` exercises."""
+    own_checks = replace(job, exercise=exercise, names=())  # no names selects all of them
+    return rerun_gives(with_stubs(own_checks, stubbed) if stubbed else own_checks, "failed")
 
 
 def _fixed_by_reference(part: Job) -> str:
@@ -144,21 +121,7 @@ def _fixed_by_reference(part: Job) -> str:
     for index, section in enumerate(part.bundle.sections):
         exercises_in_cell = answered_in(section.source)
         for exercise in exercises_in_cell:
-            if reference := course_answer(part.lab, exercise):
-                sections = list(part.bundle.sections)
-                sections[index] = replace(section, source=reference)
-                if _rerun_gives(_with_sections(part, sections), "passed"):
-                    return exercise
+            reference = course_answer(part.lab, exercise)
+            if reference and rerun_gives(with_source(part, index, reference), "passed"):
+                return exercise
     return ""
-
-
-def _rerun_gives(job: Job, status: str) -> bool:
-    """Run the job's simulated checks, without output, and return whether any of them gets this status."""
-    suite = Suite(job)
-
-    def status_of(check: Check) -> str:
-        trial = Trial(check, job.seed, job.budget, explains=False)
-        verdict, _output = workers.with_output(lambda: run_trial(trial, suite.program))
-        return verdict.status
-
-    return any(status_of(check) == status for check in suite.checks if check.runtime == "simulation")

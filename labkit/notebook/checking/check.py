@@ -16,25 +16,19 @@ import os
 from collections.abc import Sequence
 from contextlib import nullcontext
 from dataclasses import replace
-from functools import cache
 from pathlib import Path
 from typing import NoReturn
 
 from labkit.judging.watchdog import watched
-from labkit.loading.bundle import Bundle
 from labkit.nodes import breakpoints
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.blame import failing_prerequisites
-from labkit.notebook.checking.debugging import DebuggableReport, debug, debug_failure
+from labkit.notebook.checking.debuggable_report import DebuggableReport
+from labkit.notebook.checking.debugging import debug
+from labkit.notebook.checking.learner_report import for_learner, with_debugger
 from labkit.notebook.checking.project_module import latest_bundle
-from labkit.notebook.checking.runner import (
-    Executor,
-    check_bundle,
-    in_process,
-    in_workers,
-    on_ray,
-    run_job,
-)
+from labkit.notebook.checking.ray_executor import on_ray
+from labkit.notebook.checking.runner import Executor, check_bundle, in_process, in_workers, run_job
 from labkit.notebook.checking.suite import Job
 from labkit.notebook.course.cells import is_part
 from labkit.notebook.course.lab import Lab, is_strict, lab_of
@@ -44,8 +38,7 @@ from labkit.notebook.display.ticker import Ticker
 from labkit.notebook.program import answers, check_history, progress_file
 from labkit.notebook.program.current import CurrentProgram, current_program
 from labkit.notebook.program.not_run import mark_not_run
-from labkit.notebook.program.portability import portability_warnings
-from labkit.notebook.study.help import advice_when_stuck, hint
+from labkit.notebook.study.help import hint
 from labkit.notebook.study.home_page import note_check
 
 STUCK_AFTER_ATTEMPTS = 3
@@ -71,10 +64,7 @@ def check(
     ``on="ray"`` spreads the runs over all cores, or over the Ray cluster at `address`, and gives the
     same verdict.
     """
-    if on not in ("here", "ray"):
-        raise ValueError(f'on={on!r} is not valid; use on="here" or on="ray"')
-    if should not in ("pass", "fail"):
-        raise ValueError(f'should={should!r} is not valid; use should="pass" or should="fail"')
+    _validate_options(on, should)
 
     # Read these before the learner's code runs, since it could change the directory or the environment.
     lab = lab_of(exercise)
@@ -83,37 +73,48 @@ def check(
     program = current_program(lab)
     unusable_report = program.cannot_run(exercise)  # None, unless a project's program is missing or unusable
     if unusable_report and exercise in lab.questions():  # for an unknown id, the runner raises below
-        _record_attempt(lab, exercise)
-        note_check(lab, exercise)
-        if strict:
-            _fail(unusable_report)
-        return unusable_report
+        return _reject(lab, unusable_report, strict=strict)
 
     job = Job(lab, program.bundle(), exercise, budget=budget or os.environ.get("LABKIT_BUDGET", "public"))
     attempt = _record_attempt(lab, exercise)
     executor = on_ray(address) if on == "ray" else _local_executor(program, exercise, strict=strict)
-    breakpoint_policy = breakpoints.ignored() if strict else nullcontext()
-    with breakpoint_policy, Ticker(exercise) as ticker:
-        runner_report = run_job(job, executor, ticker)
+    runner_report = _run(job, executor, strict=strict)
 
     # An exercise may seem unwritten only because its cell has not been run. If so, the verdicts must say so.
     report = mark_not_run(runner_report, lab, job.bundle)
     has_unrun_cell = report.verdicts != runner_report.verdicts
 
     as_expected = report.passed if should == "pass" else report.has_failed
-    _save_progress(job, report, as_expected=as_expected)
-    counterexample_path = failures.note_latest(lab, exercise, report.verdicts)
+    counterexample_path = _save_progress(job, report, as_expected=as_expected)
     if strict and not as_expected:
         _fail(report, _failing_exercises_used(program, job, report))
 
-    report = _with_program_warnings(report, program, job)
-    if attempt >= STUCK_AFTER_ATTEMPTS and not as_expected and not has_unrun_cell:
-        report = _with_hint_advice(report, job)
-
     _define_suggested_functions()
-    if counterexample_path:
-        return _with_debugger(report, lab, job.bundle, counterexample_path)
+    is_stuck = attempt >= STUCK_AFTER_ATTEMPTS and not as_expected and not has_unrun_cell
+    return for_learner(report, program, job, counterexample_path, is_stuck=is_stuck)
+
+
+def _validate_options(on: str, should: str) -> None:
+    if on not in ("here", "ray"):
+        raise ValueError(f'on={on!r} is not valid; use on="here" or on="ray"')
+    if should not in ("pass", "fail"):
+        raise ValueError(f'should={should!r} is not valid; use should="pass" or should="fail"')
+
+
+def _reject(lab: Lab, report: Report, *, strict: bool) -> Report:
+    """Finish a check whose program cannot run. It still counts as an attempt."""
+    _record_attempt(lab, report.exercise)
+    note_check(lab, report.exercise)
+    if strict:
+        _fail(report)
     return report
+
+
+def _run(job: Job, executor: Executor, *, strict: bool) -> Report:
+    """Run the checks with a progress display. In strict mode, nobody could answer a ``breakpoint()``."""
+    breakpoint_policy = breakpoints.ignored() if strict else nullcontext()
+    with breakpoint_policy, Ticker(job.exercise) as ticker:
+        return run_job(job, executor, ticker)
 
 
 def _record_attempt(lab: Lab, exercise: str) -> int:
@@ -127,8 +128,8 @@ def _local_executor(program: CurrentProgram, exercise: str, *, strict: bool) -> 
     return in_workers if is_slow and not strict else in_process
 
 
-def _save_progress(job: Job, report: Report, *, as_expected: bool) -> None:
-    """Save the result and any passing answers, and update the learner's home page."""
+def _save_progress(job: Job, report: Report, *, as_expected: bool) -> Path | None:
+    """Save the result and any passing answers, and update the home page. Return any counterexample's file."""
     if as_expected:
         progress_file.remember(job.lab, "passed", job.exercise, job.bundle.digest)
     if report.passed:
@@ -137,6 +138,7 @@ def _save_progress(job: Job, report: Report, *, as_expected: bool) -> None:
     elif report.has_failed:
         check_history.record_failure(job.lab, job.exercise)
     note_check(job.lab, job.exercise)
+    return failures.note_latest(job.lab, job.exercise, report.verdicts)
 
 
 def _failing_exercises_used(program: CurrentProgram, job: Job, report: Report) -> list[str]:
@@ -145,25 +147,6 @@ def _failing_exercises_used(program: CurrentProgram, job: Job, report: Report) -
         return []
     with breakpoints.ignored():
         return failing_prerequisites(job, report.verdicts)
-
-
-def _with_program_warnings(report: Report, program: CurrentProgram, job: Job) -> Report:
-    """Add the warnings about the learner's cells and files."""
-    warnings = list(report.warnings)
-    warnings += program.warnings()
-    warnings += portability_warnings(job.bundle, job.lab.root)
-    if program.code and not report.passed:
-        warnings += program.code.omissions  # statements of a project's cells that were left out
-    return replace(report, warnings=tuple(warnings))
-
-
-def _with_hint_advice(report: Report, job: Job) -> Report:
-    """Refer the learner to the exercise's hints, unless another exercise is unwritten or at fault."""
-    if report.only_waits or any(verdict.blame for verdict in report.verdicts):
-        return report
-    if advice := advice_when_stuck(job.lab, job.exercise):
-        return replace(report, warnings=(*report.warnings, advice))
-    return report
 
 
 def _define_suggested_functions() -> None:
@@ -180,12 +163,6 @@ def _fail(report: Report, uses_failing: Sequence[str] = ()) -> NoReturn:
         report = replace(report, warnings=(note, *report.warnings))
     show(report, {USES_FAILING: list(uses_failing)})
     raise CheckFailed(report.summary)
-
-
-def _with_debugger(report: Report, lab: Lab, bundle: Bundle, path: Path) -> DebuggableReport:
-    """Give the report a debugger for the counterexample in `path`. The debugger is created on first use."""
-    open_debugger = cache(lambda: debug_failure(lab, bundle, report.exercise, path))
-    return DebuggableReport(**vars(report), open_debugger=open_debugger)
 
 
 @breakpoints.managed()  # the progress display holds back output, but a debugger must be seen at once
@@ -205,7 +182,7 @@ def replay(exercise: str, name: str = "", *, file: str | Path | None = None) -> 
     with Ticker(exercise) as ticker:
         report = check_bundle(lab, bundle, exercise, file=path, ticker=ticker)
     report = mark_not_run(report, lab, bundle)
-    return _with_debugger(replace(report, whole=True), lab, bundle, path)
+    return with_debugger(replace(report, whole=True), lab, bundle, path)
 
 
 def show(report: Report, metadata: dict[str, list[str]] | None = None) -> None:

@@ -6,16 +6,12 @@ For example, after ``check("9.1")`` has failed, ``debug("9.1")`` does the follow
 2. It repeats that run on the learner's current source code, the *bundle*.
 3. It records the steps as a *timeline*, and opens the debugger at the failing one.
 
-A counterexample in the grader's feedback may be from a *hidden* check, which only the grader has. Its run
-can be repeated here, but its verdict is None.
-
 The learner's code runs under ``watched()``, a watchdog for infinite loops.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -26,7 +22,6 @@ from labkit.debugger.stepper import Setup
 from labkit.debugger.steps import DebuggerError
 from labkit.debugger.timeline import Timeline
 from labkit.judging.reproduce import FailingRun, NotReproducible, reproduce, reproduce_quickly
-from labkit.judging.verdict import Verdict
 from labkit.judging.watchdog import watched
 from labkit.loading.bundle import Bundle
 from labkit.nodes.counterexample import Counterexample
@@ -34,21 +29,16 @@ from labkit.nodes.node import Node
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking import failures, saved_tests
 from labkit.notebook.checking.class_reload import reload_classes
+from labkit.notebook.checking.debug_notes import (
+    annotate_check,
+    annotate_minimization,
+    annotate_own_test,
+    describe_verdict,
+)
+from labkit.notebook.checking.debuggable_report import DebuggableReport as DebuggableReport
 from labkit.notebook.checking.project_module import latest_bundle
 from labkit.notebook.course.lab import CourseError, Lab, lab_of
-from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
-from labkit.state.text import cut_message
-
-DESCRIPTION_CHARS_MAX = 400
-"""The maximum length of a failure's description in a note."""
-
-HIDDEN_CHECK_NOTE = "This run is from a hidden check, so only your nodes' own invariants are checked here."
-OWN_TEST_NOTE = "This run is from your own test; run the test again to see whether it passes."
-MINIMIZED_NOTE = "This run has been minimized, so it differs from the one in the original report."
-UNCHECKED_WARNING = (
-    "That does not mean that it passes: the tests in the check's scenario are not applied to it."
-)
 
 
 def debug(source: Any = None, name: str = "", *, file: str | Path | None = None) -> Debugger:
@@ -88,15 +78,14 @@ def debug_failure(lab: Lab, bundle: Bundle, exercise: str, path: Path) -> Debugg
         setup = replace(
             setup, program=rerun.run.program, derive=rerun.run.derive, judge=rerun.experiment.judge
         )
-        return setup, _describe_verdict(rerun.verdict)
+        return setup, describe_verdict(rerun.verdict)
 
     failing, example = _reproduce_saved(lab, bundle, exercise, path)
     timeline = _record_timeline(failing)
-    _add_verdict_notes(timeline, failing.verdict, example)
+    annotate_check(timeline, failing.verdict, example)
 
     arguments = _call_arguments(lab, exercise, path)
-    if _was_minimized(example, failing.verdict):
-        timeline.note += f" {MINIMIZED_NOTE} Its step numbers are those of replay({arguments})."
+    annotate_minimization(timeline, failing.verdict, example, arguments)
 
     position = timeline.index_of_event(failing.focus)
     return Debugger(timeline, position, opened_by=f"debug({arguments})", reload=reload, guard=watched)
@@ -109,35 +98,11 @@ def _record_timeline(failing: FailingRun) -> Timeline:
         return record(failing.run, failing.experiment.judge, failing.violation)
 
 
-def _add_verdict_notes(timeline: Timeline, verdict: Verdict | None, example: Counterexample) -> None:
-    """Say in the timeline if the check no longer fails, or cannot be applied. A hidden one has no verdict."""
-    is_hidden = verdict is None
-    # The debugger cannot evaluate the assertions of a hidden check, or those in a simulation's scenario.
-    lacks_assertions = is_hidden or failures.is_timed(example.setup)
-    seems_to_pass = timeline.failed_at is None
-    if timeline.setup and seems_to_pass and lacks_assertions:
-        timeline.setup = replace(timeline.setup, unchecked=UNCHECKED_WARNING, is_hidden=is_hidden)
-
-    if verdict is None:
-        timeline.note += (
-            f" {HIDDEN_CHECK_NOTE} The original failure: {cut_message(example.what, DESCRIPTION_CHARS_MAX)}"
-        )
-    elif verdict.status != "failed":
-        timeline.note += f" {_describe_verdict(verdict)}"
-
-
 def _call_arguments(lab: Lab, exercise: str, path: Path) -> str:
     """Return the arguments, as source code, that select this counterexample in ``debug`` and ``replay``."""
     if path.parent == failures.folder(lab):
         return f'"{exercise}", "{path.stem}"'
     return f'"{exercise}", file={str(path)!r}'
-
-
-def _was_minimized(saved: Counterexample, verdict: Verdict | None) -> bool:
-    """Whether the replay that led to `verdict` omits other faults or operations than the saved run."""
-    if verdict is None or verdict.counterexample is None:
-        return False
-    return bool(verdict.counterexample.setup.get("omitted", []) != saved.setup.get("omitted", []))
 
 
 def _debug_test(path: Path) -> Debugger:
@@ -149,28 +114,11 @@ def _debug_test(path: Path) -> Debugger:
         raise CourseError(f"there is no run to debug: {reason}") from None
     with watched():
         timeline = record(failing.run, judge=None, violation=failing.violation)
-    seems_to_pass = timeline.failed_at is None
-    if seems_to_pass:
-        if timeline.setup:
-            timeline.setup = replace(timeline.setup, unchecked=UNCHECKED_WARNING, is_hidden=True)
-        timeline.note += (
-            f" {OWN_TEST_NOTE} The original failure: {cut_message(example.what, DESCRIPTION_CHARS_MAX)}"
-        )
+    annotate_own_test(timeline, example)
 
     position = timeline.index_of_event(failing.focus)
     call = f"debug(file={str(path)!r})"
     return Debugger(timeline, position, opened_by=call, reload=reload_classes, guard=watched)
-
-
-def _describe_verdict(verdict: Verdict | None) -> str:
-    """Describe the check's verdict on this scenario with the current code."""
-    if verdict is None:
-        return HIDDEN_CHECK_NOTE
-    if verdict.passed:
-        return "With your current code, the check passes this scenario. Run the check to try all the others."
-    result = "fails" if verdict.status == "failed" else "gives no verdict on"
-    description = cut_message(verdict.what, DESCRIPTION_CHARS_MAX)
-    return f"With your current code, the check {result} this scenario: {description}"
 
 
 def _reproduce_saved(
@@ -196,28 +144,3 @@ def _variable_name(value: Any) -> str:
             if candidate is value and not name.startswith("_"):
                 return str(name)
     return "run"
-
-
-@dataclass(frozen=True, repr=False)
-class DebuggableReport(Report):
-    """A report whose counterexample can be debugged. It forwards ``Debugger`` attributes to `debugger`."""
-
-    open_debugger: Callable[[], Debugger] = field(kw_only=True, compare=False, repr=False)
-
-    @property
-    def debugger(self) -> Debugger:
-        """The debugger for the run. It is created on first use."""
-        return self.open_debugger()
-
-    def __getattr__(self, name: str) -> Any:
-        if name.startswith("_") or not hasattr(Debugger, name):
-            raise AttributeError(f"a report has no attribute {name!r}")
-        return getattr(self.debugger, name)
-
-    def _button(self) -> str:
-        """Return the HTML of the button that opens the debugger. The base class puts it in the report."""
-        if notebook_shell() is None or self.example is None:
-            return ""
-        from labkit.debugger.view import button_html  # imported late: it loads the figures package
-
-        return button_html(self.open_debugger)

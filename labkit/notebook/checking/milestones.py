@@ -9,8 +9,9 @@ import types
 from collections.abc import Iterator
 from pathlib import Path
 
+from labkit.notebook.checking.caller import calling_files, is_in_notebook
 from labkit.notebook.checking.check import check, show
-from labkit.notebook.checking.project_module import calling_files, is_in_notebook, project_module
+from labkit.notebook.checking.project_module import project_module
 from labkit.notebook.course.cells import lab_in
 from labkit.notebook.course.lab import CourseError, Lab, current_lab_id, lab_around, load_lab
 from labkit.notebook.display.report import skipped_milestones

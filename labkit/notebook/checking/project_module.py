@@ -11,43 +11,25 @@ from __future__ import annotations
 
 import sys
 import types
-from collections.abc import Iterator
-from dataclasses import replace
+from collections.abc import Mapping
 from functools import partial
 from importlib import import_module
 from pathlib import Path
+from typing import Any
 
 from labkit.loading.bundle import Bundle
 from labkit.nodes.namespaces import namespaces_of
 from labkit.nodes.source_files import located_in
-from labkit.notebook.course.cells import Cell, lab_in, read_notebook
+from labkit.notebook.checking.caller import calling_files as calling_files
+from labkit.notebook.checking.caller import is_in_notebook as is_in_notebook
+from labkit.notebook.checking.saved_project import saved_bundle
 from labkit.notebook.course.lab import CourseError, Lab, lab_around
-from labkit.notebook.course.lab_files import notebooks_of
-from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.program.current import current_bundle
-from labkit.notebook.program.exercise import recorder
-from labkit.notebook.program.project import Project, project_of
-from labkit.notebook.program.project_code import ProjectCode, ProjectError
-from labkit.notebook.program.project_file import saved_code
+from labkit.notebook.program.project import project_of
+from labkit.notebook.program.project_code import ProjectError
 
 LAB_ATTRIBUTE = "__lab__"
 """The name under which a loaded program keeps its ``Lab``."""
-
-
-def is_in_notebook() -> bool:
-    """Whether this process runs cells, as opposed to a script or pytest."""
-    return bool(recorder.sections()) or notebook_shell() is not None
-
-
-def calling_files() -> Iterator[Path]:
-    """Yield the files of the code that called into the kit, innermost first."""
-    frame: types.FrameType | None = sys._getframe()
-    while frame is not None:
-        file = frame.f_globals.get("__file__")
-        module_name = str(frame.f_globals.get("__name__"))
-        frame = frame.f_back
-        if file and not module_name.startswith("labkit."):
-            yield Path(file)
 
 
 def project_module(lab: Lab) -> types.ModuleType:
@@ -56,8 +38,8 @@ def project_module(lab: Lab) -> types.ModuleType:
     if project is None:
         raise CourseError(f"{lab.folder} is not the folder of a project lab")
 
-    given = _import_given(lab)
-    bundle = current_bundle(lab) if is_in_notebook() else _saved_bundle(lab, project, given)
+    given = _merged_given_module(lab)
+    bundle = current_bundle(lab) if is_in_notebook() else saved_bundle(lab, project, vars(given))
     loaded = Bundle().load_given(given=given)  # an empty program on top of the imported given code
     with located_in(lab.folder):
         loaded.add(bundle.sections, modules=bundle.modules)
@@ -71,9 +53,13 @@ def project_module(lab: Lab) -> types.ModuleType:
     loaded.namespace[LAB_ATTRIBUTE] = lab
     reload = partial(project_module, lab)  # the debugger's rerun() calls this to load edited code
     for namespace in namespaces_of(loaded.namespace):
-        module = import_module(namespace["__name__"])
-        vars(module)["__reload__"] = reload
-    return import_module(loaded.namespace["__name__"])
+        vars(_module_of(namespace))["__reload__"] = reload
+    return _module_of(loaded.namespace)
+
+
+def _module_of(namespace: Mapping[str, Any]) -> types.ModuleType:
+    """Return the module of a program's file. Loading has registered it under a generated name."""
+    return import_module(namespace["__name__"])
 
 
 def latest_bundle(lab: Lab) -> Bundle:
@@ -82,10 +68,10 @@ def latest_bundle(lab: Lab) -> Bundle:
     if project is None:
         return current_bundle(lab)
     given = Bundle(lab.given_source).load_given().given or types.ModuleType("given")
-    return _saved_bundle(lab, project, given)
+    return saved_bundle(lab, project, vars(given))
 
 
-def _import_given(lab: Lab) -> types.ModuleType:
+def _merged_given_module(lab: Lab) -> types.ModuleType:
     """Import the lab's given files as the learner's own code does, and merge them into one module."""
     if "given" not in sys.modules and str(lab.folder) not in sys.path:
         sys.path.insert(0, str(lab.folder))
@@ -101,44 +87,3 @@ def _import_given(lab: Lab) -> types.ModuleType:
         definitions = {name: value for name, value in vars(module).items() if not name.startswith("__")}
         vars(given).update(definitions)
     return given
-
-
-def _saved_bundle(lab: Lab, project: Project, given: types.ModuleType) -> Bundle:
-    """Bundle the program from its file or from the lab's saved notebook, as ``labkit check`` does."""
-    if lab.is_packaged:
-        raise ProjectError(
-            f"no folder of lab {lab.id} was found. Start Python in the one that has your work."
-        )
-    code = _saved_code(lab, project)
-    if code.unwritten:  # a message that the learner has not started
-        print(f"! {project.file}: {code.unwritten}")
-    ordered_cells = code.ordered(vars(given))
-    return replace(code, cells=ordered_cells).bundle(lab.given_source)
-
-
-def _saved_code(lab: Lab, project: Project) -> ProjectCode:
-    """Find the program in a lab's folder. An unreadable notebook matters only if none is found."""
-    notebooks, errors = _read_notebooks(lab)
-    if not notebooks:
-        notebooks = [[]]  # no cells, but the program may be in its file
-
-    candidates = [saved_code(project, cells, lab.folder) for cells in notebooks]
-    for code in candidates:
-        if not code.unwritten:
-            return code
-    return ProjectCode(problem=errors[0]) if errors else candidates[0]
-
-
-def _read_notebooks(lab: Lab) -> tuple[list[list[Cell]], list[str]]:
-    """Return the cells of each of the lab's notebooks, and an error message for each unreadable file."""
-    notebooks = []
-    errors = []
-    for path in notebooks_of(lab.id, lab.folder):
-        try:
-            cells = read_notebook(path)
-        except ValueError as error:
-            errors.append(str(error))
-            continue
-        if lab_in(cells) == lab.id:
-            notebooks.append(cells)
-    return notebooks, errors

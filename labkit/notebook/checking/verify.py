@@ -5,30 +5,23 @@
 
 The first argument is the *check*, a function of the program. This one runs a *scenario*, a function that
 controls one simulation through a driver. The check runs like one of a lab's checks, and its verdict becomes
-a return value or an exception. While it runs, ``trial()`` returns the record of what it has explored so far.
+a return value or an exception.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from functools import wraps
 from types import ModuleType, TracebackType
 from warnings import warn
 
-from labkit.judging.evidence import Cause, EvidenceItem, EvidenceOutcome
-from labkit.judging.own_scenarios import require_executed
-from labkit.judging.timed import assertion_text
-from labkit.judging.verdict import Check, CheckViolation, NotExercised, Undecided, Verdict, run_check, trial
+from labkit.judging.evidence import Cause, EvidenceOutcome
+from labkit.judging.verdict import Check, Verdict, run_check
 from labkit.nodes.handle import KIT, NON_LEARNER_PREFIXES
 from labkit.nodes.node import Node
 from labkit.nodes.program import Program, Unwritten
 from labkit.notebook.checking import saved_tests
-from labkit.notebook.checking.project_module import is_in_notebook
-
-SCENARIO_MIXUP_ADVICE = (
-    "A check receives the program. If this function is a scenario for the driver, "
-    "write verify(lambda program: drive(program, system, scenario), ...)."
-)
+from labkit.notebook.checking.caller import is_in_notebook
+from labkit.notebook.checking.own_test import SCENARIO_MIXUP_ADVICE, OwnCheck
 
 
 class _NotWritten(AssertionError, Unwritten):
@@ -58,16 +51,16 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
             "verify(check, *classes) needs the check first, and then one or more Node subclasses or modules"
         )
 
-    errors: list[Exception] = []  # a verdict has only text, and re-raising needs the exception
+    own_check = OwnCheck(check)
     title = getattr(check, "__name__", "check").replace("<lambda>", "check")
-    wrapped_check = Check(exercise="", title=title, function=_as_lab_check(check, errors))
+    wrapped_check = Check(exercise="", title=title, function=own_check.as_lab_check())
     verdict = run_check(wrapped_check, saved_tests.program_of(classes), seed=str(seed))
     for warning in _warnings(verdict):
         warn(warning, stacklevel=2)
     if verdict.passed:
         return verdict.evidence
 
-    first_error = errors[0] if errors else None
+    first_error = own_check.first_error
     is_bug_in_test = Cause.MALFORMED_RESULT in verdict.causes or Cause.CHECK_CRASHED in verdict.causes
     if first_error is not None and is_bug_in_test:
         raise _without_kit_frames(first_error)  # its traceback is more useful than a report
@@ -76,27 +69,6 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
 
     lines = _save_and_describe(verdict, wrapped_check, classes)
     raise AssertionError(_with_advice(lines, verdict))
-
-
-def _as_lab_check(check: Callable[[Program], object], errors: list[Exception]) -> Callable[[Program], None]:
-    """Wrap a learner's check so that it fails if it runs nothing. Its exceptions are added to `errors`."""
-
-    @wraps(check)
-    def run(program: Program) -> None:
-        trial().is_own_test = True
-        try:
-            require_executed("check", check(program))
-        except Exception as error:
-            errors.append(error)
-            if isinstance(error, AttributeError) and error.obj is program:  # it was used like a driver
-                error.add_note(SCENARIO_MIXUP_ADVICE)
-            harness_steps = trial().taken  # the handler calls made through ``node_harness``
-            if type(error) is AssertionError and harness_steps:  # report the failure with those steps
-                raise CheckViolation(assertion_text(error)) from None
-            raise
-        _require_exploration()
-
-    return run
 
 
 def _warnings(verdict: Verdict) -> Iterator[str]:
@@ -155,20 +127,3 @@ def _without_kit_frames(error: Exception) -> Exception:
         if is_learner_code:
             shortened = TracebackType(shortened, entry.tb_frame, entry.tb_lasti, entry.tb_lineno)
     return error.with_traceback(shortened)
-
-
-def _require_exploration() -> None:
-    """Raise if the check ran nothing, or if its model checking was skipped.
-
-    A lab tolerates skipped model checking because its other checks still run. ``verify`` runs only one check.
-    """
-    current = trial()
-    for evidence in current.evidence:
-        if isinstance(evidence, EvidenceItem) and evidence.outcome is EvidenceOutcome.SEARCH_SKIPPED:
-            raise Undecided(evidence)
-
-    harness_steps = current.taken
-    has_used_seed = current.drawn  # the only sign of ``model_based_test``, which records nothing else
-    has_run_something = current.evidence or harness_steps or has_used_seed
-    if not has_run_something:
-        raise NotExercised("the check ran nothing; call drive, walks, scenarios or model_check in it")

@@ -17,15 +17,14 @@ from labkit.figures.failure import failure_html, folded
 from labkit.judging.explanation import broken_rule
 from labkit.judging.verdict import Verdict
 from labkit.nodes.plain import counted
-from labkit.notebook.display.outline import (
+from labkit.notebook.display.outline import MARKS, Outline
+from labkit.notebook.display.verdict_fields import (
     BROKEN_RULE,
     LOOK_AT,
-    MARKS,
     NOT_TESTED,
     PROBLEM,
     REFERENCE,
     WHAT_MAX,
-    Outline,
     command,
     evidence_of,
 )
@@ -72,18 +71,33 @@ def _with_failures(report: Outline, button: str) -> Iterator[str]:
     """Yield a report that explains its first failure, and folds the other checks away."""
     yield from map(_warning, report.first_warnings)
     yield f'<div class="lk-result">{_mark(report.mark)} <b>{escape(report.result)}</b></div>'
-    for label, text in report.explanation:
-        value = _check_title(text) if label == BROKEN_RULE else _message(text, is_whole=report.whole)
-        html = f"<b>{label.capitalize()} </b><div>{value}</div>"
-        yield f'<div class="lk-field {FIELD_CLASSES.get(label, "")}">{html}</div>'
-    if report.commands:
-        calls = " or ".join(f"<code>{escape(call)}</code>" for _, call in report.commands)
-        yield f'<div class="lk-next">{button}<span class="lk-hint">In a cell: {calls}</span></div>'
+    yield from _explanation(report)
+    yield from _commands(report, button)
     yield from map(_warning, report.other_warnings)
     if counterexample := report.example:
         step_limit = report.last
         yield failure_html(counterexample, step_limit, show_steps=report.whole or report.steps_have_output)
     yield _handler_output(report)
+    yield from _other_checks(report)
+
+
+def _explanation(report: Outline) -> Iterator[str]:
+    """Yield the labelled fields, such as "Broken rule" and "What happened"."""
+    for label, text in report.explanation:
+        value = _check_title(text) if label == BROKEN_RULE else _message(text, is_whole=report.whole)
+        html = f"<b>{label.capitalize()} </b><div>{value}</div>"
+        yield f'<div class="lk-field {FIELD_CLASSES.get(label, "")}">{html}</div>'
+
+
+def _commands(report: Outline, button: str) -> Iterator[str]:
+    """Yield the debugger's button, with the calls of ``debug`` and ``replay``."""
+    if report.commands:
+        calls = " or ".join(f"<code>{escape(call)}</code>" for _, call in report.commands)
+        yield f'<div class="lk-next">{button}<span class="lk-hint">In a cell: {calls}</span></div>'
+
+
+def _other_checks(report: Outline) -> Iterator[str]:
+    """Yield folded lists of the other failures and the passes, and notes on the checks that did not run."""
     if report.further:
         yield folded(_further_heading(report), _list(map(_listed_failure, report.further)))
     if report.passes:

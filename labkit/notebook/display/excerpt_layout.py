@@ -2,30 +2,63 @@
 
 A *timed run* is a simulation in virtual time. If it fails a check, it is too long to list, so its
 counterexample is an *excerpt*: a selection of its steps (handler calls). The *key steps* are the few most
-relevant ones. They come first, and the others follow further down.
+relevant ones. They come first, and the others follow further down::
+
+    (the result and its explanation)
+      key steps of a run of 2,400                                                    first_steps
+      (4 steps)
+    (the commands, and the replicas' state)
+      counterexample: 20 steps (an excerpt of 2,400), showing 4 above and 9 below    other_steps
+      (9 steps)
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.step_listing import STATE_LINES_MAX, Numbered, brief_listing, listing
 
 FIRST_LINES = 30
 """The key steps end within this many lines of a report, if two of them can."""
-KEY_SIZES = (5, 2), (4, STATE_LINES_MAX), (4, 2), (4, 1), (3, STATE_LINES_MAX), (3, 2), (3, 1), (2, 2), (2, 1)
-"""(number of key steps, lines for each step's state changes). The first that fits is used, or the last."""
+
+
+class ListingSize(NamedTuple):
+    """The number of steps to list, and of lines for the state changes of each."""
+
+    steps: int
+    state_lines: int
+
+
+KEY_SIZES = (
+    ListingSize(steps=5, state_lines=2),
+    ListingSize(steps=4, state_lines=STATE_LINES_MAX),
+    ListingSize(steps=4, state_lines=2),
+    ListingSize(steps=4, state_lines=1),
+    ListingSize(steps=3, state_lines=STATE_LINES_MAX),
+    ListingSize(steps=3, state_lines=2),
+    ListingSize(steps=3, state_lines=1),
+    ListingSize(steps=2, state_lines=2),
+    ListingSize(steps=2, state_lines=1),
+)
+"""The sizes to try for the key steps, best first. The last is used even if it does not fit."""
 
 
 def first_steps(example: Counterexample, top: Sequence[str]) -> tuple[Numbered, list[str]]:
     """Return the key steps that fit below the `top` of a report, and their lines. Only excerpts have any."""
-    for count, detail_lines in KEY_SIZES:
-        steps = example.key_steps(count)
-        lines = [f"  {example.key_heading}", *listing(steps, detail_lines, focus=None)] if steps else []
+    for size in KEY_SIZES[:-1]:
+        steps, lines = _key_listing(example, size)
         if height(top) + len(lines) <= FIRST_LINES:
-            break
-    return steps, lines
+            return steps, lines
+    return _key_listing(example, KEY_SIZES[-1])
+
+
+def _key_listing(example: Counterexample, size: ListingSize) -> tuple[Numbered, list[str]]:
+    steps = example.key_steps(size.steps)
+    if not steps:
+        return steps, []
+    return steps, [f"  {example.key_heading}", *listing(steps, size.state_lines, focus=None)]
 
 
 def other_steps(example: Counterexample, key_steps: Numbered, room: int) -> list[str]:

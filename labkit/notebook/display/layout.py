@@ -1,8 +1,13 @@
 """Format the report of ``check(...)`` as text for a terminal. ``Outline`` decides what the report says.
 
-From the top, a report has its result and explanation, the key steps (handler calls) of a long run, the
-commands and the replicas' state, the counterexample's steps, and notes on the other checks. A *whole* report
-shows every step. Any other is shortened to fit LINES_MAX.
+A *whole* report shows every step (handler call) of its counterexample. Any other is cut to fit LINES_MAX::
+
+    ✗ Exercise 9.8: 3 of 5 checks passed                _explanation
+      broken rule     at most one leader per term
+      key steps of a run of 2,400 ...                   first_steps, only for a long run
+      debug           debug("9.8", ...)                 _context, with the faults and the replicas' state
+      counterexample: 20 steps ...                      the steps, in the lines that remain
+      ✗ committed entries survive                       _closing_notes
 """
 
 from __future__ import annotations
@@ -14,13 +19,16 @@ from labkit.judging.explanation import broken_rule
 from labkit.nodes.counterexample import FAULTS, FINAL_STATE, MINIMIZED, STATE_LINES_MAX, Counterexample
 from labkit.nodes.counterexample_summary import SHOWN
 from labkit.notebook.display.excerpt_layout import first_steps, height, other_steps
-from labkit.notebook.display.outline import MARKS, WHAT_MAX, Outline, evidence_of
+from labkit.notebook.display.outline import MARKS, Outline
+from labkit.notebook.display.verdict_fields import WHAT_MAX, evidence_of
 from labkit.state.text import cut_message
 
 TEXT_COLUMNS = 96
 LABEL_COLUMNS = 16
 LINES_MAX = 60
 """A longer report omits the details of steps, and then whole steps."""
+CONTEXT_FACTS = (MINIMIZED, FAULTS)
+"""The entries of a counterexample's summary that precede its steps. The others follow them."""
 STEPS_MIN = 3
 WHOLE_DETAILS_MAX = 100
 """The number of lines for the results of one step, in a report that shows every step."""
@@ -29,22 +37,29 @@ WHOLE_DETAILS_MAX = 100
 def as_text(report: Outline) -> str:
     """Return the report, with as many of the counterexample's steps as fit."""
     example = report.example
-    top = list(_explanation(report))
-    middle = list(_above_steps(report))
-    below = list(_below_steps(report))
+    explanation = list(_explanation(report))
+    context = list(_context(report))
+    notes = list(_closing_notes(report))
     if example is None:
-        return "\n".join([*top, *middle, *below])
-    key_steps, key_lines = first_steps(example, top)
-    above = [*top, *key_lines, *middle]
+        return "\n".join([*explanation, *context, *notes])
+
+    key_steps, key_lines = first_steps(example, explanation)
+    room = LINES_MAX - height([*explanation, *key_lines, *context, *notes])
     if report.whole:
-        return "\n".join([*above, example.steps_text(last=None, details=WHOLE_DETAILS_MAX), *below])
-    if key_steps:  # a long run: its other steps get the remaining lines
-        room = LINES_MAX - height(above) - height(below)
-        return "\n".join([*above, *other_steps(example, key_steps, room), *below])
-    # Take the first listing that fits or, if none does, the shortest.
+        steps = [example.steps_text(last=None, details=WHOLE_DETAILS_MAX)]
+    elif key_steps:
+        steps = other_steps(example, key_steps, room)
+    else:
+        steps = [_fitted_steps(example, room)]
+    return "\n".join([*explanation, *key_lines, *context, *steps, *notes])
+
+
+def _fitted_steps(example: Counterexample, room: int) -> str:
+    """Return the longest listing that fits in `room` lines or, if none does, the shortest."""
+    text = ""
     for step_count, detail_lines in _listing_sizes(example):
-        text = "\n".join([*above, example.steps_text(step_count, detail_lines), *below])
-        if text.count("\n") < LINES_MAX:
+        text = example.steps_text(step_count, detail_lines)
+        if height([text]) <= room:
             break
     return text
 
@@ -71,17 +86,19 @@ def _explanation(report: Outline) -> Iterator[str]:
             yield _unwrapped(label, text)
 
 
-def _above_steps(report: Outline) -> Iterator[str]:
+def _context(report: Outline) -> Iterator[str]:
     yield from (_wrapped(_label_column(label), text) for label, text in report.commands)
     if example := report.example:
-        yield from _summary(example, is_before_steps=True)
+        yield from (_fact(label, text) for label, text in example.summary if label in CONTEXT_FACTS)
         steps_need_room = not report.whole and len(example.ranking) > SHOWN
         yield from _replicas(example, brief=steps_need_room)
 
 
-def _below_steps(report: Outline) -> Iterator[str]:
+def _closing_notes(report: Outline) -> Iterator[str]:
     if report.example:
-        yield from _summary(report.example, is_before_steps=False)
+        yield from (
+            _fact(label, text) for label, text in report.example.summary if label not in CONTEXT_FACTS
+        )
     if report.whole:
         for verdict in report.passes:
             yield from (_wrapped("  ", line) for line in evidence_of(verdict))
@@ -109,14 +126,10 @@ def _handler_output(report: Outline) -> Iterator[str]:
             yield from (_wrapped("    ", f"printed: {line}") for line in lines)
 
 
-def _summary(example: Counterexample, *, is_before_steps: bool) -> Iterator[str]:
-    """Yield the facts that go before the steps (faults and minimization), or the others, which go after."""
-    for label, text in example.summary:
-        belongs_before_steps = label in (MINIMIZED, FAULTS)
-        if belongs_before_steps != is_before_steps:
-            continue
-        is_list = label in (FAULTS, FINAL_STATE)
-        yield _unwrapped(label, text) if is_list else _wrapped(_label_column(label), text)
+def _fact(label: str, text: str) -> str:
+    """Format one entry of a counterexample's summary."""
+    is_list = label in (FAULTS, FINAL_STATE)
+    return _unwrapped(label, text) if is_list else _wrapped(_label_column(label), text)
 
 
 def _unwrapped(label: str, text: str) -> str:

@@ -22,7 +22,6 @@ from functools import cached_property
 from typing import NamedTuple
 
 from labkit.judging.evidence import Cause, EvidenceOutcome
-from labkit.judging.explanation import broken_rule, look_at, problem, reference
 from labkit.judging.goals import MISSED
 from labkit.judging.verdict import Verdict, main_cause
 from labkit.loading.cell_loading import Omission
@@ -31,6 +30,12 @@ from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.handle import origin
 from labkit.nodes.plain import counted
 from labkit.nodes.printing import SAMPLE_STEPS_MAX
+from labkit.notebook.display.verdict_fields import (
+    ReportField,
+    explanation_of,
+)
+from labkit.notebook.display.verdict_fields import command as command
+from labkit.notebook.display.verdict_fields import evidence_of as evidence_of
 from labkit.runs.search import COMPLETE, INCOMPLETE
 
 MARKS = {"passed": "✓", "failed": "✗", "unwritten": "○", "waits": "○", "not exercised": "?", "unknown": "?"}
@@ -44,25 +49,9 @@ COVERAGE = {
 }
 """The outcomes that even a one-line pass shows, because they limit what it proves."""
 
-# The labels of a report's fields. A check's title gets one of the first three.
-BROKEN_RULE = "broken rule"  # a violation
-PROBLEM = "problem"  # the check was stopped
-NOT_TESTED = "no verdict on"  # the check was inconclusive
-WHAT_HAPPENED = "what happened"
-LOOK_AT = "look at"
-REFERENCE = "reference"
 
-WHAT_MAX = 600
-"""The length at which a failure message is cut. It can be very long if it compares two node states."""
 PRINTING_STEPS = 5
 """If no counterexample shows printed output, a report lists the output of at most this many steps."""
-
-
-class ReportField(NamedTuple):
-    """A labelled line of a report, such as "what happened"."""
-
-    label: str
-    text: str
 
 
 class Printed(NamedTuple):
@@ -88,6 +77,8 @@ class Outline:
     """Whether to show every step of the counterexample."""
     collapsed: frozenset[str] = frozenset()
     """The names of the checks whose failures are only listed, never explained."""
+
+    # -- the verdicts ----------------------------------------------------------------------------
 
     @property
     def passed(self) -> bool:
@@ -120,36 +111,15 @@ class Outline:
         others = (verdict for verdict in self.verdicts if verdict.status not in ("passed", *NOT_STARTED))
         return sorted(others, key=lambda verdict: verdict.status != "failed")
 
-    @property
-    def first(self) -> Verdict | None:
-        """The failure that the report explains."""
-        return next(self._uncollapsed_failures(), None)
-
-    def _uncollapsed_failures(self) -> Iterator[Verdict]:
-        return (verdict for verdict in self.failures if verdict.check.name not in self.collapsed)
+    # -- the first lines -------------------------------------------------------------------------
 
     @property
-    def further(self) -> list[Verdict]:
-        """The failures that are only listed, except those that stopped at the first one's exception."""
-        others = (verdict for verdict in self.failures if verdict is not self.first)
-        return [verdict for verdict in others if not self._repeats_exception(verdict)]
+    def first_warnings(self) -> list[str]:
+        """The warnings that precede the result, because they may explain every failure.
 
-    def _repeats_exception(self, verdict: Verdict) -> bool:
-        """Whether another check raised the same type of exception, on the same line, as the first failure."""
-        if self.first is None or verdict is self.first:
-            return False
-        type_and_line = origin(self.first.what)  # "" if the failure was not an exception
-        return bool(type_and_line) and origin(verdict.what) == type_and_line
-
-    @property
-    def example(self) -> Counterexample | None:
-        """The counterexample of the failure that the report explains."""
-        return self.first.counterexample if self.first else None
-
-    @property
-    def last(self) -> int | None:
-        """How many of the counterexample's steps are shown, or None for all."""
-        return None if self.whole else SHOWN
+        Each is an ``Omission``: a statement that the answer needs was skipped when its cell was loaded.
+        """
+        return [warning for warning in self.warnings if isinstance(warning, Omission) and self.has_failed]
 
     @property
     def mark(self) -> str:
@@ -183,21 +153,20 @@ class Outline:
             if count := sum(outcome in verdict.outcomes for verdict in self.verdicts):
                 yield text if count == len(self.verdicts) else f"{text} in {counted(count, 'check')}"
 
+    # -- the failure that is explained -----------------------------------------------------------
+
+    @property
+    def first(self) -> Verdict | None:
+        """The failure that the report explains."""
+        return next(self._uncollapsed_failures(), None)
+
+    def _uncollapsed_failures(self) -> Iterator[Verdict]:
+        return (verdict for verdict in self.failures if verdict.check.name not in self.collapsed)
+
     @property
     def explanation(self) -> list[ReportField]:
         """The broken rule, what happened, where to look, and the rule's source."""
-        verdict = self.first
-        if verdict is None:
-            return []
-        # With a main cause, ``result`` already shows the title. Do not repeat it.
-        is_in_result = main_cause(verdict) and verdict.what.removesuffix(".") == verdict.check.title
-        fields = [
-            ReportField(_label_of_title(verdict), "" if main_cause(verdict) else broken_rule(verdict)),
-            ReportField(WHAT_HAPPENED, "" if is_in_result else verdict.what),
-            ReportField(LOOK_AT, look_at(verdict)),
-            ReportField(REFERENCE, reference(verdict)),
-        ]
-        return [field for field in fields if field.text]
+        return explanation_of(self.first) if self.first else []
 
     @property
     def commands(self) -> list[ReportField]:
@@ -210,6 +179,36 @@ class Outline:
         if not self.whole:
             functions.append("replay")
         return [ReportField(function, command(function, self.first)) for function in functions]
+
+    @property
+    def example(self) -> Counterexample | None:
+        """The counterexample of the failure that the report explains."""
+        return self.first.counterexample if self.first else None
+
+    @property
+    def last(self) -> int | None:
+        """How many of the counterexample's steps are shown, or None for all."""
+        return None if self.whole else SHOWN
+
+    @property
+    def steps_have_output(self) -> bool:
+        """Whether a handler printed something in a step that the report shows."""
+        return bool(self.example and any(step.printed for _, step in self.example.numbered(self.last)))
+
+    # -- the closing notes -----------------------------------------------------------------------
+
+    @property
+    def further(self) -> list[Verdict]:
+        """The failures that are only listed, except those that stopped at the first one's exception."""
+        others = (verdict for verdict in self.failures if verdict is not self.first)
+        return [verdict for verdict in others if not self._repeats_exception(verdict)]
+
+    def _repeats_exception(self, verdict: Verdict) -> bool:
+        """Whether another check raised the same type of exception, on the same line, as the first failure."""
+        if self.first is None or verdict is self.first:
+            return False
+        type_and_line = origin(self.first.what)  # "" if the failure was not an exception
+        return bool(type_and_line) and origin(verdict.what) == type_and_line
 
     @property
     def footnotes(self) -> Iterator[str]:
@@ -229,24 +228,11 @@ class Outline:
         return "skipped: fix this failure first" if self.mark == MARKS["failed"] else "to run"
 
     @property
-    def first_warnings(self) -> list[str]:
-        """The warnings that precede the result, because they may explain every failure.
-
-        Each is an ``Omission``: a statement that the answer needs was skipped when its cell was loaded.
-        """
-        return [warning for warning in self.warnings if isinstance(warning, Omission) and self.has_failed]
-
-    @property
     def other_warnings(self) -> list[str]:
         """The remaining warnings. An exercise that seems unwritten gets only omissions, which may be why."""
         if self.is_unwritten:
             return [warning for warning in self.warnings if isinstance(warning, Omission)]
         return [warning for warning in self.warnings if warning not in self.first_warnings]
-
-    @property
-    def steps_have_output(self) -> bool:
-        """Whether a handler printed something in a step that the report shows."""
-        return bool(self.example and any(step.printed for _, step in self.example.numbered(self.last)))
 
     @property
     def printed(self) -> Printed | None:
@@ -264,30 +250,6 @@ class Outline:
         others = [verdict for verdict in self.verdicts if verdict.status in ("passed", *NOT_STARTED)]
         candidates = [*self._uncollapsed_failures(), *others]
         return next((verdict for verdict in candidates if verdict.printed), None)
-
-
-def _label_of_title(verdict: Verdict) -> str:
-    if verdict.status != "failed":
-        return NOT_TESTED
-    was_stopped = bool(problem(verdict))  # by an exception, for example, before it could judge its rule
-    return PROBLEM if was_stopped else BROKEN_RULE
-
-
-def command(function: str, verdict: Verdict) -> str:
-    """Return the call of ``debug`` or ``replay`` for a verdict's counterexample, or "" if it has none."""
-    if verdict.counterexample is None:
-        return ""
-    return f'{function}("{verdict.check.exercise}", "{verdict.counterexample.name}")'
-
-
-def evidence_of(verdict: Verdict) -> list[str]:
-    """Return the lines that say what a passed check has tested, and what it does not show."""
-    lines = []
-    if verdict.evidence:
-        lines.append(verdict.evidence)
-    if verdict.check.not_shown:
-        lines.append(f"This check does not show: {verdict.check.not_shown}")
-    return lines
 
 
 def name_of(exercise: str) -> str:

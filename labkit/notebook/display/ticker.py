@@ -19,6 +19,7 @@ from contextvars import copy_context
 from typing import Any
 
 from labkit.judging import minimize
+from labkit.notebook.display.progress_line import ProgressCell, ProgressLine
 from labkit.notebook.display.shell import notebook_shell
 
 DELAY_S = 2.0
@@ -27,20 +28,13 @@ INTERVAL_S = 1.0
 
 
 class Ticker:
-    """A context manager that displays progress. It displays nothing outside a ``with`` block.
-
-    Jupyter cannot clear just part of a cell's output. The output is therefore cleared only if the check is
-    the cell's sole statement. In any other cell, the progress line is replaced with empty output instead.
-    """
+    """A context manager that displays progress. It displays nothing outside a ``with`` block."""
 
     def __init__(self, subject: str = "") -> None:
         self._subject = subject
         self._current_check = ""
         self._minimizing_note = ""
-        self._is_interactive = False
-        self._owns_cell = False  # whether the check is its cell's sole statement
-        self._needs_clearing = False
-        self._line: Any = None  # IPython's handle on the progress line, while that is displayed
+        self._output = ProgressLine()
         self._started = time.monotonic()
         self._lock = threading.Lock()
         self._done = threading.Event()
@@ -49,12 +43,14 @@ class Ticker:
     def __enter__(self) -> Ticker:
         kernel: Any = getattr(notebook_shell(), "kernel", None)
         request = kernel.get_parent("shell").get("content", {}) if hasattr(kernel, "get_parent") else {}
-        self._is_interactive = bool(request.get("allow_stdin"))  # only a person can answer input()
-        self._owns_cell = self._is_interactive and _is_one_check(request.get("code", ""))
-        if self._owns_cell:
+        is_interactive = request.get("allow_stdin")  # only a person can answer input()
+        if not is_interactive:
+            return self
+        if _is_one_check(request.get("code", "")):
+            self._output = ProgressCell()
             self._buffer_output()
-        if self._is_interactive:
-            self._start_ticking()
+        self._cleanup.callback(self._output.erase)
+        self._start_ticking()
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -73,7 +69,6 @@ class Ticker:
         self._cleanup.enter_context(redirect_stdout(buffer))
 
     def _start_ticking(self) -> None:
-        self._cleanup.callback(self._erase)
         token = minimize.progress.set(self.minimizing)
         self._cleanup.callback(minimize.progress.reset, token)
 
@@ -92,17 +87,12 @@ class Ticker:
         self._minimizing_note = f" (failed; minimizing the counterexample, {percent}%)"
 
     def show(self, report: object) -> None:
-        """Replace the cell's output with `report`, which contains the results so far."""
-        if self._owns_cell:
-            from IPython.display import clear_output, display
-
+        """Display the results so far above the progress line, if the check has the cell to itself."""
+        if isinstance(self._output, ProgressCell):
             with self._lock:
-                clear_output(wait=True)
-                display(report)
-                was_shown = self._line is not None
-                self._line = None
-                self._needs_clearing = True
-                if was_shown:
+                had_line = self._output.is_visible
+                self._output.replace_with(report)
+                if had_line:
                     self._draw()
 
     def _tick(self) -> None:
@@ -113,24 +103,10 @@ class Ticker:
                 self._draw()
 
     def _draw(self) -> None:
-        from IPython.display import display
-
         elapsed_s = time.monotonic() - self._started
         text = f"Checking {self._subject} ({elapsed_s:.0f} s) … {self._current_check}"
         text += self._minimizing_note
-        if self._line is None:
-            self._line = display({"text/plain": text.rstrip()}, raw=True, display_id=True)
-        else:
-            self._line.update({"text/plain": text.rstrip()}, raw=True)
-        self._needs_clearing = True
-
-    def _erase(self) -> None:
-        from IPython.display import clear_output
-
-        if self._owns_cell and self._needs_clearing:
-            clear_output(wait=True)
-        elif self._line is not None:
-            self._line.update({}, raw=True)
+        self._output.draw(text.rstrip())
 
 
 def _is_one_check(cell: str) -> bool:

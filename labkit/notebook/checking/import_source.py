@@ -1,0 +1,133 @@
+"""Record where a tested class or module comes from, and import its current version in a later session::
+
+ImportSource("Server", "store", "/home/ada/store.py")     # a class in a file
+ImportSource("", "store", "/home/ada/store.py")           # the whole module
+ImportSource("Server", "<project>", "/home/ada/my_lab")   # a class from load_project()
+ImportSource("Server", "__main__", "")                    # a class in a notebook
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from functools import cache
+from importlib import import_module
+from pathlib import Path
+from types import ModuleType
+from typing import NamedTuple
+
+from labkit.nodes.node import Node
+from labkit.notebook.checking.project_module import LAB_ATTRIBUTE, project_module
+from labkit.notebook.course.lab import CourseError, lab_around
+
+ClassOrModule = type[Node] | ModuleType
+"""A node class, or a module that defines node classes."""
+PROJECT_MODULE = "<project>"
+"""The module name that stands for a program from ``load_project()``."""
+
+
+class ImportSource(NamedTuple):
+    """Where a part of the program comes from. It is saved as a list."""
+
+    class_name: str
+    """The name of the class, or "" for the whole module."""
+    module_name: str
+    location: str
+    """The module's file, the lab's folder for a project, or "" for a notebook."""
+
+
+class NotSaved(Exception):
+    """Raised if a failing run cannot be saved. The message gives the reason."""
+
+
+def source_of(part: ClassOrModule) -> ImportSource:
+    """Return where `part` can be imported from. Raise NotSaved if it cannot, as for a local class."""
+    class_name = part.__name__ if isinstance(part, type) else ""
+    for project in _loaded_projects():
+        if project is part or vars(project).get(class_name) is part:
+            lab = vars(project)[LAB_ATTRIBUTE]
+            return ImportSource(class_name, PROJECT_MODULE, str(lab.folder.resolve()))
+
+    module = sys.modules.get(part.__module__) if isinstance(part, type) else part
+    if module is None or (class_name and vars(module).get(class_name) is not part):
+        raise NotSaved(
+            f"the debugger can only load classes from the top level of a file; move {class_name} there"
+        )
+    return ImportSource(class_name, module.__name__, _file_of(module))
+
+
+def _loaded_projects() -> list[ModuleType]:
+    """Return the modules that ``load_project()`` has created."""
+    programs = [module for name, module in list(sys.modules.items()) if name.startswith("labkit_program_")]
+    return [module for module in programs if LAB_ATTRIBUTE in vars(module)]
+
+
+def import_parts(sources: Sequence[ImportSource]) -> list[ClassOrModule]:
+    """Import the current version of each class or module."""
+    import_once = cache(_import_from)  # so that a project is loaded only once for all of its classes
+    parts: list[ClassOrModule] = []
+    for source in sources:
+        module = import_once(source.module_name, source.location)
+        if not source.class_name:
+            parts.append(module)
+        elif source.class_name in vars(module):
+            parts.append(vars(module)[source.class_name])
+        else:
+            location = source.location or "this session"
+            raise CourseError(f"{location} no longer defines {source.class_name}; run the test again")
+    return parts
+
+
+def _import_from(name: str, location: str) -> ModuleType:
+    """Import the module `name`, which was at `location` when the test ran."""
+    if location and not Path(location).exists():
+        raise CourseError(f"{location} no longer exists; run the test again")
+    if name == PROJECT_MODULE:
+        return _import_project(location)
+    if name in sys.modules and _file_of(sys.modules[name]) == location:
+        return sys.modules[name]
+    if not location:
+        raise CourseError("the classes of this run were defined in a notebook; open it there")
+    return _import_file(name, location)
+
+
+def _import_project(folder: str) -> ModuleType:
+    lab = lab_around(Path(folder))
+    if lab is None:
+        raise CourseError(f"{folder} is no longer the folder of a lab; run the test again")
+    return project_module(lab)
+
+
+def _import_file(name: str, location: str) -> ModuleType:
+    """Import the module `name`, and make sure that it comes from the file at `location`."""
+    path = Path(location)
+    if name == "__main__":  # the test ran as a script
+        name = path.stem
+    _make_importable(name, path)
+    try:
+        module = import_module(name)
+    except Exception as error:
+        first_line = str(error).partition("\n")[0]
+        raise CourseError(
+            f"importing {location} raised {type(error).__name__}: {first_line}. If the file runs its test, "
+            'put that call under if __name__ == "__main__":'
+        ) from None
+    if _file_of(module) != location:
+        raise CourseError(f"another module called {name} is in use; start Python in {path.parent}")
+    return module
+
+
+def _make_importable(name: str, file: Path) -> None:
+    """Add the folder to ``sys.path`` from which ``import name`` finds `file`."""
+    package_depth = name.count(".")
+    if file.stem == "__init__":
+        package_depth += 1
+    root = str(file.parents[package_depth])
+    if root not in sys.path:
+        sys.path.insert(0, root)
+
+
+def _file_of(module: ModuleType) -> str:
+    """Return the absolute path of a module's file, or "" if it has none."""
+    file = vars(module).get("__file__")
+    return str(Path(file).resolve()) if file else ""

@@ -1,0 +1,66 @@
+"""Describe one *verdict*, the result of one check, for a report. A failure gets labelled fields::
+
+broken rule     at most one leader per term
+what happened   n1 and n2 both lead term 3
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from labkit.judging.explanation import broken_rule, look_at, problem, reference
+from labkit.judging.verdict import Verdict, main_cause
+
+# The labels of a report's fields. A check's title gets one of the first three.
+BROKEN_RULE = "broken rule"  # a violation
+PROBLEM = "problem"  # the check was stopped
+NOT_TESTED = "no verdict on"  # the check was inconclusive
+WHAT_HAPPENED = "what happened"
+LOOK_AT = "look at"
+REFERENCE = "reference"
+WHAT_MAX = 600
+"""The length at which a failure message is cut. It can be very long if it compares two node states."""
+
+
+class ReportField(NamedTuple):
+    """A labelled line of a report, such as "what happened"."""
+
+    label: str
+    text: str
+
+
+def explanation_of(verdict: Verdict) -> list[ReportField]:
+    """Return the fields that explain a failure, without the empty ones."""
+    # A main cause is a general problem, such as code that does not load. The report's first line names it.
+    is_in_result = main_cause(verdict) and verdict.what.removesuffix(".") == verdict.check.title
+    fields = [
+        ReportField(_label_of_title(verdict), "" if main_cause(verdict) else broken_rule(verdict)),
+        ReportField(WHAT_HAPPENED, "" if is_in_result else verdict.what),
+        ReportField(LOOK_AT, look_at(verdict)),
+        ReportField(REFERENCE, reference(verdict)),
+    ]
+    return [field for field in fields if field.text]
+
+
+def _label_of_title(verdict: Verdict) -> str:
+    if verdict.status != "failed":
+        return NOT_TESTED
+    was_stopped = bool(problem(verdict))  # by an exception, for example, before it could judge its rule
+    return PROBLEM if was_stopped else BROKEN_RULE
+
+
+def command(function: str, verdict: Verdict) -> str:
+    """Return the call of ``debug`` or ``replay`` for a verdict's counterexample, or "" if it has none."""
+    if verdict.counterexample is None:
+        return ""
+    return f'{function}("{verdict.check.exercise}", "{verdict.counterexample.name}")'
+
+
+def evidence_of(verdict: Verdict) -> list[str]:
+    """Return the lines that say what a passed check has tested, and what it does not show."""
+    lines = []
+    if verdict.evidence:
+        lines.append(verdict.evidence)
+    if verdict.check.not_shown:
+        lines.append(f"This check does not show: {verdict.check.not_shown}")
+    return lines
