@@ -16,7 +16,8 @@ from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError, Lab, is_strict, lab_of
 from labkit.notebook.program import progress_file, reference_solutions
 from labkit.notebook.program.project import project_of
-from labkit.notebook.study.predictions import VerbatimText, predict
+from labkit.notebook.study.prediction_views import VerbatimText
+from labkit.notebook.study.predictions import predict
 from labkit.notebook.study.progress_report import progress
 
 __all__ = ["hint", "predict", "progress", "solution"]

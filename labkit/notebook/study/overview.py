@@ -2,47 +2,30 @@
 
 For example, ``read_overview(labs_in(root)).suggested[0].next_notebook`` is the notebook to open next.
 
-A *question* is anything that ``check`` takes, such as the exercise "9.1". A lab's *record* is the JSON object
-in its progress file. These sections of it, all keyed by question, are read here:
-
-- "attempts": how often the question was checked.
-- "passed": its check has ended as expected in a notebook. A few examples are expected to fail.
-- "passed_code" and "answers": the learner's code has really passed its check.
-- "latest_failed": whether its latest check failed.
+A *question* is anything that ``check`` takes, such as the exercise "9.1".
 """
 
 from __future__ import annotations
 
 import re
-import time
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, NamedTuple
 
 from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.lab import Lab, load_lab
 from labkit.notebook.course.lab_files import notebooks_of
 from labkit.notebook.course.lab_progress import LabProgress
 from labkit.notebook.course.next_step import suggested_labs
-from labkit.notebook.course.places import Place, places_of, running_notebook
+from labkit.notebook.course.places import Place, places_of
 from labkit.notebook.course.prerequisites import Listing, read_listings
 from labkit.notebook.course.settings import CourseSettings, read_course_settings
-from labkit.notebook.program import progress_file
-from labkit.notebook.program.check_history import LATEST_FAILED, PASSED_CODE
+from labkit.notebook.study.progress_record import (
+    read_progress_record,
+)
 
-LATEST_CHECK_SECTION = "position"
-"""The section of the progress file that has the latest check. The files of older releases lack it."""
 ORIGINAL_NAME = re.compile(r"(?P<lab>\d\d)(?P<letter>[a-z]?)_(?P<topic>\w+)")
 """Matches the name of a notebook as the course supplies it, such as ``09b_log``."""
-
-
-class LatestCheck(NamedTuple):
-    """A lab's latest check, with its Unix time and the file name of the notebook that ran it, if any."""
-
-    question: str
-    time: float
-    notebook: str = ""
 
 
 @dataclass(frozen=True)
@@ -150,20 +133,12 @@ def read_overview(labs: Sequence[Lab]) -> Overview:
     return Overview(settings, list(overviews.values()), suggested)
 
 
-def record_latest_check(lab: Lab, question: str) -> None:
-    """Remember that the learner is working on `question` now."""
-    notebook = running_notebook()
-    latest = LatestCheck(question, time.time(), notebook.name if notebook else "")
-    progress_file.remember(lab, LATEST_CHECK_SECTION, "latest", latest._asdict())
-
-
 def _read_lab(lab: Lab, listing: Listing, ungraded: Collection[str]) -> LabOverview:
-    record = progress_file.kept(lab)
-    latest = _latest_check(lab, record)
-    places = places_of(lab, latest.notebook)
+    record = read_progress_record(lab)
+    places = places_of(lab, record.latest.notebook)
     questions = list(places)
 
-    latest_question = latest.question if latest.question in places else _furthest_attempted(questions, record)
+    latest_question = record.latest_among(questions)
     notebook_questions = []
     if latest_question:
         notebook = places[latest_question].path
@@ -172,43 +147,11 @@ def _read_lab(lab: Lab, listing: Listing, ungraded: Collection[str]) -> LabOverv
     progress = LabProgress(
         listing=listing,
         questions=questions,
-        passed=_completed(record),
-        saved_at=latest.time,
+        passed=record.completed,
+        saved_at=record.latest.time,
         latest_question=latest_question,
         notebook_questions=notebook_questions,
-        failing=_failing(record),
+        failing=record.failing,
         ungraded=ungraded,
     )
     return LabOverview(lab, progress, places)
-
-
-def _latest_check(lab: Lab, record: Mapping[str, Any]) -> LatestCheck:
-    match _section(record, LATEST_CHECK_SECTION).get("latest"):
-        case {"question": str(question), "time": float(seconds), "notebook": str(notebook)}:
-            return LatestCheck(question, seconds, notebook)
-    return LatestCheck(question="", time=progress_file.saved_at(lab))
-
-
-def _furthest_attempted(questions: Sequence[str], record: Mapping[str, Any]) -> str:
-    """Estimate the latest check in a progress file that does not record it."""
-    reached = _completed(record) | _failing(record) | _section(record, "attempts").keys()
-    return next((question for question in reversed(questions) if question in reached), "")
-
-
-def _completed(record: Mapping[str, Any]) -> set[str]:
-    """Return the questions that were checked with the expected result, in a notebook or in a terminal."""
-    return {*_section(record, "passed"), *_section(record, PASSED_CODE)}
-
-
-def _failing(record: Mapping[str, Any]) -> set[str]:
-    """Return the questions whose latest check failed, unless it was meant to."""
-    failed = {question for question, has_failed in _section(record, LATEST_FAILED).items() if has_failed}
-    # An example that is wrong on purpose counts as completed, although no code has ever passed its check.
-    passed_by_code = {*_section(record, PASSED_CODE), *_section(record, "answers")}
-    expected_to_fail = _completed(record) - passed_by_code
-    return failed - expected_to_fail
-
-
-def _section(record: Mapping[str, Any], name: str) -> Mapping[str, Any]:
-    section = record.get(name)
-    return section if isinstance(section, dict) else {}

@@ -11,7 +11,7 @@ from labkit.notebook.course.lab import Lab, course_root, is_strict, lab_around
 from labkit.notebook.course.places import running_notebook
 from labkit.notebook.study.overview import Overview, labs_in, read_overview
 from labkit.notebook.study.overview_html import render_overview
-from labkit.notebook.study.predictions import VerbatimText
+from labkit.notebook.study.prediction_views import VerbatimText
 
 
 def progress() -> VerbatimText:

@@ -15,6 +15,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Callable
+from enum import Enum, auto
 from typing import Any
 
 from labkit.cluster import Cluster
@@ -38,6 +39,15 @@ EDITED_BEFORE_START = "You have edited your code, so the button first starts new
 EDITED_SINCE_START = (
     "This run has your code from before your latest edit. Run this cell again for the new code."
 )
+
+
+class TourPhase(Enum):
+    """The state of a tour, which decides what the guide's button does."""
+
+    READY = auto()  # the button runs the next step
+    BUSY = auto()  # a step or a restart is in progress: clicks are ignored
+    STOPPED = auto()  # the processes ended before the first step: the button starts new ones, and runs it
+    ENDED = auto()  # the tour has passed, failed or lost its processes: the button restarts it
 
 
 class LiveTour(TourPanel):
@@ -71,12 +81,20 @@ class LiveTour(TourPanel):
         self._close_when_idle(self.cluster)
         caveat = self._caveat_for(self.cluster.bundle)
         self._guide = script.new_guide(Narration(script.title, script.introduction), caveat)
-        self._needs_new_cluster = False
+        self._has_lost_cluster = False
         self._shows_recording = False  # after ``play``, the finished run is displayed as slides
         self._runner = StepRunner(script, self, self._guide)
         self.clear_failures()
         self.snapshots: list[dict[str, Any]] = [{"panel": self.snapshot(), "caveat": caveat}]
         """The slides for a ``RecordedTour``: one before the first step, and one after each step."""
+
+    @property
+    def _phase(self) -> TourPhase:
+        if self._guide.is_running:
+            return TourPhase.BUSY
+        if not self._guide.has_next:
+            return TourPhase.ENDED
+        return TourPhase.STOPPED if self._has_lost_cluster else TourPhase.READY
 
     @property
     def steps(self) -> list[Narration]:
@@ -92,7 +110,7 @@ class LiveTour(TourPanel):
     async def next(self) -> None:
         """Run the next step, as the tour's button does. Use with ``await``."""
         self._update_narration()
-        if self._guide.has_next and not self._guide.is_running:
+        if self._phase in (TourPhase.READY, TourPhase.STOPPED):
             await self._advance()
 
     @waiting
@@ -100,7 +118,7 @@ class LiveTour(TourPanel):
         """Run the remaining steps, and stop the processes. Use with ``await``."""
         try:
             while self._guide.has_next:
-                if self._guide.is_running:  # a click has already started a step
+                if self._phase is TourPhase.BUSY:  # a click has already started a step
                     await asyncio.sleep(self.tick_s)
                 else:
                     await self.next()
@@ -134,7 +152,7 @@ class LiveTour(TourPanel):
         self.cluster.used_at = time.monotonic()
         self._update_narration()
         is_handling_click = self._click_task is not None and not self._click_task.done()
-        if self._guide.is_running or is_handling_click:
+        if self._phase is TourPhase.BUSY or is_handling_click:
             return
 
         if name == "diagram":
@@ -149,28 +167,28 @@ class LiveTour(TourPanel):
 
     async def _advance(self) -> None:
         """Do what the button says: run the next step, or restart a tour that has ended."""
-        has_ended = not self._guide.has_next
-        starts_with_old_code = not self.steps and self._is_outdated(self.cluster.bundle)
-        if has_ended or self._needs_new_cluster or starts_with_old_code:
-            await self._restart()
-        if not has_ended and self._guide.has_next:  # after a failed restart, there is no next step
+        if self._guide.has_next:
             await self._run_step()
+        else:
+            await self._restart()
         self._stage += 1
         self._update_widget()
 
     async def _run_step(self) -> None:
-        step = self._runner.begin_step()
-        self._update_widget()
-        reveals = await self._runner.run_step(step)
-        self._update_caveat()
-        self.snapshots.append(self._runner.record_step(reveals))
+        """Run the next step, on new processes if the current ones are gone or would start with old code."""
+        starts_with_old_code = not self.steps and self._is_outdated(self.cluster.bundle)
+        if self._has_lost_cluster or starts_with_old_code:
+            await self._restart()
+        if self._guide.has_next:  # after a failed restart, there is no next step
+            snapshot = await self._runner.run_next(on_begin=self._update_widget, on_end=self._update_caveat)
+            self.snapshots.append(snapshot)
 
     # -- starting and stopping the cluster ------------------------------------------------------
 
     async def _restart(self) -> None:
         """Start a new cluster with the learner's current code, and go back to the introduction."""
         self._guide.abandon(Narration(self._script.title, "Starting new processes…"))
-        self._needs_new_cluster = True
+        self._has_lost_cluster = True
         self._guide.is_running = True  # clicks are ignored meanwhile
         self._update_widget()
         await asyncio.sleep(self.tick_s)  # let the widget show that, since starting blocks the event loop
@@ -190,7 +208,7 @@ class LiveTour(TourPanel):
         when_idle(lambda: cluster.used_at, expire)
 
     def _announce_stop(self, reason: str) -> None:
-        self._needs_new_cluster = True
+        self._has_lost_cluster = True
         guide = self._guide
         script = self._script
         if guide.has_next and not self.steps:  # as after Run All, if a later cell starts a cluster
@@ -232,12 +250,12 @@ class LiveTour(TourPanel):
 
     def _update_narration(self) -> None:
         """Between steps, replace a narration that no longer describes the cluster."""
-        if self._guide.is_running or self._shows_recording or self._needs_new_cluster:
+        if self._phase is TourPhase.BUSY or self._shows_recording or self._has_lost_cluster:
             return
         if self.is_over:  # the cluster is closed
             self._announce_stop("The cluster was closed, or another cell started a new one.")
         else:
-            self._runner.narrate_free_play()
+            self._runner.free_play.narrate()
 
     def _free_play_invitation(self) -> str:
         if self._guide.shown.tone != "passed" or self.is_over:

@@ -23,7 +23,7 @@ from labkit.nodes import stops
 from labkit.nodes.message import NodeId
 from labkit.notebook.tour.run import State
 from labkit.notebook.tour.script import Script
-from labkit.notebook.tour.tables import displayed, labelled_as_disk, marked_cells, monitored
+from labkit.notebook.tour.tables import apply_script, labelled_as_disk, marked_cells
 from labkit.state.conflicts import Conflict, Mark
 from labkit.state.replicas import Replica
 
@@ -68,30 +68,22 @@ class TourPanel(Panel):
         With a monitor, the nodes' own attributes are left out, as they could reveal a project's solution.
         """
         with stops.ignored():  # the tour itself reports an unwritten exercise
-            state = self._next_state(self._shown_replicas(with_own_state=self._script.monitor is None))
-        return state | {"lines": [], "flights": [], "actions": [], "link": {**self.link}, "isOver": False}
+            replicas = self._replicas() if self._script.monitor is None else self._monitor_replicas()
+            frame = self._next_state(replicas)
+        return frame | {"lines": [], "flights": [], "actions": [], "link": {**self.link}, "isOver": False}
 
-    def _shown_replicas(self, with_own_state: bool) -> dict[str, Replica]:
-        """Return the nodes' current states, after the script's ``monitor`` and then its ``display``."""
-        self._read_trace()
-        script = self._script
+    def _monitor_replicas(self) -> dict[str, Replica]:
+        """Return replicas that have only the monitor's state."""
+        self._read_trace()  # updates ``self.status``
         empty = {node_id: Replica(attributes={}, status=self.status[node_id]) for node_id in self.nodes}
-        replicas = super()._replicas() if with_own_state else empty
-        if script.monitor:
-            derived = script.monitor(self.cluster)
-            replicas = {
-                node_id: monitored(replica, derived.get(node_id, {})) for node_id, replica in replicas.items()
-            }
-        if script.display:
-            replicas = {
-                node_id: displayed(node_id, replica, script.display) for node_id, replica in replicas.items()
-            }
-        return replicas
+        return apply_script(empty, self._script, self.cluster)
 
-    # -- overrides of Panel ---------------------------------------------------------------------
+    # To refresh, Panel reads ``_replicas()``, and passes them to ``_next_state``. That builds a *frame*, the
+    # JSON object that the widget draws, with the help of ``_tables``. A tour adjusts all three.
 
     def _replicas(self) -> dict[str, Replica]:
-        return self._shown_replicas(with_own_state=True)
+        self._read_trace()
+        return apply_script(super()._replicas(), self._script, self.cluster)
 
     def _tables(self, replicas: dict[str, Replica]) -> Element | None:
         if self._script.monitor_reads_disks:
@@ -99,7 +91,7 @@ class TourPanel(Panel):
         return state_tables(replicas, self.members, self._script.heading, self._marked_cells)
 
     def _next_state(self, replicas: dict[str, Replica]) -> dict[str, Any]:
-        state = super()._next_state(replicas)
+        frame = super()._next_state(replicas)
         if self._has_failed_step:
-            state["violation"] = ""  # the narration already says what went wrong
-        return state
+            frame["violation"] = ""  # the narration already says what went wrong
+        return frame

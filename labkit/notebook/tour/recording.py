@@ -7,13 +7,13 @@ colours that bar, and its *reveals* are the outcomes of questions that the learn
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from labkit.cluster.recording import ENDS, load_recording
-from labkit.figures.guide import Narration
+from labkit.figures.guide import Guide, Narration
 from labkit.figures.tour import Slides
 from labkit.nodes.trace import Trace
 from labkit.notebook.course.lab import CourseError
@@ -23,51 +23,6 @@ from labkit.notebook.tour.script import Script
 
 RECORDED_KINDS = ("start", "crash", "pause", "resume", "net", "invoke", *ENDS)
 """The events in a tour's recording. The others are bulky, and could reveal a project's solution."""
-
-
-class RecordedTour(Slides):
-    """A tour that has already run. `cluster` has its history, and `steps` has the narration of each step.
-
-    Each of the `snapshots` has the ``panel`` that was shown, and the ``text``, ``tone`` and ``reveals`` of
-    the step that led to it. `notice` says whose run this is. The first snapshot may have a ``caveat``.
-    """
-
-    def __init__(
-        self, script: Script, snapshots: Sequence[dict[str, Any]], cluster: Any, notice: str
-    ) -> None:
-        self.cluster = cluster
-        introduction = Narration(f"{script.title} (a recording)", script.introduction, notes=(notice,))
-        guide = script.new_guide(introduction, snapshots[0].get("caveat", ""))
-        first_sentence = notice.partition(". ")[0].rstrip(".")
-        recording_fields = {"isRecorded": True, "isRunning": False, "caption": first_sentence}
-
-        # Take the guide through the steps again, and keep its bar for each slide.
-        slides = []
-        for stage, snapshot in enumerate(snapshots):
-            extra_buttons = []
-            if stage > 0:  # the first snapshot is from before the first step
-                guide.begin()
-                notes = revealed(snapshot["reveals"])
-                has_next = stage + 1 < len(snapshots)
-                guide.finish(snapshot["text"], snapshot["tone"], notes, continues=has_next)
-                extra_buttons.append(("Back", "back"))
-            bar = guide.bar(restart="Replay the recording", others=extra_buttons)
-            slides.append({**snapshot["panel"], **recording_fields, "guide": bar, "stage": stage})
-
-        self.steps = guide.steps
-        self.passed = guide.shown.tone == "passed"
-        super().__init__(slides, f"{script.title}. {notice}\n{guide.text()}")
-
-    def close(self) -> None:
-        """Do nothing, since a recording has no processes."""
-
-
-def revealed(reveals: Iterable[Sequence[Any]]) -> list[str]:
-    """Return a line for each (prediction key, outcome), with the question and the learner's guess."""
-    outcomes = [reveal(*key_and_outcome) for key_and_outcome in reveals]
-    # If the question's cell has not run, ``reveal`` returns only a reminder, which has no ``paragraph``.
-    texts = [getattr(outcome, "paragraph", outcome.text) for outcome in outcomes]
-    return [" ".join(text.split()).removesuffix(".") + "." for text in texts]
 
 
 def load_tour(script: Script, path: Path, reason: str) -> RecordedTour:
@@ -94,3 +49,52 @@ def save_tour(tour: Any, path: Path) -> None:
     )
     path.parent.mkdir(exist_ok=True)
     stripped.save(path)
+
+
+class RecordedTour(Slides):
+    """A tour that has already run. `cluster` has its history, and `steps` has the narration of each step.
+
+    `notice` says whose run this is. `snapshots` has one entry for the introduction, and one for each step::
+
+        {"panel": {...}, "caveat": ""}
+        {"panel": {...}, "text": "n2 leads now.", "tone": "passed", "reveals": [("failover", "yes")]}
+    """
+
+    def __init__(
+        self, script: Script, snapshots: Sequence[dict[str, Any]], cluster: Any, notice: str
+    ) -> None:
+        self.cluster = cluster
+        introduction = Narration(f"{script.title} (a recording)", script.introduction, notes=(notice,))
+        guide = script.new_guide(introduction, snapshots[0].get("caveat", ""))
+        first_sentence = notice.partition(". ")[0].rstrip(".")
+        recording_fields = {"isRecorded": True, "isRunning": False, "caption": first_sentence}
+
+        slides = [
+            {**snapshots[stage]["panel"], **recording_fields, "guide": bar, "stage": stage}
+            for stage, bar in enumerate(_replay_narration(guide, steps=snapshots[1:]))
+        ]
+
+        self.steps = guide.steps
+        self.passed = guide.shown.tone == "passed"
+        super().__init__(slides, f"{script.title}. {notice}\n{guide.text()}")
+
+    def close(self) -> None:
+        """Do nothing, since a recording has no processes."""
+
+
+def _replay_narration(guide: Guide, steps: Sequence[dict[str, Any]]) -> Iterator[object]:
+    """Take a new guide through the recorded steps. Yield its bar for the introduction and after each step."""
+    restart = "Replay the recording"
+    yield guide.bar(restart=restart, others=[])
+    for number, step in enumerate(steps, 1):
+        guide.begin()
+        guide.finish(step["text"], step["tone"], revealed(step["reveals"]), continues=number < len(steps))
+        yield guide.bar(restart=restart, others=[("Back", "back")])
+
+
+def revealed(reveals: Iterable[Sequence[Any]]) -> list[str]:
+    """Return a line for each (prediction key, outcome), with the question and the learner's guess."""
+    outcomes = [reveal(*key_and_outcome) for key_and_outcome in reveals]
+    # If the question's cell has not run, ``reveal`` returns only a reminder, which has no ``paragraph``.
+    texts = [getattr(outcome, "paragraph", outcome.text) for outcome in outcomes]
+    return [" ".join(text.split()).removesuffix(".") + "." for text in texts]

@@ -35,14 +35,31 @@ class TourStep(NamedTuple):
 
 @dataclass(eq=False)
 class Script:
-    """The declaration of a tour. ``Tour`` describes the fields."""
+    """The declaration of a tour. The *guide* is the bar with the narration and the button.
+
+    - `name`: the tour's recording is ``recorded/NAME.json``.
+    - `title`, `introduction`: what the guide says before the first step.
+    - `needs`: the exercises that the system runs, including those of earlier labs. While one of them is not
+      written, or a project is not started, the tour shows its recording. While one has not passed its
+      check, the tour runs with a warning. For a project, that warning covers the `checks` of the steps.
+    - `link`, `time_scale`, `seed`, `derive`: as for ``Cluster``.
+    - `shown`: the nodes and clients to draw. By default, these are all nodes.
+    - `display`: a function of (id, state, show) that replaces the nodes' ``__display__``.
+    - `monitor`: a function from the cluster to a state for each id, derived from the messages. It replaces
+      the nodes' own state in the script and the recording. A project's tour must have one.
+    - `example`: the operation with which the panel's client form is filled in.
+    - `heading`: the title of the members' tables, such as "Shards".
+    - `monitor_reads_disks`: the monitor's state of a crashed node is what the node has on its disk.
+    - `explain`: a function of (run, violation) that returns a ``StepFailed`` that rewords it, or None.
+    - `shows_flaw`: the protocol is wrong on purpose, so the last step is not shown as a success.
+    """
 
     name: str
     title: str
     introduction: str
     system: System
     _: KW_ONLY
-    needs: Sequence[str] = ()  # the ids of the exercises that the system runs
+    needs: Sequence[str] = ()
 
     # Passed on to the cluster.
     link: Link = field(default_factory=Link)
@@ -51,15 +68,15 @@ class Script:
     derive: Sequence[Derive] = ()
 
     # The panel's contents.
-    shown: Sequence[NodeId] = ()  # the nodes and clients to draw
-    display: Callable[[NodeId, State, Show], None] | None = None  # chooses a node's fields to show
-    monitor: Callable[[Any], Mapping[NodeId, State]] | None = None  # derives state from a cluster's messages
-    example: Call | None = None  # fills in the request form
+    shown: Sequence[NodeId] = ()
+    display: Callable[[NodeId, State, Show], None] | None = None
+    monitor: Callable[[Any], Mapping[NodeId, State]] | None = None
+    example: Call | None = None
     heading: str = "Replicas"
-    monitor_reads_disks: bool = False  # the monitor's state of a crashed node is labelled "on disk"
+    monitor_reads_disks: bool = False
 
-    explain: Callable[[Run, Violation], StepFailed | None] | None = None  # rewords a violation
-    shows_flaw: bool = False  # the protocol is wrong on purpose
+    explain: Callable[[Run, Violation], StepFailed | None] | None = None
+    shows_flaw: bool = False
     steps: list[TourStep] = field(default_factory=list, init=False)
 
     def step(

@@ -7,7 +7,7 @@ narration and the button. A step may also *reveal* the outcome of a question tha
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Any
 
@@ -17,6 +17,7 @@ from labkit.nodes.facts import RAISED, STORM, UNWRITTEN
 from labkit.nodes.message import NodeId
 from labkit.notebook.tour.failure import ClusterStopped, StepFailed, advice, raised, violated
 from labkit.notebook.tour.faults import ScriptedFaults
+from labkit.notebook.tour.free_play import FreePlay
 from labkit.notebook.tour.panel import TourPanel
 from labkit.notebook.tour.recording import revealed
 from labkit.notebook.tour.run import Run, State
@@ -33,10 +34,7 @@ Reveals = list[tuple[str, Any]]
 
 
 class StepRunner:
-    """One pass through the steps of `script`, on the cluster that `panel` shows.
-
-    For each step, call ``begin_step``, ``run_step`` and ``record_step``, in that order.
-    """
+    """One pass through the steps of `script`, on the cluster that `panel` shows."""
 
     def __init__(self, script: Script, panel: TourPanel, guide: Guide) -> None:
         self._script = script
@@ -46,20 +44,32 @@ class StepRunner:
         self._faults = ScriptedFaults(panel.cluster, script.link)
         self._first_failure: StepFailed | None = None
         self._expects_violation = False
-        self._panel_actions_seen = 0
-        self._learner_interfered = False
+        self.free_play = FreePlay(panel, guide, self._faults)
         self.step_began_ms = 0.0
         """When the latest step began, on the cluster's clock."""
 
-    def begin_step(self) -> TourStep:
-        """Announce the next step in the guide, and return it."""
-        step = self._script.steps[len(self.guide.steps)]
+    async def run_next(self, on_begin: Callable[[], None], on_end: Callable[[], None]) -> dict[str, Any]:
+        """Run the next step between the two callbacks, and return a snapshot for the recording."""
+        finished_count = len(self.guide.steps)
+        step = self._script.steps[finished_count]
         self.guide.begin()
         self._expects_violation |= step.expects_violation
         self.step_began_ms = self._panel.cluster.now_ms
-        return step
 
-    async def run_step(self, step: TourStep) -> Reveals:
+        on_begin()
+        reveals = await self._execute(step)
+        on_end()
+
+        self.free_play.step_ended()
+        narration = self.guide.shown
+        return {
+            "panel": self._panel.snapshot(),
+            "text": narration.text,
+            "tone": narration.tone,
+            "reveals": reveals,
+        }
+
+    async def _execute(self, step: TourStep) -> Reveals:
         """Undo the faults that the learner has injected, run `step`, and narrate its outcome."""
         notes: list[str] = []
         reveals: Reveals = []
@@ -71,31 +81,19 @@ class StepRunner:
                 self.require_healthy()
                 text = await step.action(self._run)
                 self.require_healthy()
-            self._narrate_success(text, notes + revealed(reveals))
+            self._finish_successful(text, notes + revealed(reveals))
         except Exception as error:  # after a click, no cell is running that could show the exception
             with suppress(ValueError):  # a wrong program's outcome may be none of the question's options
                 notes += revealed(reveals)
-            self._narrate_failure(step, self._as_failure(error), notes)
+            self._finish_failed(step, self._as_failure(error), notes)
         except BaseException:
             self.guide.abandon(Narration(self.guide.shown.title, "This step was interrupted.", tone="notice"))
             raise
         return reveals
 
-    def record_step(self, reveals: Reveals) -> dict[str, Any]:
-        """Remember how the step left the cluster, and return a snapshot of that for the recording."""
-        self._faults.accept_current()
-        self._panel_actions_seen = len(self._panel.actions)
-        narration = self.guide.shown
-        return {
-            "panel": self._panel.snapshot(),
-            "text": narration.text,
-            "tone": narration.tone,
-            "reveals": reveals,
-        }
-
     # -- narration ------------------------------------------------------------------------------
 
-    def _narrate_success(self, text: str, notes: list[str]) -> None:
+    def _finish_successful(self, text: str, notes: list[str]) -> None:
         is_last = len(self.guide.steps) + 1 == len(self._script.steps)
         if not is_last:
             self.guide.finish(text, notes=notes)
@@ -109,17 +107,21 @@ class StepRunner:
         else:
             self.guide.finish(text, tone="passed", notes=notes)
 
-    def _narrate_failure(self, step: TourStep, failure: StepFailed, notes: list[str]) -> None:
+    def _finish_failed(self, step: TourStep, failure: StepFailed, notes: list[str]) -> None:
         if isinstance(failure, ClusterStopped):  # the learner's program is not to blame
             self.guide.finish(str(failure), tone="failed", notes=notes)
             return
+        self._record_failure(step, failure)
+        if self.free_play.has_happened:
+            notes.append("Your own faults may have caused this. Restart the tour to run it without them.")
+        self.guide.finish(_with_advice(failure), tone="failed", notes=notes, continues=failure.continues)
+
+    def _record_failure(self, step: TourStep, failure: StepFailed) -> None:
+        """Remember a bug in the program for the rest of the tour, and mark it in the panel."""
         failure.checks = failure.checks or step.checks or self._script.check_ids
         self._first_failure = self._first_failure or failure
         self._expects_violation = True  # any later steps are there to show the bug's consequences
         self._panel.show_failure(failure.marks)
-        if self._learner_interfered:
-            notes.append("Your own faults may have caused this. Restart the tour to run it without them.")
-        self.guide.finish(_with_advice(failure), tone="failed", notes=notes, continues=failure.continues)
 
     def _as_failure(self, error: Exception) -> StepFailed:
         """Explain an exception from a step by its most basic cause."""
@@ -134,25 +136,6 @@ class StepRunner:
         if isinstance(error, ClusterError):
             return ClusterStopped(str(error))
         return StepFailed(f"The tour cannot continue from this state ({type(error).__name__}: {error}).")
-
-    def narrate_free_play(self) -> None:
-        """If the learner has acted on the cluster since the last step, describe that in place of the step."""
-        title = "Free play"
-        changes = self._faults.learner_changes()
-        has_used_panel = len(self._panel.actions) != self._panel_actions_seen
-        is_in_free_play = self.guide.shown.title == title
-        if changes or has_used_panel or is_in_free_play:
-            self._learner_interfered = True
-            self.guide.shown = Narration(title, self._free_play_text(changes))
-
-    def _free_play_text(self, changes: list[str]) -> str:
-        if not changes:
-            return "The panel shows the effect of your actions."
-        since = "last step" if self.guide.steps else "start"
-        text = f"Since the {since}, {listed(changes)}."
-        if self.guide.has_next:
-            text += " The next step first undoes your faults."
-        return text
 
     # -- called by the Run, during a step -------------------------------------------------------
 

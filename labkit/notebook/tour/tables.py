@@ -8,16 +8,34 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
+from typing import Any
 
+from labkit.cluster import Cluster
 from labkit.figures.panel_nodes import LEADERS
 from labkit.nodes.message import NodeId
 from labkit.notebook.tour.run import State
+from labkit.notebook.tour.script import Script
 from labkit.state.conflicts import Conflict, Mark, Moment, evidence_for
 from labkit.state.declaration import Show, Snapshot
 from labkit.state.replicas import Replica
 
 
-def monitored(replica: Replica, derived: State) -> Replica:
+def apply_script(replicas: dict[str, Replica], script: Script, cluster: Cluster) -> dict[str, Replica]:
+    """Return the replicas after the script's ``monitor``, and then its ``display``."""
+    if script.monitor:
+        derived = script.monitor(cluster)
+        replicas = {
+            node_id: _with_monitor_state(replica, derived.get(node_id, {}))
+            for node_id, replica in replicas.items()
+        }
+    if script.display:
+        replicas = {
+            node_id: displayed(node_id, replica, script.display) for node_id, replica in replicas.items()
+        }
+    return replicas
+
+
+def _with_monitor_state(replica: Replica, derived: State) -> Replica:
     """Add the state that a monitor has derived to a replica, and display all of that state."""
     show = Show()
     for name in derived:
@@ -27,6 +45,27 @@ def monitored(replica: Replica, derived: State) -> Replica:
     return Replica(
         {**replica.attributes, **derived}, storage={}, status=replica.status, display=show.display()
     )
+
+
+def displayed(id: NodeId, replica: Replica, choose_fields: Callable[[NodeId, State, Show], None]) -> Replica:
+    """Return the replica with the fields to show that a script's function chooses."""
+    show = Show()
+    # A node that is down or still starting lacks attributes, and a wrong program may have any value in them.
+    with suppress(LookupError, AttributeError, TypeError, ValueError):
+        choose_fields(id, {**replica.storage, **replica.attributes}, show)
+    chosen = show.display()
+    dict_names = [field.name for field in chosen.fields.values() if field.is_dict]
+    return replica._replace(attributes=_pairs_to_dicts(replica.attributes, dict_names), display=chosen)
+
+
+def _pairs_to_dicts(attributes: Mapping[str, Any], names: Iterable[str]) -> dict[str, Any]:
+    """Restore the dicts with these `names`, which a process reports as lists of (key, value) pairs."""
+    restored = dict(attributes)
+    for name in names:
+        if name in restored:
+            with suppress(TypeError, ValueError):
+                restored[name] = dict(restored[name])
+    return restored
 
 
 def labelled_as_disk(replica: Replica) -> Replica:
@@ -47,18 +86,3 @@ def marked_cells(marks: Iterable[Mark], replicas: Mapping[NodeId, Replica]) -> l
         for node_id, replica in replicas.items()
     ]
     return list(evidence_for(list(marks), moments).conflicts)
-
-
-def displayed(id: NodeId, replica: Replica, display: Callable[[NodeId, State, Show], None]) -> Replica:
-    """Apply a script's `display` to a replica. A process reports a dict as pairs, so those are converted."""
-    show = Show()
-    state = dict(replica.attributes)
-    # A node that is down or still starting lacks attributes, and a wrong program may have any value in them.
-    with suppress(LookupError, AttributeError, TypeError, ValueError):
-        display(id, {**replica.storage, **state}, show)
-
-    for field in show.display().fields.values():
-        if field.is_dict and field.name in state:
-            with suppress(TypeError, ValueError):
-                state[field.name] = dict(state[field.name])
-    return replica._replace(attributes=state, display=show.display())
