@@ -18,11 +18,9 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import NamedTuple
 
+from labkit.loading.exercise_markers import marked_exercise
 from labkit.loading.roots import possible_roots, root_of
-from labkit.loading.statements import (
-    DEFINITIONS,
-    marked_exercise,
-)
+from labkit.loading.statement_kinds import DEFINITIONS
 from labkit.loading.syntax import last_name, names_in
 
 ANSWER = "@exercise"

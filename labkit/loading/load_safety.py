@@ -13,11 +13,8 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable
 
-from labkit.loading.statements import (
-    ASSIGNMENTS,
-    NOTEBOOK_API,
-    names_read_by,
-)
+from labkit.loading.statement_kinds import ASSIGNMENTS, NOTEBOOK_API
+from labkit.loading.statements import names_read_by
 from labkit.loading.symbols import GlobalSymbols
 
 EXPERIMENT_API = frozenset({*NOTEBOOK_API, "Cluster", "Simulation", "practice", "reveal", "verify"})

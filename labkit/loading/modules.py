@@ -10,7 +10,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from labkit.nodes.breakpoints import Breakpoint
-from labkit.nodes.handle import capture_print, is_given
+from labkit.nodes.print_capture import capture_print
+from labkit.nodes.tracebacks import is_given
 
 _serial = itertools.count(1)
 

@@ -9,19 +9,20 @@ from __future__ import annotations
 
 import ast
 import sys
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from labkit.loading.cell_loading import CPU_S, OutOfTime, time_limit
+from labkit.loading.guarded_execution import CPU_S, OutOfTime, time_limit
 from labkit.loading.modules import fresh_module
-from labkit.loading.statements import IMPORTS, imported_names, statements_in
+from labkit.loading.statement_kinds import IMPORTS, imported_names
+from labkit.loading.statements import statements_in
 from labkit.loading.syntax import package_of
-from labkit.nodes.handle import explain, is_given
-from labkit.nodes.loading_guard import StartedExperiment, is_optional
+from labkit.nodes.loading_guard import StartedExperiment, experiments_forbidden
 from labkit.nodes.message import classes_of
 from labkit.nodes.namespaces import FILES
+from labkit.nodes.tracebacks import explain, is_given
 
 ADVICE = 'Move that code into a function, or under if __name__ == "__main__":'
 
@@ -30,7 +31,7 @@ RunText = Callable[[str, str, dict[str, Any]], None]
 
 
 class OwnModules:
-    """Makes `sources`, a mapping from file name to text, importable from the program's `namespace`.
+    """An importer for `sources`, a mapping from file name to text. Call ``install`` first.
 
     `main` names the file or notebook that `namespace` belongs to. The modules can import that file too.
     """
@@ -41,18 +42,22 @@ class OwnModules:
         self._sources = sources
         self._run_text = run
         self._main = main
-        self._imported = {main: sys.modules[namespace["__name__"]]}
-        self._attempted: set[str] = set()
         self._other_import = namespace["__builtins__"]["__import__"]
+        self._attempted: set[str] = set()  # the files that have started to run, even if they failed
+        # The files that are running or have succeeded. The kit finds their globals under the name FILES.
+        self._imported = {main: sys.modules[namespace["__name__"]]}
         self._namespaces = {main: namespace}
         self._shared_globals = {
             FILES: self._namespaces,
             "__builtins__": namespace["__builtins__"] | {"__import__": self},
         }
-        namespace |= self._shared_globals
+
+    def install(self) -> None:
+        """Make this object the program's ``__import__``, so that ``import log`` calls it."""
+        self._namespaces[self._main].update(self._shared_globals)
 
     def __call__(self, name: str, *args: Any, **kwargs: Any) -> Any:
-        """Replace ``__import__``. A learner's file never takes the place of one that the lab provides."""
+        """Import a module. A learner's file never takes the place of one that the lab provides."""
         file = f"{name}.py"
         if is_given(name) or (file not in self._sources and file not in self._imported):
             return self._other_import(name, *args, **kwargs)
@@ -60,18 +65,20 @@ class OwnModules:
             self._load(file)
         return self._imported[file]
 
-    def run_main(self, source: str) -> Iterator[str]:
-        """Run the main file, and yield its error, if any."""
-        return _error_of(self._main, lambda: self._run(self._main, source, self._namespaces[self._main]))
+    def run_main(self, source: str) -> list[str]:
+        """Run the main file, and return its error, if any."""
+        return _errors_of(self._main, lambda: self._run(self._main, source, self._namespaces[self._main]))
 
-    def load_remaining(self) -> Iterator[str]:
-        """Load the modules that have not been imported yet, and yield their errors.
+    def load_remaining(self) -> list[str]:
+        """Load the modules that have not been imported yet, and return their errors.
 
         A handler may import such a module later, but its message classes must be known before a node starts.
         """
+        errors = []
         for file in self._sources:
             if file not in self._attempted:
-                yield from _error_of(file, partial(self._load, file))
+                errors += _errors_of(file, partial(self._load, file))
+        return errors
 
     def name_clash(self, given: Mapping[str, Any]) -> str:
         """Return an error message if two different message or Enum classes have the same name, or else "".
@@ -107,9 +114,8 @@ class OwnModules:
 
     def _run(self, file: str, source: str, namespace: dict[str, Any]) -> None:
         """Run a whole file. Raise RuntimeError if it starts an experiment or exceeds the time limit."""
-        token = is_optional.set(True)  # makes simulations, clusters and checks raise StartedExperiment
         try:
-            with time_limit():
+            with experiments_forbidden(), time_limit():
                 self._run_text(source, file, namespace)
         except (OutOfTime, StartedExperiment) as error:
             is_slow = isinstance(error, OutOfTime)
@@ -117,18 +123,17 @@ class OwnModules:
             raise RuntimeError(f"importing {file} {problem}. {ADVICE}").with_traceback(
                 error.__traceback__
             ) from None
-        finally:
-            is_optional.reset(token)
 
 
-def _error_of(file: str, load: Callable[[], None]) -> Iterator[str]:
-    """Call `load` when iterated, and yield one error message if it raises."""
+def _errors_of(file: str, load: Callable[[], None]) -> list[str]:
+    """Call `load`, and return one error message if it raises."""
     try:
         load()
     except KeyboardInterrupt:
         raise
     except BaseException as error:  # report anything that a learner's file raises, even SystemExit
-        yield f"{file}: {explain(error)}"
+        return [f"{file}: {explain(error)}"]
+    return []
 
 
 def import_libraries(sources: Iterable[str], own_files: Collection[str]) -> None:
@@ -136,11 +141,11 @@ def import_libraries(sources: Iterable[str], own_files: Collection[str]) -> None
 
     Errors are ignored here, because loading the program reports them.
     """
-    for use in statements_in(sources):
-        if not isinstance(use.statement, IMPORTS):
+    for top_level in statements_in(sources):
+        if not isinstance(top_level.statement, IMPORTS):
             continue
-        packages = map(package_of, imported_names(use.statement))
+        packages = map(package_of, imported_names(top_level.statement))
         if any(is_given(package) or f"{package}.py" in own_files for package in packages):
             continue
         with suppress(Exception, SystemExit):
-            exec(compile(ast.Module([use.statement], type_ignores=[]), "<imports>", "exec"), {})
+            exec(compile(ast.Module([top_level.statement], type_ignores=[]), "<imports>", "exec"), {})

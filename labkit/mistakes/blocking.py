@@ -15,7 +15,7 @@ from contextvars import ContextVar
 from typing import Any
 
 from labkit.nodes import breakpoints, running
-from labkit.nodes.legacy_text import BLOCKED_CALL as BLOCKED_CALL  # a released name
+from labkit.nodes.exception_text import BLOCKED_CALL as BLOCKED_CALL
 
 _is_forbidden: ContextVar[bool] = ContextVar("is_forbidden", default=False)
 

@@ -22,7 +22,8 @@ from typing import Any, NamedTuple
 from labkit.mistakes.lint import syntax_tree
 from labkit.nodes.frozen_dataclass import functions_in
 from labkit.nodes.namespaces import is_learners, namespaces_of
-from labkit.nodes.node import Client, Node, why_it_never_runs
+from labkit.nodes.node import Client, Node
+from labkit.nodes.node_class_rules import why_it_never_runs
 from labkit.nodes.source_files import label_of
 
 ACTIONS = ("send", "broadcast", "set_timer", "cancel_timer", "complete", "fail", "give_up")

@@ -1,6 +1,7 @@
 """Comparable snapshots of arbitrary objects, for detecting that something has modified them.
 
 ``judging.shared`` uses them to find the globals that a learner's program changes during a check.
+``CachedFunction`` uses them to watch the results of a cached function.
 
 >>> votes = {"n1": []}
 >>> before = snapshot(votes)
@@ -17,14 +18,15 @@ import gc
 import operator
 from array import array
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from contextlib import suppress
 from enum import Enum
 from functools import partial, update_wrapper
-from itertools import chain, count
+from itertools import count
 from types import BuiltinMethodType, CellType, GeneratorType, MappingProxyType, MethodType, MethodWrapperType
 from typing import Any
 
+from labkit.mistakes.references import References as References
 from labkit.nodes.plain import is_message
 
 SCALARS = frozenset({type(None), bool, int, float, complex, str, bytes})
@@ -39,8 +41,14 @@ RESULTS_MAX = 1_000
 def snapshot(value: Any) -> list[Any]:
     """Return a list that equals a later snapshot of `value` unless the value has been modified.
 
-    The list covers everything that the value holds, at any depth. An immutable value stands for itself, and
-    any other object is recorded as (its identity, its own state, its parts or their number).
+    The list covers everything that the value holds, at any depth. For ``outer = [7, inner]`` with
+    ``inner = ["a"]``, it has these entries::
+
+        (id(outer), None, 2)      # an object, and the number of its parts, whose entries follow
+        (id(inner), None, ["a"])  # an object whose parts are all scalars
+        7                         # an immutable value
+
+    In place of None, an iterator or generator has its position.
     Classes, functions, loggers and the objects of other libraries are only compared by identity.
     """
     entries: list[Any] = []
@@ -109,36 +117,6 @@ def _attribute_tables(value: Any) -> list[dict[str, Any]]:
 
 def _is_cached_property(kind: type, name: str) -> bool:
     return type(getattr(kind, name, None)).__name__ == "cached_property"
-
-
-class References:
-    """Detects assignments: it records what `objects` refer to directly, and the items of `collections`.
-
-    For example, ``References([], [table.values()])`` notices ``table["x"] = []``, but not
-    ``table["x"].append(1)``. It is much cheaper to compare than snapshots, because no loop runs in Python.
-    """
-
-    def __init__(self, objects: Iterable[Any], collections: Iterable[Iterable[Any]]) -> None:
-        # All references go into one flat list. Without a separator, [a, b], [] would look like [a], [b].
-        separator = (object(),)
-        self._objects = _each_followed_by(separator, objects)
-        self._collections = _each_followed_by(separator, collections)
-        self._before = self._current()
-
-    def are_unchanged(self) -> bool:
-        """Whether every reference still leads to the same object."""
-        now = self._current()
-        return len(now) == len(self._before) and all(map(operator.is_, now, self._before))
-
-    def _current(self) -> list[Any]:
-        return [*gc.get_referents(*self._objects), *chain.from_iterable(self._collections)]
-
-
-def _each_followed_by(separator: object, items: Iterable[Any]) -> list[Any]:
-    separated = []
-    for item in items:
-        separated += [item, separator]
-    return separated
 
 
 def is_in_program(thing: Any) -> bool:

@@ -9,6 +9,13 @@ such as sends and saves. For example::
         saves the log's entries, with a new one         submits Put('x', 1) to the log
         sends the new entry to n2 and n3
 
+    n1 receives the log's acknowledgement from n2   n1 applies entries 4 and 5
+        states the fact that it applies entry 4         applies entry 4
+        sends c1 Done()                                 sends c1 Done()
+        states the fact that it applies entry 5         applies entry 5
+
+"submit" and "apply" are kinds of event that exist only in the foreground.
+
 The ``data`` of an event is the message for a send, {name: value} for a save, and (key, value) for a "fact",
 which is a statement that a node adds to the trace.
 """
@@ -27,6 +34,19 @@ ATTRIBUTE = "__background__"
 """The attribute of the log's message classes that holds its ``Background``."""
 
 
+class Foreground(NamedTuple):
+    """A step without the log's own events. `hidden` counts the effects that are left out.
+
+    Two further kinds of event occur here. "submit" has an entry as its data. "apply" has a tuple of entries,
+    and the index of the first as its id. It is the `input` of a step that applies entries, and also precedes
+    the `effects` of each entry.
+    """
+
+    input: Event
+    effects: list[Event]
+    hidden: int
+
+
 @dataclass(frozen=True)
 class Background:
     """Identifies the messages, timers and saved values of the replicated log that a lab provides.
@@ -43,9 +63,9 @@ class Background:
     prefix: str
     """The start of the names of its timers and saved values, such as "vr_"."""
     entries: str
-    """The name of the saved tuple of entries. To submit an entry, the log saves only that."""
+    """The storage key of its tuple of entries. To submit an entry, the log saves only that."""
     snapshot: str
-    """The name of the saved snapshot, whose ``state`` comes from the student's code."""
+    """The storage key of its snapshot, whose ``state`` comes from the student's code."""
     position: Callable[[NodeId, Mapping[str, Any]], tuple[str, int]]
     """Maps a node and its storage to the (replica group, index) of its last entry."""
 
@@ -53,6 +73,28 @@ class Background:
         """Attach this declaration to the log's messages, so that it can be found in a trace."""
         for cls in (*self.messages, self.report):
             setattr(cls, ATTRIBUTE, self)
+
+    def foreground(self, event: Event, effects: Sequence[Event], kept: Sequence[str] = ()) -> Foreground:
+        """Return the step with this `event` and these `effects`, as the student's code sees it.
+
+        The log's saved values whose names are in `kept` are shown too.
+        """
+        shown: list[Event] = []
+        # Only the student's code submits entries. Before it runs, a save of entries is mere replication.
+        student_code_has_run = not self.owns(event)
+        for effect in effects:
+            if self._reports_applied_entry(effect):
+                report = _fact_value(effect)
+                shown.append(effect._replace(kind="apply", data=(report.entry,), id=report.index))
+                student_code_has_run = True
+            elif student_code_has_run and self._saves_only_entries(effect):
+                new_entry = effect.data[self.entries][-1]
+                shown.append(effect._replace(kind="submit", data=new_entry))
+            elif not self.owns(effect):
+                shown.append(effect)
+            elif fields := _saved_under(kept, effect):
+                shown.append(effect._replace(data=fields))
+        return Foreground(_foreground_input(event, shown), shown, hidden=len(effects) - len(shown))
 
     def owns(self, event: Event) -> bool:
         """Whether an event concerns only the log."""
@@ -81,46 +123,11 @@ class Background:
         """Whether a timer or a saved value is the log's."""
         return isinstance(name, str) and name.startswith(self.prefix)
 
-    def foreground(self, event: Event, effects: Sequence[Event], kept: Sequence[str] = ()) -> Foreground:
-        """Return the step with this `event` and these `effects`, as the student's code sees it.
-
-        The log's saved values whose names are in `kept` are shown too.
-        """
-        shown: list[Event] = []
-        # Only the student's code submits entries. Before it runs, a save of entries is mere replication.
-        student_code_has_run = not self.owns(event)
-        for effect in effects:
-            if self._reports_applied_entry(effect):
-                report = _fact_value(effect)
-                shown.append(effect._replace(kind="apply", data=(report.entry,), id=report.index))
-                student_code_has_run = True
-            elif student_code_has_run and self._saves_only_entries(effect):
-                new_entry = effect.data[self.entries][-1]
-                shown.append(effect._replace(kind="submit", data=new_entry))
-            elif not self.owns(effect):
-                shown.append(effect)
-            elif fields := _saved_under(kept, effect):
-                shown.append(effect._replace(data=fields))
-        return Foreground(_foreground_input(event, shown), shown, hidden=len(effects) - len(shown))
-
     def _reports_applied_entry(self, effect: Event) -> bool:
         return effect.kind == "fact" and isinstance(_fact_value(effect), self.report)
 
     def _saves_only_entries(self, effect: Event) -> bool:
         return effect.kind == "save" and list(effect.data) == [self.entries]
-
-
-class Foreground(NamedTuple):
-    """A step without the log's own events. `hidden` counts the effects that are left out.
-
-    Two further kinds of event occur here. "submit" has an entry as its data. "apply" has a tuple of entries,
-    and the index of the first as its id. It is the `input` of a step that applies entries, and also precedes
-    the `effects` of each entry.
-    """
-
-    input: Event
-    effects: list[Event]
-    hidden: int
 
 
 def own_effects(input: Event, effects: Sequence[Event]) -> Sequence[Event]:

@@ -9,78 +9,47 @@ learner's code in one of two blocks::
     with breakpoints.ignored():  # continue, and warn: "A breakpoint was ignored (cell 3, line 2). ..."
         grade()
 
-A debugger can start in two ways, and both are intercepted:
-
-- Through a function such as ``breakpoint``. A ``Breakpoint`` object replaces that function.
-- Directly, as in ``pdb.Pdb().set_trace()``. pdb, IPython, ipdb and pytest share the base class ``bdb.Bdb``,
-  so ``_patch_bdb`` wraps its methods. The wrappers act only in these blocks, or in a node's handler.
+A ``Breakpoint`` object replaces each function that starts a debugger. ``bdb_patch`` handles a debugger that
+is started directly, as in ``pdb.Pdb().set_trace()``.
 """
 
 from __future__ import annotations
 
-import bdb
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
-from functools import cache
 from types import FrameType, TracebackType
-from typing import Any, TextIO
+from typing import Any
 
-from labkit.nodes import running
-from labkit.nodes.debugger_prompt import at_prompt, is_editor_attached, jupyter_kernel, usable_hook
+from labkit.nodes.bdb_patch import patch_bdb
+from labkit.nodes.breakpoint_policy import ADVICE_WHEN_GRADED as ADVICE_WHEN_GRADED
+from labkit.nodes.breakpoint_policy import ADVICE_WITHOUT_PROMPT as ADVICE_WITHOUT_PROMPT
+from labkit.nodes.breakpoint_policy import may_open_debugger, record_warning, settings
+from labkit.nodes.breakpoint_policy import remember_terminal as remember_terminal
+from labkit.nodes.breakpoint_policy import take_warning as take_warning
+from labkit.nodes.debugger_prompt import at_prompt, usable_hook
 from labkit.nodes.interrupts import Interrupt
-from labkit.nodes.source_files import label_of
 
 _WAITING_FUNCTIONS = ("Bdb.trace_dispatch", "Pdb.interaction", "PyDB.do_wait_suspend")
 """The functions in which a paused program waits: under pdb, and under debugpy or PyCharm."""
-_PAUSED_NOTICE = "{} is paused, and time limits are suspended. Type c to continue, or q to end the run."
-ADVICE_WHEN_GRADED = "Handing in and grading never stop in a debugger, so you can remove it."
-ADVICE_WITHOUT_PROMPT = (
-    "A debugger cannot run in a worker process or a real cluster, or where nobody can type. "
-    "To stop there, run labkit check without -x and --seeds, or pytest, in a terminal. "
-    "In a notebook, use replay(...), simulate(...) or verify(...), or check one exercise of a guided lab."
-)
-
-
-@dataclass
-class _State:
-    """The settings of this process. There is one instance, because ``sys.breakpointhook`` is global too."""
-
-    real_stdout: TextIO | None = None
-    """In a ``managed`` block, the stream that stdout was before the kit redirected it."""
-    is_ignoring: bool = False
-    """Whether an ``ignored`` block is running."""
-    had_terminal: bool = False
-    """Whether there was a terminal when ``remember_terminal`` was called."""
-    warning: str = ""
-    """The warning about an ignored breakpoint, until ``take_warning`` removes it."""
-
-    @property
-    def is_managed(self) -> bool:
-        """Whether a ``managed`` block is running."""
-        return self.real_stdout is not None
-
-
-_state = _State()
 
 
 @contextmanager
 def managed() -> Iterator[None]:
     """Handle breakpoints within the block. At its end, print the warning if no report has taken it."""
-    if _state.is_managed:  # an outer block does the work
+    if settings.is_managed:  # an outer block does the work
         yield
         return
 
-    _patch_bdb()
+    patch_bdb()
     original_hook = sys.breakpointhook
     managed_hook = Breakpoint(lambda: usable_hook(original_hook))
-    _state.real_stdout = sys.stdout
+    settings.real_stdout = sys.stdout
     sys.breakpointhook = managed_hook
     try:
         yield
     finally:
-        _state.real_stdout = None
+        settings.real_stdout = None
         sys.breakpointhook = original_hook
         if warning := take_warning():
             print(f"! {warning}")
@@ -89,32 +58,20 @@ def managed() -> Iterator[None]:
 @contextmanager
 def ignored() -> Iterator[None]:
     """Within the block, open no debugger, and suspend no time limit for one that is already attached."""
-    was_ignoring = _state.is_ignoring
-    _state.is_ignoring = True
+    was_ignoring = settings.is_ignoring
+    settings.is_ignoring = True
     try:
         with managed():
             yield
     finally:
-        _state.is_ignoring = was_ignoring
-
-
-def remember_terminal() -> None:
-    """Note whether this process has a terminal, before pytest hides it. pytest's debugger restores it."""
-    _state.had_terminal = _has_terminal()
-
-
-def take_warning() -> str:
-    """Return and clear the warning about the first breakpoint that was ignored since the last call, or ""."""
-    warning = _state.warning
-    _state.warning = ""
-    return warning
+        settings.is_ignoring = was_ignoring
 
 
 def is_paused(frame: FrameType | None) -> bool:
     """Whether a debugger is in control of the stack that ends in `frame`, so that no time limit applies."""
     while frame is not None and frame.f_code.co_qualname not in _WAITING_FUNCTIONS:
         frame = frame.f_back
-    return frame is not None and not _state.is_ignoring
+    return frame is not None and not settings.is_ignoring
 
 
 class Breakpoint:
@@ -133,9 +90,9 @@ class Breakpoint:
 
     @property
     def __call__(self) -> Callable[..., Any]:
-        if self._find_real_function and not _state.is_ignoring and (_can_prompt() or is_editor_attached()):
+        if self._find_real_function and may_open_debugger(accepts_editor=True):
             return self._find_real_function()
-        _record_warning(sys._getframe(1))
+        record_warning(sys._getframe(1))
         return lambda *_, **__: self._result_if_ignored
 
 
@@ -147,95 +104,9 @@ def post_mortem(traceback: TracebackType | BaseException | None = None) -> None:
     if target is None:
         raise ValueError("post_mortem needs a traceback, since no exception is being handled")
     debugger = pdb.Pdb()
-    debugger.stdout = _state.real_stdout or sys.stdout
+    debugger.stdout = settings.real_stdout or sys.stdout
     debugger.reset()
     with at_prompt(debugger):
         debugger.interaction(None, target.__traceback__ if isinstance(target, BaseException) else target)
     if debugger.quitting:
         raise Interrupt
-
-
-def _has_terminal() -> bool:
-    streams = (sys.stdin, _state.real_stdout or sys.stdout)
-    return all(stream is not None and not stream.closed and stream.isatty() for stream in streams)
-
-
-def _can_prompt() -> bool:
-    """Whether somebody can type an answer to a debugger's prompt."""
-    if kernel := jupyter_kernel():  # tools that run a notebook unattended, such as nbval, do not allow input
-        execute_request = kernel.get_parent("shell").get("content", {})
-        return bool(execute_request.get("allow_stdin"))
-    return _state.had_terminal or _has_terminal()
-
-
-def _record_warning(frame: FrameType) -> None:
-    """Record that the breakpoint in `frame` was ignored, unless a warning is already pending."""
-    if _state.warning:
-        return
-    place = f"{label_of(frame.f_code.co_filename)}, line {frame.f_lineno}"
-    advice = ADVICE_WHEN_GRADED if _state.is_ignoring else ADVICE_WITHOUT_PROMPT
-    _state.warning = f"A breakpoint was ignored ({place}). {advice}"
-
-    # In a real cluster, no `managed` block will print the warning, so add it to the handler's output.
-    if not _state.is_managed and running.node is not None:
-        running.node._effects.append(("print", _state.warning))
-
-
-def _should_intercept() -> bool:
-    """Whether a ``managed`` block or a handler is running."""
-    is_in_handler = running.node is not None
-    return _state.is_managed or is_in_handler
-
-
-@cache
-def _patch_bdb() -> None:
-    """Patch the base class of all debuggers, once in each process."""
-    members = vars(bdb.Bdb)
-    dispatch_names = [name for name in members if name.startswith("dispatch_")]
-    for name in dispatch_names:
-        setattr(bdb.Bdb, name, _wrap_dispatch(members[name]))
-    bdb.Bdb.set_trace = _wrap_set_trace(members["set_trace"])  # type: ignore[method-assign]
-
-
-def _wrap_set_trace(set_trace: Callable[..., None]) -> Callable[..., None]:
-    """Wrap ``Bdb.set_trace``, which starts a debugger, so that it only warns if no debugger may open."""
-
-    def guarded(debugger: Any, frame: FrameType | None = None) -> None:
-        frame = frame or sys._getframe(1)
-        if _should_intercept():
-            if _state.is_ignoring or not _can_prompt():
-                _record_warning(frame)
-                return
-            _prepare_to_pause(debugger)
-        set_trace(debugger, frame)
-
-    return guarded
-
-
-def _prepare_to_pause(debugger: Any) -> None:
-    """Connect a debugger to the real stdout, and tell the learner how to continue."""
-    if not getattr(debugger, "stdout", sys.stdout).isatty():
-        debugger.stdout = _state.real_stdout or sys.stdout
-    debugger.nosigint = True  # Ctrl-C ends the run, instead of stopping somewhere in the kit
-    subject = f"Node {running.node.id}" if running.node else "Your program"
-    with at_prompt(debugger):
-        print(_PAUSED_NOTICE.format(subject))
-
-
-def _wrap_dispatch(dispatch: Callable[..., Any]) -> Callable[..., Any]:
-    """Wrap a method such as ``Bdb.dispatch_line``, which may show the prompt.
-
-    Debuggers signal "quit" with various exceptions, which would be reported as bugs in the learner's code.
-    They become an Interrupt, which ends the run as Ctrl-C does.
-    """
-
-    def wrapped(debugger: bdb.Bdb, *arguments: Any) -> Any:
-        if not _should_intercept():
-            return dispatch(debugger, *arguments)
-        try:
-            with at_prompt(debugger):
-                return dispatch(debugger, *arguments)
-        except (Exception, SystemExit):
-            raise Interrupt from None
-
-    return wrapped

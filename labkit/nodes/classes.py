@@ -1,4 +1,4 @@
-"""Find a program's message and Enum classes, and give each one the name that identifies it in encoded values.
+"""The registry of message and Enum classes, with the name that identifies each one in encoded values.
 
 A *program* is a learner's code, which every process loads for itself. ``Ack(3)`` is sent as
 ``{"message": ["Ack", 3]}``, so the processes must agree on which class "Ack" is. Each calls
@@ -8,41 +8,43 @@ A *program* is a learner's code, which every process loads for itself. ``Ack(3)`
 
 from __future__ import annotations
 
-import gc
 import re
-from collections import deque
 from collections.abc import Iterable, Mapping
-from enum import Enum
-from functools import cache, partial
-from types import FunctionType, MappingProxyType, ModuleType, SimpleNamespace
 from typing import Any
 
+from labkit.nodes.class_search import is_value_class as is_value_class
+from labkit.nodes.class_search import search_classes
 from labkit.nodes.namespaces import namespaces_of
 
 CLASSES_MAX = 500  # a program's further classes are left out
 FIELDS_MAX = 500  # a message class with more fields is left out
 NAME_MAX = 100  # a longer class name is truncated
 _NUMBERED_STEM_MAX = NAME_MAX - 10  # leaves room for a suffix such as "_2"
-SEARCHED_MAX = 20_000
-"""The number of objects after which a search stops, because a notebook's globals can hold large results."""
 
-SCALARS = frozenset({type(None), bool, int, float, str, bytes})
-_LOADED_MODULE_PREFIXES = ("labkit_program", "labkit_given")
-"""The prefixes of the modules that a learner's code and a lab's provided code are loaded into."""
-_CACHED_FUNCTION_TYPE = type(cache(len))
-_WRAPPERS = (staticmethod, classmethod, property, partial, _CACHED_FUNCTION_TYPE)
-_CONTAINERS = (tuple, list, dict, deque, MappingProxyType, SimpleNamespace, *_WRAPPERS)
-"""The library types whose contents are searched."""
 
 _encoded_names: dict[type, str] = {}
-"""The name of every class that has been found in this process."""
+"""The name of every class that has been registered in this process."""
 _searched_modules: set[str] = set()
 """The modules with a learner's code that ``program_classes`` has searched."""
 
 
-def is_value_class(thing: object) -> bool:
-    """Whether `thing` is a message class or an Enum class."""
-    return isinstance(thing, type) and (hasattr(thing, "__message_declaration__") or issubclass(thing, Enum))
+def program_classes(namespace: Mapping[str, Any]) -> dict[str, type]:
+    """Register the message and Enum classes that a program's globals reach. Return them by encoded name."""
+    namespaces = namespaces_of(namespace)
+    reachable = search_classes(namespaces)
+    # If classes share a name, the one that is bound to it globally keeps it. Stored data relies on this.
+    candidates = dict.fromkeys(_global_classes(namespaces) + reachable.classes)
+
+    classes: dict[str, type] = {}
+    for cls in candidates:
+        if len(classes) >= CLASSES_MAX or len(getattr(cls, "__message_fields__", ())) > FIELDS_MAX:
+            continue
+        if cls not in _encoded_names:
+            set_name(cls, _unused_name(cls, classes))
+        classes.setdefault(_encoded_names[cls], cls)
+
+    _searched_modules.update(name for name in reachable.modules if name.startswith("labkit_program"))
+    return classes
 
 
 def name_of(cls: type) -> str:
@@ -56,35 +58,13 @@ def set_name(cls: type, name: str) -> None:
 
 
 def is_found(cls: type) -> bool:
-    """Whether a search has found `cls`."""
+    """Whether `cls` is registered."""
     return cls in _encoded_names
 
 
 def is_missed(cls: type) -> bool:
     """Whether `cls` is from a loaded program but was not found in it, as when a handler defines the class."""
     return cls not in _encoded_names and cls.__module__ in _searched_modules
-
-
-def program_classes(namespace: Mapping[str, Any]) -> dict[str, type]:
-    """Return all message and Enum classes that can be reached from a program's globals, by encoded name.
-
-    This also registers them for ``name_of``, ``is_found`` and ``is_missed``.
-    """
-    namespaces = namespaces_of(namespace)
-    search = _Search(namespaces)
-    # If classes share a name, the one that is bound to it globally keeps it. Stored data relies on this.
-    candidates = dict.fromkeys(_global_classes(namespaces) + search.classes())
-
-    classes: dict[str, type] = {}
-    for cls in candidates:
-        if len(classes) >= CLASSES_MAX or len(getattr(cls, "__message_fields__", ())) > FIELDS_MAX:
-            continue
-        if cls not in _encoded_names:
-            set_name(cls, _unused_name(cls, classes))
-        classes.setdefault(_encoded_names[cls], cls)
-
-    _searched_modules.update(name for name in search.modules if name.startswith("labkit_program"))
-    return classes
 
 
 def _global_classes(namespaces: Iterable[Mapping[str, Any]]) -> list[type]:
@@ -109,87 +89,3 @@ def _unused_name(cls: type, taken: Mapping[str, type]) -> str:
         number += 1
         name = f"{stem[:_NUMBERED_STEM_MAX]}_{number}"
     return name
-
-
-class _Search:
-    """A breadth-first search of a program's objects. It does not enter libraries or run any code."""
-
-    def __init__(self, namespaces: list[Mapping[str, Any]]) -> None:
-        self.modules = {str(namespace.get("__name__")) for namespace in namespaces}
-        self._roots = [value for namespace in namespaces for value in _without_dunders(namespace)]
-
-    def classes(self) -> list[type]:
-        """Return the message and Enum classes, in the order in which they are reached."""
-        waiting = deque(self._roots)
-        seen: dict[int, Any] = {}
-        while waiting and len(seen) < SEARCHED_MAX:
-            value = waiting.popleft()
-            if type(value) not in SCALARS and id(value) not in seen:
-                seen[id(value)] = value
-                waiting.extend(self._parts(value))
-        return list(filter(is_value_class, seen.values()))
-
-    def _parts(self, value: Any) -> Iterable[Any]:
-        """Return the objects that the search reaches directly from `value`."""
-        kind = type(value)
-        if kind is FunctionType:
-            return self._function_parts(value) if self._is_from_program(value) else ()
-        if issubclass(kind, type):
-            return self._class_parts(value) if self._is_from_program(value) else ()
-        if issubclass(kind, ModuleType):
-            return self._enter_module(vars(value))
-        if self._is_from_program(kind) or is_value_class(kind):
-            return [kind, *gc.get_referents(value)]
-        if issubclass(kind, (set, frozenset)):
-            return _in_stable_order(value)
-        if issubclass(kind, _CONTAINERS):
-            return gc.get_referents(value)
-        return ()
-
-    def _class_parts(self, cls: type) -> list[Any]:
-        if issubclass(cls, Enum):
-            return [*cls.__bases__, *(member._value_ for member in cls.__members__.values())]
-        defaults = [field.default for field in vars(cls).get("__dataclass_fields__", {}).values()]
-        annotations = vars(cls).get("__annotations__", {})
-        # A program may find its classes with ``__subclasses__()``. ``@message`` replaces a class with a copy,
-        # which has ``__message_declaration__``. The discarded original may still be listed, and is skipped.
-        subclasses = [
-            subclass
-            for subclass in type.__subclasses__(cls)
-            if "__message_declaration__" in vars(subclass) and subclass.__module__ in self.modules
-        ]
-        return [*cls.__bases__, *_without_dunders(vars(cls)), *defaults, annotations, *subclasses]
-
-    def _function_parts(self, function: FunctionType) -> list[Any]:
-        cells = function.__closure__ or ()
-        captured = gc.get_referents(*cells)
-        defaults = function.__defaults__, function.__kwdefaults__
-        return [*captured, *defaults, *vars(function).values(), *self._enter_module(function.__globals__)]
-
-    def _enter_module(self, namespace: Mapping[str, Any]) -> list[Any]:
-        """Add a loaded module, such as an earlier lab's, to ``modules``. Return its globals if it is new."""
-        module = str(namespace.get("__name__"))
-        if module in self.modules or not module.startswith(_LOADED_MODULE_PREFIXES):
-            return []
-        self.modules.add(module)
-        return _without_dunders(namespace)
-
-    def _is_from_program(self, definition: Any) -> bool:
-        module = str(getattr(definition, "__module__", ""))
-        return module in self.modules or module.startswith(_LOADED_MODULE_PREFIXES)
-
-
-def _without_dunders(names: Mapping[str, Any]) -> list[Any]:
-    """Return the values of a namespace, except those with names such as ``__builtins__``."""
-    return [value for name, value in names.items() if name[:2] != "__" or name[-2:] != "__"]
-
-
-def _in_stable_order(items: Iterable[Any]) -> list[Any]:
-    """Sort a set by its items' classes, because its own order differs between processes."""
-    objects = [item for item in items if type(item) not in SCALARS]
-    return sorted(objects, key=_class_name)
-
-
-def _class_name(value: object) -> str:
-    cls = value if isinstance(value, type) else type(value)
-    return cls.__qualname__

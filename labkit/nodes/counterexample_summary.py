@@ -14,8 +14,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
+from labkit.nodes.change_text import attribute_of
 from labkit.nodes.counterexample import FormattedStep
-from labkit.nodes.formatting import attribute_of
 from labkit.nodes.plain import counted, words
 from labkit.nodes.trace import ENDS
 

@@ -16,17 +16,17 @@ Other modules must use ``shortened``, and never drop or reorder lines themselves
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
-from itertools import groupby
 from typing import Any
 
 from labkit.nodes import wording
-from labkit.nodes.events import Effect, Kind
-from labkit.nodes.formatting import saved_fields
-from labkit.nodes.legacy_text import exception_type
+from labkit.nodes.effect_line import EffectLine as EffectLine
+from labkit.nodes.effect_ranking import ranked
+from labkit.nodes.effect_ranking import shortened as shortened
+from labkit.nodes.events import Effect
+from labkit.nodes.exception_text import exception_type
 from labkit.nodes.message import NodeId, is_message
+from labkit.nodes.saved_fields import saved_fields
 from labkit.nodes.trace import ENDS, Event, events_of
 from labkit.nodes.wording import Wording
 from labkit.state.text import MESSAGE_MAX, VALUE_MAX, brief, readable
@@ -40,72 +40,27 @@ SKIPPED_SHOWN = 2
 """The number of lines for the effects that a crash prevented."""
 EFFECTS_MAX = 8
 """A counterexample stores at most this many lines of one step, besides the counts of the others."""
-_IMPORTANCE: dict[Kind | None, int] = {
-    "error": 0,
-    "crash": 0,
-    # A client's operation succeeds, fails, or ends with an unknown outcome.
-    "ok": 1,
-    "fail": 1,
-    "info": 1,
-    # The node uses the network or its disk.
-    "send": 2,
-    "save": 2,
-    "sync": 2,
-    # It applies an entry of a replicated log, or submits one.
-    "apply": 1,
-    "submit": 2,
-    # It asserts an invariant.
-    "fact": 4,
-}
-"""Lines with a lower number are kept first."""
-_WANTED_IMPORTANCE = 1  # for a line that the caller's `is_wanted` selects
-_DEFAULT_IMPORTANCE = 3
 
 
-@dataclass(frozen=True, slots=True)
-class EffectLine:
-    """One effect, a broadcast, or a *gap*: the count of consecutive effects that are left out.
+def effect_lines(
+    effects: Iterable[Event],
+    describe: Callable[[Event], str],
+    *,
+    is_wanted: Callable[[EffectLine], bool] = lambda _: False,
+    format_message: Callable[[Any], str] = brief,
+) -> list[EffectLine]:
+    """Return a line for each effect, except prints. Consecutive sends of one message share a line.
 
-    `count` is the number of effects. The line with the highest `rank` is left out first, and a gap has none.
+    The lines for which `is_wanted` is true are preferred if the others must be left out.
     """
-
-    kind: Kind | None
-    text: str
-    count: int = 1
-    rank: int | None = 0
-    # The remaining fields describe a sent message. It has an id for each peer, if it was sent in a run.
-    message: str = ""
-    message_class: str = ""
-    peers: tuple[NodeId, ...] = ()
-    ids: tuple[int, ...] = ()
-
-    @property
-    def is_gap(self) -> bool:
-        """Whether the line only counts effects."""
-        return self.rank is None
-
-    def encoded(self) -> list[Any]:
-        """Serialize the line to JSON values."""
-        raw: list[Any] = [self.kind, self.text, self.count, self.rank]
-        if self.peers:
-            raw += [self.message, self.message_class, list(self.peers), list(self.ids)]
-        return raw
-
-    @classmethod
-    def from_encoded(cls, raw: Any) -> EffectLine:
-        """Rebuild a line from the output of ``encoded``. Raises TypeError or ValueError if it is invalid."""
-        kind, text, count, rank, *send_fields = raw
-        line = cls(kind, str(text), int(count), None if rank is None else int(rank))
-        if not send_fields:
-            return line
-        message, message_class, peers, ids = send_fields
-        return replace(
-            line,
-            message=str(message),
-            message_class=str(message_class),
-            peers=tuple(map(str, peers)),
-            ids=tuple(map(int, ids)),
-        )
+    lines = []
+    for group in _group_broadcasts(effect for effect in effects if effect.kind != "print"):
+        first = group[0]
+        if first.kind == "send":
+            lines.append(_send_line(group, format_message(first.data)))
+        else:
+            lines.append(EffectLine(first.kind, describe(first)))
+    return ranked(lines, is_wanted)
 
 
 class Describer:
@@ -139,43 +94,6 @@ class Describer:
         return BRIEF.effect(effect)
 
 
-def effect_lines(
-    effects: Iterable[Event],
-    describe: Callable[[Event], str],
-    *,
-    is_wanted: Callable[[EffectLine], bool] = lambda _: False,
-    format_message: Callable[[Any], str] = brief,
-) -> list[EffectLine]:
-    """Return a line for each effect, except prints. Consecutive sends of one message share a line.
-
-    The lines for which `is_wanted` is true are preferred if the others must be left out.
-    """
-    lines = []
-    for group in _group_broadcasts(effect for effect in effects if effect.kind != "print"):
-        first = group[0]
-        if first.kind == "send":
-            lines.append(_send_line(group, format_message(first.data)))
-        else:
-            lines.append(EffectLine(first.kind, describe(first)))
-    return _ranked(lines, is_wanted)
-
-
-def shortened(lines: Sequence[EffectLine], limit: int) -> list[EffectLine]:
-    """Keep the `limit` most important lines, and replace each run of other lines by a gap."""
-
-    def is_kept(line: EffectLine) -> bool:
-        return line.rank is not None and line.rank < limit
-
-    shown: list[EffectLine] = []
-    for are_kept, group in groupby(lines, is_kept):
-        if are_kept:
-            shown += group
-        else:
-            has_shown_send = any(line.peers for line in shown)
-            shown.append(_gap(list(group), follows_message=has_shown_send))
-    return shown
-
-
 def skipped_effects(intended: Iterable[Effect], cut: int | None, node: NodeId) -> list[Event]:
     """Return the `intended` effects that never happened, because the node crashed after the first `cut`."""
     if cut is None:
@@ -188,16 +106,6 @@ def skipped_note(skipped: Iterable[Event]) -> str:
     """Describe ``skipped_effects``, or return "" if there are none."""
     lines = shortened(effect_lines(skipped, Describer()), SKIPPED_SHOWN)
     return wording.not_done(line.text for line in lines) if lines else ""
-
-
-def _gap(lines: Sequence[EffectLine], *, follows_message: bool) -> EffectLine:
-    """Return the line that counts the omitted `lines`. It names their kind if they all have the same one."""
-    kinds = {line.kind for line in lines}
-    if "apply" in kinds:  # otherwise the next effects would seem to belong to the entry before the gap
-        kinds = {"apply"}
-    kind = kinds.pop() if len(kinds) == 1 else None
-    count = sum(line.count for line in lines)
-    return EffectLine(kind, wording.left_out(kind, count, follows_message=follows_message), count, rank=None)
 
 
 def _group_broadcasts(effects: Iterable[Event]) -> list[list[Event]]:
@@ -227,32 +135,3 @@ def _send_line(sends: Sequence[Event], message: str) -> EffectLine:
         peers=peers,
         ids=tuple(send.id for send in sends if send.id),
     )
-
-
-def _ranked(lines: Sequence[EffectLine], is_wanted: Callable[[EffectLine], bool]) -> list[EffectLine]:
-    """Rank the lines from 0, the most important. The kinds take turns, so saves do not crowd out a message.
-
-    For example, three saves followed by a send are ranked: the send, the last save, the other two saves.
-    """
-    save_indexes = [index for index, line in enumerate(lines) if line.kind == "save"]
-    last_save = save_indexes[-1] if save_indexes else None
-
-    def order_within_kind(index: int) -> tuple[bool, bool]:
-        """Sort wanted lines first, and the last save before earlier saves."""
-        return not is_wanted(lines[index]), index != last_save
-
-    # Each further line of a kind is one level less important. Ties go to the more important kind, then sends.
-    turns_taken: Counter[Kind | None] = Counter()
-    sort_keys = {}
-    for index in sorted(range(len(lines)), key=order_within_kind):
-        line = lines[index]
-        if is_wanted(line):
-            importance = _WANTED_IMPORTANCE
-        else:
-            importance = _IMPORTANCE.get(line.kind, _DEFAULT_IMPORTANCE)
-        sort_keys[index] = (importance + turns_taken[line.kind], importance, line.kind != "send")
-        turns_taken[line.kind] += 1
-
-    most_important_first = sorted(sort_keys, key=lambda index: sort_keys[index])
-    ranks = {index: rank for rank, index in enumerate(most_important_first)}
-    return [replace(line, rank=ranks[index]) for index, line in enumerate(lines)]

@@ -14,7 +14,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from labkit.nodes.legacy_text import read_exception, read_stub
+from labkit.nodes.exception_text import read_exception
+from labkit.nodes.legacy_text import read_stub
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import words
 from labkit.state.conflicts import Mark

@@ -17,23 +17,21 @@ from collections.abc import Callable
 from enum import Enum
 from typing import Any, NamedTuple
 
-from labkit.nodes.classes import is_value_class
+from labkit.nodes.class_search import is_value_class
+from labkit.nodes.field_annotations import UNIONS, field_types, has_item_types
 from labkit.nodes.plain import (
     ALWAYS_PLAIN,
     INT_BITS_MAX,
     NESTING_MAX,
     TAGGED_LEVELS,
-    UNIONS,
     NotPlainData,
     Validated,
     check_plain,
-    field_types,
-    has_item_types,
     is_sendable,
     nesting,
     surely_plain,
-    too_deep_message,
 )
+from labkit.nodes.plain_errors import too_deep_message
 
 SMALL_INT_LIMIT = 1 << 62
 """An int of a smaller magnitude is accepted without counting its bits."""

@@ -1,13 +1,10 @@
-"""One step of a counterexample, which is a list of handler calls that leads to a failure.
+"""One step (handler call) of a counterexample, with the text that a report shows for it::
 
-A ``ScheduleStep`` is the call itself, which a replay repeats:
+    n1 → n2  Ping(1), at 12 ms    text(): the call, which is a ScheduleStep, and its time
+    sends n1 Pong(1)              effect_texts: the handler's *effects*, such as sends and saves
+    state: count 0→1              state_text(): the changes to the node's attributes
 
->>> print(ScheduleStep("timer", "n1", data="election", cut=1))
-n1's timer 'election' fires, crashes after 1 effect and restarts
-
-A ``FormattedStep`` adds the text that a report shows for it: the node's state changes, and the handler's
-*effects*, such as sends and saves. Both are saved as JSON. A *legacy* step is one that an earlier version of
-the kit saved, with fewer fields. It must still load.
+Steps are saved as JSON. A *legacy* step is one that an earlier version of the kit saved, without ``Results``.
 """
 
 from __future__ import annotations
@@ -18,91 +15,16 @@ from itertools import chain
 from typing import Any
 
 from labkit.nodes import wording
-from labkit.nodes.effect_lines import EFFECTS_MAX, EffectLine, shortened
-from labkit.nodes.events import Kind
-from labkit.nodes.fast_init import fast_init
-from labkit.nodes.formatting import ChangeSummary, ChangeText, Sending, as_words
+from labkit.nodes.change_text import ChangeText, as_words
+from labkit.nodes.effect_line import EffectLine
+from labkit.nodes.effect_lines import EFFECTS_MAX
+from labkit.nodes.effect_ranking import shortened
+from labkit.nodes.formatting import ChangeSummary
+from labkit.nodes.legacy_steps import legacy_effects_note, legacy_line
 from labkit.nodes.legacy_text import read_result
 from labkit.nodes.message import NodeId, decode, encode
-from labkit.nodes.plain import words
-from labkit.nodes.trace import Event
-from labkit.nodes.wording import Wording
-from labkit.state.text import MESSAGE_MAX, brief, short_form_of
-from labkit.state.text import cut as truncate
-
-ARGUMENT_MAX = 100
-INPUT = Wording(
-    message=brief, value=lambda value: truncate(short_form_of(value) or words(value), ARGUMENT_MAX)
-)
-"""Formats a step's input: its message, timer or operation."""
-
-
-@fast_init
-@dataclass(frozen=True, slots=True)
-class ScheduleStep:
-    """One handler call at `node`.
-
-    If `cut` is set, the node crashes after the handler's first `cut` effects, such as sends and saves.
-    """
-
-    kind: Kind
-    node: NodeId
-    source: NodeId | None = None
-    data: Any = None
-    """The message, the timer's name, or the operation's (function, key, value).
-
-    For a first start, the (name, value) pairs in the node's storage. For a restart, None.
-    """
-    cut: int | None = None
-
-    def __str__(self) -> str:
-        return self.text()
-
-    def text(self, *, is_timed: bool = False, message: str = "") -> str:
-        """Describe the step. Unless the run has a clock (`is_timed`), a crashed node restarts at once.
-
-        `message` replaces the text of a delivered message.
-        """
-        if self.kind == "start":
-            text = self._start_text(is_timed)
-        elif self.kind == "deliver":
-            text = wording.delivery(self.source, self.node, message or brief(self.data))
-        elif self.kind == "invoke":
-            text = f"{self.node} {INPUT.call(self.data)}"
-        else:
-            text = self.sentence
-        if self.cut is None:
-            return text
-        text += f", {wording.crashes_after(self.cut)}"
-        return text if is_timed else f"{text} and restarts"
-
-    @property
-    def sentence(self) -> str:
-        """The description of a delivery, a timeout or an invocation in a whole sentence."""
-        event = Event(time_us=None, kind=self.kind, node=self.node, peer=self.source, data=self.data)
-        return INPUT.sentence(event)
-
-    @property
-    def message(self) -> Any:
-        """The delivered message, or None."""
-        return self.data if self.kind == "deliver" else None
-
-    @property
-    def is_first_start(self) -> bool:
-        """Whether the step boots a node for the first time."""
-        return self.kind == "start" and self.data is not None
-
-    @property
-    def stored_values(self) -> list[str]:
-        """The values in a node's storage when a unit test starts it."""
-        if self.kind != "start" or not self.data:
-            return []
-        return [f"{name} = {brief(value, MESSAGE_MAX)}" for name, value in self.data]
-
-    def _start_text(self, is_timed: bool) -> str:
-        if self.is_first_start:
-            return wording.starts(self.node, self.stored_values)
-        return f"{self.node} restarts" if is_timed else f"{self.node} {wording.CRASHES_AND_RESTARTS}"
+from labkit.nodes.schedule_step import INPUT as INPUT
+from labkit.nodes.schedule_step import ScheduleStep
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,6 +43,18 @@ class Results:
     """If a given log applies entries in this step, the words for that. They replace the log's own input."""
     background: int = 0
     """The number of a given log's own effects, which are not among `effects`."""
+
+    def no_effects_note(self, *, has_changes: bool, crashes: bool) -> str:
+        """Return the words for a step that has nothing else to show, or ""."""
+        if self.effects:
+            return ""
+        if self.hidden_changes is None:
+            return wording.NO_EFFECTS_OR_STATE
+        if has_changes or self.hidden_changes or crashes:
+            return ""
+        if self.application:
+            return wording.NO_EFFECT
+        return wording.ONLY_BACKGROUND if self.background else wording.NOTHING
 
     def encoded(self) -> list[Any]:
         """Serialize the results to JSON values."""
@@ -197,14 +131,19 @@ class FormattedStep:
         if self.application:
             crash = "" if self.step.cut is None else wording.CRASHES_IN_HANDLER
             return f"{self.step.node} {self.application}{crash}{self.when}"
-        return self.step.text(is_timed=self.number is not None, message=message) + self.when
+        return self.step.text(is_timed=self.is_in_excerpt, message=message) + self.when
+
+    @property
+    def is_in_excerpt(self) -> bool:
+        """Whether the counterexample shows only part of a run with a clock."""
+        return self.number is not None
 
     @property
     def when(self) -> str:
         """The step's time and position in the run, formatted as a suffix, or "" if the time is unknown."""
         if self.at_ms is None:
             return ""
-        position = "" if self.number is None else f" (step {self.number})"
+        position = f" (step {self.number})" if self.is_in_excerpt else ""
         return f", at {self.at_ms:.12g} ms{position}"
 
     @property
@@ -222,7 +161,7 @@ class FormattedStep:
         """The step's effects, in order if it has `results`."""
         if self.results:
             return self.results.effects
-        return tuple(map(_legacy_line, self.sent))
+        return tuple(map(legacy_line, self.sent))
 
     @property
     def sendings(self) -> list[EffectLine]:
@@ -231,26 +170,10 @@ class FormattedStep:
 
     @property
     def missing_effects_note(self) -> str:
-        """What to say before the effects, or in their place: that there are none, or what is unknown."""
+        """A remark that precedes or replaces the effects: that there are none, or that some are unknown."""
         if self.results is None:
-            return self._legacy_effects_note()
-        if self.results.effects:
-            return ""
-        if self.results.hidden_changes is None:
-            return wording.NO_EFFECTS_OR_STATE
-        changes_state = bool(self.changes or self.results.hidden_changes)
-        crashes = self.step.cut is not None
-        if changes_state or crashes:
-            return ""
-        if self.application:
-            return wording.NO_EFFECT
-        return wording.ONLY_BACKGROUND if self.results.background else wording.NOTHING
-
-    def _legacy_effects_note(self) -> str:
-        texts = [*self.sent, self.note] if self.note else self.sent
-        if len(texts) > 1:
-            return wording.ORDER_NOT_RECORDED
-        return "" if texts or self.changes else wording.NO_DETAILS
+            return legacy_effects_note(self.sent, self.note, has_changes=bool(self.changes))
+        return self.results.no_effects_note(has_changes=bool(self.changes), crashes=self.step.cut is not None)
 
     @property
     def effect_texts(self) -> list[str]:
@@ -300,7 +223,9 @@ class FormattedStep:
     def encoded(self) -> list[Any]:
         """Serialize the legacy fields to JSON values. ``Counterexample`` stores the results and leaders.
 
-        An unknown time or number is left out.
+        An unknown time or number is left out, as in::
+
+            ["timer", "n1", None, "election", None, [["term", "1", "2"]], ["sends n2 Vote(2)"], ""]
         """
         step = self.step
         call = [step.kind, step.node, step.source, encode(step.data), step.cut]
@@ -334,10 +259,3 @@ class FormattedStep:
 
 def _have_types(values: Sequence[object], *types: type) -> bool:
     return all(type(value) in types for value in values)
-
-
-def _legacy_line(text: str) -> EffectLine:
-    """Convert one text in the `sent` of a legacy step to a line."""
-    if isinstance(text, Sending):
-        return EffectLine("send", text, count=len(text.peers), message=text.message, peers=text.peers)
-    return EffectLine(kind=None, text=text)

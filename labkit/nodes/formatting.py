@@ -1,4 +1,4 @@
-"""Describe the changes to a node's state and storage, for the steps (handler calls) of a failure report.
+"""Describe the changes to a node's state, for the steps (handler calls) of a failure report.
 
 ``labkit.state.diff`` compares two snapshots of a node. This module selects the differences to list, and turns
 each ``diff.StateChange``, which holds values, into a ``ChangeText``, which holds text:
@@ -14,33 +14,38 @@ are lengths in characters, and ``fits(value, length)`` tests whether a value's t
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
 from itertools import chain, groupby
 from typing import Any, NamedTuple
 
-from labkit.nodes.message import NodeId, is_message
+from labkit.nodes.change_text import ABSENT, REMOVED, ChangeText, as_words, attribute_of, change_phrase
+from labkit.nodes.legacy_sends import Sending, sendings
+from labkit.nodes.message import is_message
 from labkit.nodes.plain import counted
-from labkit.nodes.wording import sends
 from labkit.state import diff
 from labkit.state.declaration import Snapshot
-from labkit.state.replicas import is_saved
-from labkit.state.text import MESSAGE_MAX, SHORT_MAX, VALUE_MAX, fits, listed, readable, short_form_of
-from labkit.state.text import brief as brief
-from labkit.state.text import cut as cut
+from labkit.state.text import (
+    MESSAGE_MAX,
+    SHORT_MAX,
+    VALUE_MAX,
+    brief,
+    cut,
+    fits,
+    listed,
+    readable,
+    short_form_of,
+)
 from labkit.state.values import MISSING, Text, fields_of, is_private, is_unchanged
 
-ChangeText = tuple[str, str, str]
-"""(path, old value, new value), or the result of ``change_phrase``. Counterexamples store this form."""
+__all__ = [
+    "ChangeSummary", "ChangeText", "Sending", "as_words", "attribute_of", "brief", "change_phrase", "changes",
+    "cut", "difference", "first_state", "is_long", "sendings", "state_changes",
+]  # fmt: skip
 
 PATHS_MAX = 3
 """How many changes are listed for an attribute that has many."""
-FIELDS_MAX = 4
-"""How many fields of one save are listed."""
-SAVED_MAX = 32
-"""The length up to which a saved value is shown whole."""
+
 _NON_STRING_LITERAL = re.compile(r"-?[\d.]+|None|True|False")
-REMOVED = "(removed)"
-"""The new value in the change for a key that was deleted from a map."""
 
 
 class ChangeSummary(NamedTuple):
@@ -50,41 +55,9 @@ class ChangeSummary(NamedTuple):
     hidden: int
 
 
-def change_phrase(subject: str, phrase: str) -> ChangeText:
-    """Describe a change that has no old and new value to show.
-
-    >>> as_words(change_phrase("log", "has 5 more changes"))
-    'log has 5 more changes'
-    """
-    return subject, "", phrase
-
-
-def difference(message: Any, earlier: Any) -> str:
-    """Describe the fields in which `message` differs from `earlier`, a message of the same class."""
-    field_changes = changes(Snapshot(fields_of(earlier)), Snapshot(fields_of(message)))
-    return ", ".join(map(as_words, field_changes))
-
-
 def is_long(value: Any) -> bool:
     """Whether `value` is a message that ``brief`` would truncate."""
     return is_message(value) and not short_form_of(value) and not fits(value, MESSAGE_MAX)
-
-
-def changes(before: Snapshot, after: Snapshot, about: Iterable[Any] = ()) -> tuple[ChangeText, ...]:
-    """Describe the changes to a node's attributes, except to private fields of code that the lab provides.
-
-    If an attribute has too many changes to list, those that mention a value in `about` are listed first.
-
-    >>> changes(Snapshot({"term": 1, "locks": {}}), Snapshot({"term": 2, "locks": {"x": 7}}))
-    (('term', '1', '2'), ("locks['x']", 'None', '7'))
-    """
-    shown = [change for change in diff.differences(before, after) if not _is_private(change, before, after)]
-    descriptions: list[ChangeText] = []
-    for name, (texts, omitted) in _describe_by_attribute(shown, before, after, about):
-        descriptions += texts
-        if omitted:
-            descriptions.append(change_phrase(name, f"has {counted(omitted, 'more change')}"))
-    return tuple(descriptions)
 
 
 def state_changes(
@@ -97,7 +70,7 @@ def state_changes(
 ) -> ChangeSummary:
     """Describe a step's changes, and count those that are private, hidden by the caller, or too many.
 
-    This returns one total, whereas ``changes`` adds a line such as "log has 5 more changes" per attribute.
+    If an attribute has too many changes to list, those that mention a value in `about` are listed first.
     If the step stores the message that it `received`, that message is not spelled out again.
     """
     all_changes = diff.differences(before, after)
@@ -112,6 +85,34 @@ def state_changes(
         descriptions += texts
         hidden += omitted
     return ChangeSummary(tuple(descriptions), hidden)
+
+
+def first_state(state: Snapshot) -> ChangeSummary:
+    """Return the changes of a node's first boot, which sets every attribute. They are only counted."""
+    return ChangeSummary(listed=(), hidden=len(state.attributes))
+
+
+def changes(before: Snapshot, after: Snapshot, about: Iterable[Any] = ()) -> tuple[ChangeText, ...]:
+    """Describe the changes to a node's attributes, except to private fields of code that the lab provides.
+
+    In place of the total that ``state_changes`` returns, this adds lines such as "log has 5 more changes".
+
+    >>> changes(Snapshot({"term": 1, "locks": {}}), Snapshot({"term": 2, "locks": {"x": 7}}))
+    (('term', '1', '2'), ("locks['x']", 'None', '7'))
+    """
+    shown = [change for change in diff.differences(before, after) if not _is_private(change, before, after)]
+    descriptions: list[ChangeText] = []
+    for name, (texts, omitted) in _describe_by_attribute(shown, before, after, about):
+        descriptions += texts
+        if omitted:
+            descriptions.append(change_phrase(name, f"has {counted(omitted, 'more change')}"))
+    return tuple(descriptions)
+
+
+def difference(message: Any, earlier: Any) -> str:
+    """Describe the fields in which `message` differs from `earlier`, a message of the same class."""
+    field_changes = changes(Snapshot(fields_of(earlier)), Snapshot(fields_of(message)))
+    return ", ".join(map(as_words, field_changes))
 
 
 def _abbreviate_received(received: Any, change: diff.StateChange) -> diff.StateChange:
@@ -139,11 +140,6 @@ def _describe_by_attribute(
             yield name, ChangeSummary(tuple(most_relevant), hidden=len(texts) - PATHS_MAX)
         else:
             yield name, ChangeSummary(tuple(texts), hidden=0)
-
-
-def first_state(state: Snapshot) -> ChangeSummary:
-    """Return the changes of a node's first boot, which sets every attribute. They are only counted."""
-    return ChangeSummary(listed=(), hidden=len(state.attributes))
 
 
 def _by_relevance(texts: list[ChangeText], about: Iterable[Any]) -> list[ChangeText]:
@@ -185,86 +181,7 @@ def _lost_ending(old: Any, new: Any) -> str:
 
 def _value_text(value: Any) -> str:
     if value is MISSING:
-        return "None"
+        return ABSENT
     # `brief` omits a string's quotes, but the string "12" must not look like the number.
     looks_like_another_type = isinstance(value, str) and _NON_STRING_LITERAL.fullmatch(value)
     return readable(value, VALUE_MAX) if looks_like_another_type else str(brief(value))
-
-
-def saved_fields(
-    fields: Mapping[str, Any], storage: Mapping[str, Any], attributes: Mapping[str, Any]
-) -> list[str]:
-    """Describe the `fields` of one save. Those that `storage` already holds are only counted.
-
-    >>> saved_fields({"term": 2, "log": ()}, {"term": 1, "log": ()}, {})
-    ['term = 2', 'and 1 unchanged field']
-    """
-    changed = [name for name, value in fields.items() if not is_unchanged(storage.get(name, MISSING), value)]
-    if fields and not changed:
-        note = "unchanged" if len(fields) == 1 else "all unchanged"
-        return [f"{listed(map(Text, fields), VALUE_MAX)} ({note})"]
-
-    shown = changed[:FIELDS_MAX]
-    texts = [
-        _saved_field(name, storage.get(name, MISSING), fields[name], attributes.get(name, MISSING))
-        for name in shown
-    ]
-    if others := len(fields) - len(shown):
-        noun = "unchanged field" if shown == changed else "more field"
-        texts.append(f"and {counted(others, noun)}")
-    return texts
-
-
-def _saved_field(name: str, old: Any, new: Any, attribute: Any) -> str:
-    """Describe one saved field: a short value in full, and a long value by its changes.
-
-    Only the name is shown if the changes are long too, or if the node's `attribute` has the same value.
-    """
-    if fits(new, SAVED_MAX):
-        return f"{name} = {readable(new)}"
-    if is_saved(attribute, new):
-        return name
-    field_changes = changes(Snapshot({name: old}), Snapshot({name: new}))
-    text = ", ".join(map(as_words, field_changes))
-    return text if 0 < len(text) <= 2 * VALUE_MAX else name
-
-
-def attribute_of(path: str) -> str:
-    """Return the attribute at which a change's path starts: ``books`` for ``books[6].locks``."""
-    return path.partition("[")[0].partition(".")[0]
-
-
-def as_words(change: ChangeText) -> str:
-    """Format a change as ``term 1→2``, or as ``term = 2`` if the old value is None or the text is long."""
-    name, before, after = change
-    is_phrase = not before
-    if is_phrase:
-        return f"{name} {after}"
-    is_short = before != "None" and len(before) + len(after) <= SHORT_MAX
-    return f"{name} {before}→{after}" if is_short else f"{name} = {after}"
-
-
-class Sending(str):
-    """A text such as "sends n1 Ack(3)" that an earlier version of the kit saved, with its parts as fields."""
-
-    peers: tuple[NodeId, ...]
-    message: str
-
-    def __new__(cls, text: str, peers: tuple[NodeId, ...] = (), message: str = "") -> Sending:
-        sending = super().__new__(cls, text)
-        sending.peers = peers
-        sending.message = message
-        return sending
-
-
-def sendings(sent: Iterable[tuple[NodeId, Any]]) -> tuple[Sending, ...]:
-    """Describe (recipient, message) pairs. The kit no longer uses this, but published labs may."""
-    recipients: dict[Any, list[NodeId]] = {}
-    for peer, message in sent:
-        recipients.setdefault(message, []).append(peer)
-
-    descriptions = []
-    for message, peers in recipients.items():
-        message_text = brief(message)
-        descriptions.append(Sending(sends(peers, message_text), tuple(peers), message_text))
-    return tuple(descriptions)

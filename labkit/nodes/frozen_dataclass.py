@@ -1,9 +1,13 @@
 """A faster ``dataclass(frozen=True)`` that also adds a base class. The ``@message`` decorator is built on it.
 
 Every check reloads a learner's program, with dozens of message classes, and ``dataclass`` would compile five
-methods for each one. But ``__eq__`` and ``__hash__`` usually depend only on the field names. So a class such
-as ``Vote(term, voter)`` copies them from a *template*: a cached dataclass with the fields ``term`` and
-``voter``. Only a class with bases, options, ``field(...)`` or its own equality has its methods compiled.
+methods for each one. A simple class copies them from a cached *template* with the same field names instead::
+
+    class Vote:           # fits a template
+        term: int = 0
+
+    class LateVote(Vote): # is compiled, like a class with options, a field(...) or its own equality
+        delay: int = 0
 """
 
 from __future__ import annotations
@@ -11,17 +15,14 @@ from __future__ import annotations
 import inspect
 from collections.abc import Mapping
 from copy import copy
-from dataclasses import MISSING, Field, FrozenInstanceError, dataclass, fields, make_dataclass
-from functools import lru_cache
-from types import FunctionType
+from dataclasses import MISSING, Field, FrozenInstanceError, dataclass, fields
 from typing import Any
 
 from labkit.nodes.class_members import functions_in as functions_in
 from labkit.nodes.class_members import is_generated as is_generated
 from labkit.nodes.class_members import members_as_written, rebind_super
+from labkit.nodes.dataclass_templates import TEMPLATE_METHODS, copy_template
 
-TEMPLATE_METHODS = ("__eq__", "__hash__")
-"""The methods that a class copies from its template."""
 OPTIONS = frozenset({
     "init", "repr", "eq", "order", "unsafe_hash", "frozen", "match_args", "kw_only", "slots", "weakref_slot",
 })  # fmt: skip
@@ -65,12 +66,12 @@ def frozen_dataclass(cls: type, base: type[Frozen], options: Mapping[str, bool])
     new_class.__doc__ = cls.__name__
     field_specifiers = {name: value for name, value in members.items() if isinstance(value, Field)}
     defines_equality = not members.keys().isdisjoint(TEMPLATE_METHODS)
-    needs_compiling = declared_bases or forwarded_options or field_specifiers or defines_equality
-    if needs_compiling:
-        _generate_methods(new_class, forwarded_options, field_specifiers)
-    else:
+    fits_template = not (declared_bases or forwarded_options or field_specifiers or defines_equality)
+    if fits_template:
         dataclass(init=False, repr=False, eq=False)(new_class)  # collects the fields, and compiles nothing
-        _copy_template(new_class)
+        copy_template(new_class)
+    else:
+        _generate_methods(new_class, forwarded_options, field_specifiers)
 
     new_class.__doc__ = cls.__doc__ or _signature(new_class)
     return new_class
@@ -97,48 +98,6 @@ def _generate_methods(
     for name, field in field_specifiers.items():
         if name not in vars(cls):
             setattr(cls, name, copy(field))
-
-
-def standard_init(cls: Any) -> Any:
-    """Return the ``__init__`` that ``dataclass(frozen=True)`` would generate for the dataclass `cls`.
-
-    To leave `cls` unchanged, this decorates an empty scratch class that inherits the same fields.
-    """
-    frozen_options = _template(shape=()).__dataclass_params__  # a frozen dataclass needs a frozen parent
-    parent_members = {
-        "__dataclass_fields__": cls.__dataclass_fields__,
-        "__dataclass_params__": frozen_options,
-    }
-    if hasattr(cls, "__post_init__"):
-        parent_members["__post_init__"] = None  # any value makes `dataclass` generate the call
-    parent = type("Fields", (), parent_members)
-    scratch_class = type(cls.__name__, (parent,), {"__doc__": "A template."})
-
-    # With `slots`, the method also assigns the defaults of fields that are not parameters.
-    decorate = dataclass(frozen=True, repr=False, eq=False, slots=True)
-    return vars(decorate(scratch_class))["__init__"]
-
-
-def _copy_template(new_class: Any) -> None:
-    """Give a class the methods and options of the template that has the same fields."""
-    shape = tuple((field.name, field.default is not MISSING) for field in fields(new_class))
-    template = _template(shape)
-    for name in TEMPLATE_METHODS:
-        method = vars(template)[name]
-        # Copy the code object: CPython's inline caches are faster if only one class uses the bytecode.
-        setattr(new_class, name, FunctionType(method.__code__.replace(), method.__globals__))
-    new_class.__dataclass_params__ = template.__dataclass_params__
-
-
-@lru_cache(maxsize=1024)
-def _template(shape: tuple[tuple[str, bool], ...]) -> Any:
-    """Return a frozen dataclass with the fields in `shape`, which contains (name, has default) pairs."""
-    field_specs: list[Any] = []
-    for name, has_default in shape:  # each is (name, type) or (name, type, default)
-        field_specs.append((name, object, None) if has_default else (name, object))
-    return make_dataclass(
-        "Template", field_specs, namespace={"__doc__": "A template."}, frozen=True, repr=False
-    )
 
 
 def _signature(cls: type) -> str:

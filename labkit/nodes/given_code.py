@@ -9,9 +9,9 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from types import CodeType, FunctionType
 
-from labkit.nodes.handle import is_given
 from labkit.nodes.node import Node
 from labkit.nodes.source_files import label_of
+from labkit.nodes.tracebacks import is_given
 
 
 def is_given_code(code: CodeType) -> bool:

@@ -15,38 +15,25 @@ traceback into the learner's cell, and does not crash the check.
 from __future__ import annotations
 
 import hashlib
-import os
-import sysconfig
-import traceback
 from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
-from pathlib import Path
 from typing import Any, Protocol
 
-from labkit.nodes import printing, running
+from labkit.nodes import running
 from labkit.nodes.history import Operation
-from labkit.nodes.legacy_text import read_exception
 from labkit.nodes.message import NodeId
-from labkit.nodes.node import Client, Effect, Node, make_node, own_attributes, record_new_facts
-from labkit.nodes.plain import ALWAYS_PLAIN, BYTES_MAX, size_estimate
-from labkit.nodes.source_files import label_of
-from labkit.nodes.views import view, within_size_limit, without_module_numbers
+from labkit.nodes.node import Client, Effect, Node, make_node, own_attributes
+from labkit.nodes.plain import ALWAYS_PLAIN, BYTES_MAX, plain, size_estimate, surely_plain
+from labkit.nodes.print_capture import capture_print
+from labkit.nodes.tracebacks import GIVEN, KIT, NON_LEARNER_PREFIXES, explain, is_given, origin
+from labkit.nodes.view_size import within_size_limit
+from labkit.nodes.views import view
 
 __all__ = [
     "GIVEN", "KIT", "NON_LEARNER_PREFIXES", "Handle", "LocalHandle", "capture_print", "explain", "hashed",
     "is_given", "origin", "view",
 ]  # fmt: skip
 
-_INSTALL_FOLDER = Path(__file__).parents[2]
-KIT = tuple(f"{_INSTALL_FOLDER / package}{os.sep}" for package in ("labkit", "grading"))
-"""File name prefixes of the kit's and the grader's own code."""
-_LIBRARY_FOLDERS = map(sysconfig.get_path, ("stdlib", "platstdlib", "purelib", "platlib"))
-NON_LEARNER_PREFIXES = (*KIT, *_LIBRARY_FOLDERS, "<string>", "<frozen")
-"""File name prefixes of traceback frames that are not in the learner's code."""
-GIVEN = "given.py"
-"""The file name that tracebacks show for a lab's provided code. Further files are named ``given_*.py``."""
-LINES_MAX = 3
-"""The number of traceback lines that ``explain`` shows."""
 MEASURE_EVERY = 128
 """The number of events between two size checks of a node's effects. Checking all would be too slow."""
 
@@ -144,7 +131,7 @@ class LocalHandle:
         try:
             handler(*arguments)
             if node._states_facts:  # its class declares invariants in `facts()`
-                effects.extend(record_new_facts(node, self._stated))
+                effects.extend(_record_new_facts(node, self._stated))
         except KeyboardInterrupt:
             raise
         except NotImplementedError as error:  # the learner has not done this exercise yet
@@ -160,28 +147,26 @@ class LocalHandle:
         return effects.copy()
 
 
+def _record_new_facts(node: Node, stated: dict[Any, Any]) -> list[Effect]:
+    """Return effects for the node's new or changed facts, and record them in the cache `stated`."""
+    effects: list[Effect] = []
+    for key, value in node.facts():
+        previous = stated.get(key, stated)  # the dict is its own sentinel for a missing key
+        if previous is stated or (previous is not value and previous != value):
+            if not surely_plain((key, value)):
+                plain(value, "a fact's value")
+                plain(key, "a fact's key")
+            stated[key] = value
+            effects.append(("fact", key, value))
+    return effects
+
+
 def unless_oversized(id: NodeId, effects: list[Effect]) -> list[Effect]:
     """Return the effects of one call of a handler, or an error in their place if they are too large."""
     if size_estimate([effect for effect in effects if effect[0] != "print"]) <= BYTES_MAX:
         return effects
     problem = f"{id} sent or saved more than {BYTES_MAX >> 20} MiB in one call of a handler"
     return [("error", f"{problem}. Split the data into smaller parts, and send or save one part at a time.")]
-
-
-def capture_print(*values: Any, sep: str | None = " ", end: str | None = "\n", **stream: Any) -> None:
-    """The replacement for ``print`` in learners' programs. In a handler, it records the text as an effect."""
-    node = running.node  # None outside a handler
-    if node is None or stream.get("file") is not None:
-        print(*values, sep=sep, end=end, **stream)
-        return
-
-    separator = " " if sep is None else sep
-    text = separator.join(map(str, values))
-    sample = printing.sample.get()  # collects the first lines of output for a check's report
-    if sample is not None:
-        is_first = all(effect[0] != "print" for effect in node._effects)
-        sample.add(node.id, node._handler_args, text, is_first=is_first)
-    node._effects.append(("print", text))
 
 
 @lru_cache(maxsize=1)  # all nodes of a run have the same seed
@@ -194,43 +179,3 @@ def hashed(seed: str) -> str:
     if is_already_hashed:
         return seed
     return "#" + hashlib.sha256(seed.encode()).hexdigest()[:16]
-
-
-def explain(error: BaseException) -> str:
-    """Format an exception in a learner's code, with a short traceback.
-
-    Frames in Python, libraries and labkit are omitted. Frames in the code that the lab provides are shown
-    only if the traceback contains no frames from the learner's code. The result is a data format, which
-    ``legacy_text.read_exception`` parses.
-    """
-    learner_lines = []
-    given_lines = []
-    for frame in traceback.extract_tb(error.__traceback__):
-        label = label_of(frame.filename)
-        if label.startswith(NON_LEARNER_PREFIXES):
-            continue
-        line = f"  {label}, line {frame.lineno}, in {frame.name}: {frame.line}"
-        module_name = label.partition(".py")[0]
-        if is_given(module_name):
-            given_lines.append(line)
-        else:
-            learner_lines.append(line)
-
-    distinct_lines = list(dict.fromkeys(learner_lines or given_lines))
-    headline = without_module_numbers(f"{type(error).__name__}: {error}")
-    return "\n".join([headline, *distinct_lines[-LINES_MAX:]])
-
-
-def is_given(name: str) -> bool:
-    """Return whether `name` is a module of a lab's provided code: ``given`` or ``given_*``."""
-    return name == "given" or name.startswith("given_")
-
-
-def origin(text: str) -> str:
-    """Identify the exception in a failure message by its type and innermost line, or return ""."""
-    raised = read_exception(text)
-    if not raised.frames:
-        return ""
-    file, line = raised.frames[-1]
-    type_name = raised.type or "error"
-    return f"{type_name} in {file}, line {line}"

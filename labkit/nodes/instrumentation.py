@@ -1,24 +1,31 @@
-"""Instrumentation for the project labs: report a node's progress, time a run, and tabulate the results.
+"""Let the code that a lab provides edit a running handler's *effects*, such as ``("send", peer, message)``.
 
-In a *project lab*, the learner writes one whole program. A *report* is a message about a node's progress
-through its replicated log, such as the entry that it has applied. It is not sent: it goes into the run's
-*trace* (event log), where checks read it.
+One use is to add a *report* on a node's progress to the run's trace (event log), where checks read it::
 
-A handler's *effects* are the actions that it has requested so far, such as ``("send", peer, message)``.
+    position = effect_count(node)
+    result = apply(entry)  # the learner's code, which may send a reply
+    trace_report(node, "applied", index, Applied(entry, result), position=position)  # precedes the reply
+
+Another is to run one node inside another::
+
+    copy_clock(node, embedded)
+    embedded.on_message(source, message)
+    add_effects(node, take_effects(embedded))
+
+Published labs also import the functions of ``scorecard`` from here.
 """
 
 from __future__ import annotations
 
-import json
-import os
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from contextvars import ContextVar
-from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
-from labkit.nodes.history import Operation
 from labkit.nodes.node import Effect
-from labkit.nodes.trace import Event
+from labkit.nodes.scorecard import elapsed_ms as elapsed_ms
+from labkit.nodes.scorecard import reference_figures as reference_figures
+from labkit.nodes.scorecard import scorecard_table as scorecard_table
+from labkit.nodes.scorecard import time_ms as time_ms
 
 report_observer: ContextVar[Callable[[object], None] | None] = ContextVar("report_observer", default=None)
 """Is called with each report. While a failed run is repeated, it records the state after each log entry."""
@@ -53,70 +60,12 @@ def trace_report(node: Any, kind: str, index: int, report: object, *, position: 
     If `position` is given, it must be an earlier result of `effect_count`. The report is then inserted before
     all effects produced since that call.
     """
-    incarnation = int(node.random.seed_text.rpartition("/")[2])  # the seed is "RUN/NODE/INCARNATION"
-    fact = ("fact", (kind, node.id, incarnation, index), report)
+    fact = ("fact", (kind, node.id, _incarnation(node), index), report)
     node._effects.insert(effect_count(node) if position is None else position, fact)
     if observe := report_observer.get():
         observe(report)
 
 
-def time_ms(event: Event) -> float:
-    """Return an event's time in milliseconds, or 0 if the run has no clock."""
-    return (event.time_us or 0) / 1000
-
-
-def elapsed_ms(operation: Operation) -> float:
-    """Return the latency of a completed operation, in milliseconds."""
-    return ((operation.returned_us or 0) - (operation.invoked_us or 0)) / 1000
-
-
-def reference_figures(path: Path, measured: Mapping[str, float]) -> dict[str, float]:
-    """Read the reference solution's measurements from `path`.
-
-    If the environment variable LABKIT_RECORD is 1, first overwrite the file with `measured`.
-    """
-    if os.environ.get("LABKIT_RECORD") == "1":
-        path.write_text(json.dumps(measured, indent=1) + "\n", encoding="utf-8")
-    return dict(json.loads(path.read_text(encoding="utf-8")))
-
-
-def scorecard_table(
-    yours: Mapping[str, float],
-    reference: Mapping[str, float],
-    problems: Iterable[str],
-    limits: Mapping[str, float] | None = None,
-) -> str:
-    """Format a student's measurements beside the reference solution's, then list each distinct problem.
-
-    With `limits`, a further column shows each figure's limit, and marks the figures that exceed it.
-    """
-    limits = limits or {}
-    rows = [_ScorecardRow("Lower is better", "yours", "reference", "limit" if limits else "", note="")]
-    for name, figure in reference.items():
-        measured = f"{yours[name]:,.1f}" if name in yours else "-"
-        limit = f"{limits[name]:,}" if name in limits else ""
-        is_too_high = name in limits and yours.get(name, 0) > limits[name]
-        note = "too high" if is_too_high else ""
-        rows.append(_ScorecardRow(name, measured, f"{figure:,.1f}", limit, note))
-
-    lines = _aligned(rows)
-    lines += [f"- {problem}" for problem in dict.fromkeys(problems)]
-    return "\n".join(lines)
-
-
-class _ScorecardRow(NamedTuple):
-    """The cells of one line of a ``scorecard_table``."""
-
-    name: str
-    yours: str
-    reference: str
-    limit: str
-    note: str
-
-
-def _aligned(rows: list[_ScorecardRow]) -> list[str]:
-    width = max(len(row.name) for row in rows)
-    return [
-        f"{row.name:{width}}{row.yours:>11}{row.reference:>11}{row.limit:>8}  {row.note}".rstrip()
-        for row in rows
-    ]
+def _incarnation(node: Any) -> int:
+    """Return how often the node has started. Only its random seed, "RUN/NODE/INCARNATION", records that."""
+    return int(node.random.seed_text.rpartition("/")[2])

@@ -1,78 +1,33 @@
-"""LEGACY PARSERS: recover fields from the text in the data formats of published versions of the kit.
+"""Recover fields from the texts that published versions of the kit have saved.
 
-Notebooks, counterexamples, recordings and grades hold some information only as text. This is the only module
-that may match that text. Its patterns are frozen, because they describe data that already exists. Do not add
-a parser for a new message: give the message a type or a field instead.
+- A notebook's stub raises "Exercise 5.10: write it here".
+- A counterexample describes a message as "sends n1, n3 Vote(1, 'n2')".
+- A trace describes a network change as "n1 → n2 healed".
 
-An exception in a learner's code is stored as the text of ``handle.explain``. It crosses process boundaries in
-the same form, so ``read_exception`` also parses the exceptions of a running check.
+Only this module and ``exception_text`` may match such text. The patterns are frozen, because they describe
+data that already exists. Do not add a parser for a new message: give the message a type or a field instead.
 """
 
 from __future__ import annotations
 
 import re
 from dataclasses import fields
-from typing import Any, NamedTuple
+from typing import Any
 
 from labkit.nodes import network_change
-from labkit.nodes.formatting import Sending
+from labkit.nodes.exception_text import BLOCKED_CALL as BLOCKED_CALL
+from labkit.nodes.exception_text import Raised as Raised
+from labkit.nodes.exception_text import read_exception as read_exception
+from labkit.nodes.legacy_sends import Sending
 from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.plain import is_message
 from labkit.state.text import readable, short_form_of
 
-_FRAME = re.compile(r"(?m)^  (?P<file>.+), line (?P<line>\d+), in [^:]*")
-"""Matches the start of a traceback line, such as "  cell 3, line 2, in on_start"."""
-_NETWORK_ACTIONS: dict[str, network_change.Action] = {
-    r"\S+'s clock runs at the normal rate": "normal clock",
-    r"\S+'s clock": "clock",
-    r"all links: .*loss=0, duplication=0, tail=0$": "reliable",
-    r"(all links|\S+ → \S+): ": "link",
-    r"copying ": "copy",
-    r"no longer copying ": "end copy",
-}
-"""The action of a network change, by a pattern for the start of its text. The first match counts."""
-_EXCEPTION_TYPE = re.compile(r"\b(?=\w*[A-Z])\w+(?=: )")
-"""Matches the type in "Type: message". It has a capital letter, unlike a prefix such as "cell 3:"."""
-_NO_CLOCK = "this check explores schedules without a clock"
-BLOCKED_CALL = r"BlockingCall: (\w+\(\)) "
-"""Matches the exception for a blocking call, and captures the call."""
 OMISSION = (
     r"(?:setup|cell \d+|exercise [\d.]+|a \w+ cell|\w+\.py)[\w ,]*, line \d+: `.*`"
     r" is left out of the program: .*"
 )
 """Matches the message about a skipped statement in a saved grade. Kept only for code that imports it."""
-
-
-class Raised(NamedTuple):
-    """An exception in a learner's code. ``frames`` holds (file or cell, line number), outermost first."""
-
-    type: str
-    frames: tuple[tuple[str, int], ...]
-    reads_clock: bool
-    """Whether the exception was raised because a handler read ``now_ms`` in a run without a clock."""
-
-
-def read_exception(text: str) -> Raised:
-    r"""Parse a failure message that may contain an exception. Without a traceback, the type is "".
-
-    >>> read_exception("n1 raised KeyError: 'x'\n  cell 3, line 2, in on_start: table['x']")
-    Raised(type='KeyError', frames=(('cell 3', 2),), reads_clock=False)
-    """
-    reads_clock = _NO_CLOCK in text
-    frames = list(_FRAME.finditer(text))
-    if not frames:
-        return Raised(type="", frames=(), reads_clock=reads_clock)
-
-    before_traceback = text[: frames[0].start()]
-    type_match = _EXCEPTION_TYPE.search(before_traceback)
-    type_name = type_match[0] if type_match else ""
-    locations = tuple((frame["file"], int(frame["line"])) for frame in frames)
-    return Raised(type_name, locations, reads_clock)
-
-
-def exception_type(text: str) -> str:
-    """Return the name of the exception in the text of an ``error`` effect."""
-    return text.partition(":")[0]
 
 
 def read_stub(message: str) -> str:
@@ -85,7 +40,7 @@ def read_stub(message: str) -> str:
     return match[1] if match else ""
 
 
-def read_result(text: str) -> str:
+def read_result(text: str) -> Sending | str:
     """Parse one result of a step in a saved counterexample. Return a ``Sending`` if it is a sent message.
 
     >>> read_result("sends n1, n3 Vote(1, 'n2')").peers
@@ -127,6 +82,17 @@ def read_rule_change(text: str) -> NetworkChange:
     if starts_rule:
         return NetworkChange(text, "copy" if is_copy else "other")
     return NetworkChange(text, "end copy" if is_copy else "lift", rule=rule)
+
+
+_NETWORK_ACTIONS: dict[str, network_change.Action] = {
+    r"\S+'s clock runs at the normal rate": "normal clock",
+    r"\S+'s clock": "clock",
+    r"all links: .*loss=0, duplication=0, tail=0$": "reliable",
+    r"(all links|\S+ → \S+): ": "link",
+    r"copying ": "copy",
+    r"no longer copying ": "end copy",
+}
+"""The action of a network change, by a pattern for the start of its text. The first match counts."""
 
 
 def read_network_change(text: str) -> NetworkChange:

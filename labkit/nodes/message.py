@@ -21,17 +21,11 @@ from dataclasses import field
 from enum import Enum
 from typing import Any, TypeVar, dataclass_transform, overload
 
-from labkit.nodes.classes import is_value_class, name_of
+from labkit.nodes.class_search import is_value_class
+from labkit.nodes.classes import name_of
 from labkit.nodes.message_class import message_class
-from labkit.nodes.plain import (
-    DECODED_NESTING_MAX,
-    INT_BITS_MAX,
-    NotPlainData,
-    check_plain,
-    is_message,
-    plain,
-    refusal,
-)
+from labkit.nodes.plain import DECODED_NESTING_MAX, INT_BITS_MAX, NotPlainData, check_plain, is_message, plain
+from labkit.nodes.plain_errors import refusal
 
 __all__ = [
     "NodeId",
@@ -77,7 +71,7 @@ def message(cls: Any = None, **options: bool) -> Any:
 
 
 def encode(value: Any) -> Any:
-    """Return the canonical JSON form of plain data. Equal values produce equal JSON in every process."""
+    """Return the canonical JSON form of plain data. A value has the same JSON in every process."""
     kind = type(value)
     if kind is str or kind is bool or value is None:
         return value
@@ -128,7 +122,7 @@ canonical = json.JSONEncoder(sort_keys=True, separators=(",", ":"), allow_nan=Fa
 def decode(encoded: Any, classes: Mapping[str, type]) -> Any:
     """Rebuild a value from the output of ``encode``. Message and enum classes are looked up in `classes`.
 
-    Raises ValueError for anything that ``encode`` cannot have produced.
+    Raises ValueError if `encoded` is malformed, or names an unknown class.
     """
     try:
         return _decode(encoded, classes, depth=0)

@@ -1,6 +1,6 @@
 """Build the ``__init__`` of a ``@message`` class, which sets the fields and then checks their types.
 
-``message_class.py`` chooses between two builders:
+``deferred_init.py`` chooses between two builders:
 
 - ``checked_init`` adds the checks to any existing constructor.
 - ``inline_init`` generates faster code for the usual class, whose constructor only stores its arguments.

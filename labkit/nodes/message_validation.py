@@ -12,8 +12,9 @@ from dataclasses import MISSING
 from functools import cached_property
 from typing import Any
 
+from labkit.nodes.field_annotations import field_types
 from labkit.nodes.field_validators import Fits, check_field, compile_annotation
-from labkit.nodes.plain import NotPlainData, field_types
+from labkit.nodes.plain import NotPlainData
 
 FieldCheck = tuple[str, frozenset[type], Fits | None, Any]
 """A field's (name, exact_types, fits, annotation), in a plain tuple because that unpacks faster.

@@ -14,126 +14,27 @@ A node may send and save only *plain data*: immutable values such as numbers, st
 from __future__ import annotations
 
 import hashlib
-import inspect
 import random
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
-from types import FunctionType, MemberDescriptorType
+from types import MemberDescriptorType
 from typing import Any, ClassVar
 
 from labkit.nodes.events import Effect as Effect
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId, NotPlainData, is_message, plain
+from labkit.nodes.node_class_rules import refuse_unusable_members
+from labkit.nodes.node_class_rules import why_it_never_runs as why_it_never_runs
 from labkit.nodes.plain import SENDABLE, is_sendable, surely_plain
 from labkit.nodes.portable_random import portable
+from labkit.nodes.timer_delays import TIMER_MS_MAX as TIMER_MS_MAX
+from labkit.nodes.timer_delays import delay_error, delay_range_us
 from labkit.state.declaration import Show
 
-HANDLERS = ("on_start", "on_message", "on_timer", "on_invoke")
 LOG_MIN = 8
 """The length from which a saved tuple is treated as a log, of which only the new entries are validated."""
-TIMER_MS_MAX = 10_000_000
-_SENDABLE_MESSAGES: set[type] = set()
+_VALIDATED_CLASSES: set[type] = set()
 """The message classes that ``send`` has validated, and need not validate again."""
-
-
-@portable
-class NodeRandom(random.Random):
-    """A counter-based random number generator, so that node states are cheap to compare and restore.
-
-    The same seed gives the same draws in every process and on every machine.
-    """
-
-    def __init__(self, seed: str, count: int = 0) -> None:
-        # The base class's constructor is not called, because its seeding is not needed.
-        self.seed_text = seed
-        self.count = count
-        self.gauss_next = None
-
-    def getrandbits(self, k: int, /) -> int:
-        bits = 0
-        value = 0
-        while bits < k:
-            self.count += 1
-            digest = hashlib.blake2b(f"{self.seed_text}/{self.count}".encode(), digest_size=32).digest()
-            value = (value << 256) | int.from_bytes(digest)
-            bits += 256
-        return value >> (bits - k)
-
-    def random(self) -> float:
-        return self.getrandbits(53) / (1 << 53)  # a float has 53 significant bits
-
-
-class Storage:
-    """A node's stable storage: named values that survive a crash. Saves take effect in program order."""
-
-    __slots__ = ("_effects", "_fields", "_logs")
-
-    def __init__(self, fields: Mapping[str, Any], effects: list[Effect]) -> None:
-        self._fields = dict(fields)
-        self._effects = effects
-        self._logs: dict[str, tuple[Any, ...]] = {}  # the last validated log under each name
-
-    def save(self, **fields: Any) -> None:
-        """Persist `fields`, which must be plain data. They are durable before the node's next effect."""
-        for name, value in fields.items():
-            # Nodes save long logs again and again, so avoid validating their entries each time.
-            is_checked = type(value) is tuple and (
-                value is self._fields.get(name) or self._validate_log(name, value)
-            )
-            if not is_checked and not surely_plain((value,)):
-                plain(value, f"storage.save({name}=...)")
-            self._fields[name] = value
-        self._effects.append(("save", fields))
-
-    def sync(self) -> None:
-        """Flush earlier saves to disk. Only needed in labs whose disk has a write cache."""
-        self._effects.append(("sync",))
-
-    def get(self, name: str, default: Any = None) -> Any:
-        """Return the value last saved under `name`, or else `default`. Saved values survive restarts."""
-        return self._fields.get(name, default)
-
-    def _validate_log(self, name: str, value: tuple[Any, ...]) -> bool:
-        """Return whether `value` is a long tuple of messages, and so is valid. If it is, remember it.
-
-        If it extends the last such tuple saved under `name`, only the new entries are checked.
-        """
-        if len(value) < LOG_MIN:
-            return False
-        validated = self._logs.get(name, ())
-        first_new = len(validated) if value[: len(validated)] == validated else 0
-        is_log = all(map(is_sendable, map(type, value[first_new:])))
-        if is_log:
-            self._logs[name] = value
-        return is_log
-
-
-def why_it_never_runs(function: object) -> tuple[str, str] | None:
-    """Return (reason, advice) if calling `function` only creates a coroutine or a generator, or else None."""
-    flags = function.__code__.co_flags if isinstance(function, FunctionType) else 0
-    if flags & (inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR):
-        return "is async", "Remove async and await; to wait for something, set a timer and return."
-    if flags & inspect.CO_GENERATOR:
-        return "is a generator", "Remove yield; to send a message, call self.send."
-    return None
-
-
-def _refuse_unusable_members(cls: type) -> None:
-    """Raise TypeError if a handler of a node class cannot run, or if the kit's attributes hide a method."""
-    for name in HANDLERS:
-        if problem := why_it_never_runs(getattr(cls, name, None)):
-            reason, advice = problem
-            raise TypeError(
-                f"{cls.__name__}.{name} {reason}, but a handler must be an ordinary method. {advice}"
-            )
-
-    for name in ("id", "peers", "random", "storage"):
-        member = getattr(cls, name)
-        is_read_only = isinstance(member, property) and member.fset is None
-        if isinstance(member, FunctionType) or is_read_only:
-            raise TypeError(
-                f"{cls.__name__}.{name} has the name of the kit's attribute self.{name}. Rename yours."
-            )
 
 
 class Node:
@@ -162,7 +63,7 @@ class Node:
                 f"{cls.__name__} defines __init__, but the runtime creates nodes itself. "
                 "Set the attributes in on_start(self), which runs at boot and after every restart."
             )
-        _refuse_unusable_members(cls)
+        refuse_unusable_members(cls)
         cls._states_facts = cls.facts is not Node.facts
 
     # -- handlers, written by the learner ---------------------------------------------------
@@ -202,7 +103,7 @@ class Node:
                 f"{self.id} tried to send {type(message).__name__} to {peer!r}, but its peers are "
                 f"{peer_list}. Send to a peer, or to the source of a message."
             )
-        if type(message) not in _SENDABLE_MESSAGES:
+        if type(message) not in _VALIDATED_CLASSES:
             _check_message(self.id, peer, message)
         self._effects.append(("send", peer, message))
 
@@ -218,9 +119,9 @@ class Node:
         replaces any pending timer with the same name. A crash cancels all timers.
         """
         try:
-            least_us, most_us = _limits_us(after_ms, or_up_to_ms)
+            least_us, most_us = delay_range_us(after_ms, or_up_to_ms)
         except (TypeError, ValueError):
-            raise ValueError(_delay_error(self.id, name, after_ms, or_up_to_ms)) from None
+            raise ValueError(delay_error(self.id, name, after_ms, or_up_to_ms)) from None
         if type(name) is not str:
             plain(name, "a timer's name")
         self._effects.append(("set_timer", name, least_us, most_us))
@@ -235,7 +136,7 @@ class Node:
     def now_ms(self) -> float:
         """This node's local clock in milliseconds. It may be skewed and may drift."""
         if self._now_us is None:
-            raise RuntimeError(  # saved counterexamples contain this message: see legacy_text
+            raise RuntimeError(  # saved counterexamples contain this message: see exception_text
                 f"{self.id} read now_ms, but this check explores schedules without a clock. "
                 "Use messages and timers instead."
             )
@@ -275,37 +176,8 @@ def _check_message(sender: NodeId, peer: NodeId, message: Any) -> None:
             "Send a message: an instance of a class decorated with @message."
         )
     plain(message, f"{sender}'s message to {peer}")
-    if type(message) in SENDABLE:
-        _SENDABLE_MESSAGES.add(type(message))
-
-
-def own_attributes(node: Node) -> dict[str, Any]:
-    """Return the attributes that a node's own code has set, in its ``__dict__`` or in slots."""
-    state: dict[str, Any] = getattr(node, "__dict__", {})
-    cls: type = type(node)
-    if slots := _own_slots(cls):
-        return state | {name: getattr(node, name) for name in slots if hasattr(node, name)}
-    return state
-
-
-def set_own_attributes(node: Node, state: dict[str, Any]) -> None:
-    """Give a new node the attributes that ``own_attributes`` returned. This consumes `state`."""
-    cls: type = type(node)
-    for name in _own_slots(cls):
-        if name in state:
-            object.__setattr__(node, name, state.pop(name))
-    if state:
-        node.__dict__.update(state)
-
-
-@lru_cache(maxsize=256)
-def _own_slots(cls: type) -> tuple[str, ...]:
-    """Return the names of the slots that a node class adds to those of ``Node``."""
-    slots = []
-    for base in cls.__mro__:
-        if base is not Node:
-            slots += [name for name, member in vars(base).items() if isinstance(member, MemberDescriptorType)]
-    return tuple(slots)
+    if type(message) in SENDABLE:  # `plain` has accepted the class for good
+        _VALIDATED_CLASSES.add(type(message))
 
 
 def _operation_id(client: Client, operation: Any) -> int:
@@ -316,6 +188,84 @@ def _operation_id(client: Client, operation: Any) -> int:
             "Store the operation that on_invoke receives, and end it only once."
         )
     return operation.id
+
+
+class Storage:
+    """A node's stable storage: named values that survive a crash. Saves take effect in program order."""
+
+    __slots__ = ("_effects", "_fields", "_logs")
+
+    def __init__(self, fields: Mapping[str, Any], effects: list[Effect]) -> None:
+        self._fields = dict(fields)
+        self._effects = effects
+        self._logs: dict[str, tuple[Any, ...]] = {}  # the last validated log under each name
+
+    def save(self, **fields: Any) -> None:
+        """Persist `fields`, which must be plain data. They are durable before the node's next effect.
+
+        In a lab whose disk has a write cache, they are only sure to be durable after ``sync``.
+        """
+        for name, value in fields.items():
+            # Nodes save long logs again and again, so avoid validating their entries each time.
+            is_checked = type(value) is tuple and (
+                value is self._fields.get(name) or self._validate_log(name, value)
+            )
+            if not is_checked and not surely_plain((value,)):
+                plain(value, f"storage.save({name}=...)")
+            self._fields[name] = value
+        self._effects.append(("save", fields))
+
+    def sync(self) -> None:
+        """Flush earlier saves to disk. Only needed in labs whose disk has a write cache."""
+        self._effects.append(("sync",))
+
+    def get(self, name: str, default: Any = None) -> Any:
+        """Return the value last saved under `name`, or else `default`. Saved values survive restarts."""
+        return self._fields.get(name, default)
+
+    def _validate_log(self, name: str, value: tuple[Any, ...]) -> bool:
+        """Return whether `value` is a long tuple of messages, and so is valid. If it is, remember it.
+
+        If it extends the last such tuple saved under `name`, only the new entries are checked.
+        """
+        if len(value) < LOG_MIN:
+            return False
+        validated = self._logs.get(name, ())
+        first_new = len(validated) if value[: len(validated)] == validated else 0
+        is_log = all(map(is_sendable, map(type, value[first_new:])))
+        if is_log:
+            self._logs[name] = value
+        return is_log
+
+
+@portable
+class NodeRandom(random.Random):
+    """A counter-based random number generator, so that node states are cheap to compare and restore.
+
+    The same seed gives the same draws in every process and on every machine.
+    """
+
+    def __init__(self, seed: str, count: int = 0) -> None:
+        # The base class's constructor is not called, because its seeding is not needed.
+        self.seed_text = seed
+        self.count = count
+        self.gauss_next = None
+
+    def getrandbits(self, k: int, /) -> int:
+        bits = 0
+        value = 0
+        while bits < k:
+            self.count += 1
+            digest = hashlib.blake2b(f"{self.seed_text}/{self.count}".encode(), digest_size=32).digest()
+            value = (value << 256) | int.from_bytes(digest)
+            bits += 256
+        return value >> (bits - k)
+
+    def random(self) -> float:
+        return self.getrandbits(53) / (1 << 53)  # a float has 53 significant bits
+
+
+# -- for runtimes: creating a node, and copying its state -----------------------------------
 
 
 def make_node(
@@ -345,36 +295,30 @@ def _sorted_peers(node_id: NodeId, peers: tuple[NodeId, ...]) -> tuple[NodeId, .
     return tuple(sorted(peer for peer in peers if peer != node_id))
 
 
-def record_new_facts(node: Node, stated: dict[Any, Any]) -> list[Effect]:
-    """Return effects for the node's new or changed facts, and record them in the cache `stated`."""
-    effects: list[Effect] = []
-    for key, value in node.facts():
-        previous = stated.get(key, stated)  # the dict is its own sentinel for a missing key
-        if previous is stated or (previous is not value and previous != value):
-            if not surely_plain((key, value)):
-                plain(value, "a fact's value")
-                plain(key, "a fact's key")
-            stated[key] = value
-            effects.append(("fact", key, value))
-    return effects
+def own_attributes(node: Node) -> dict[str, Any]:
+    """Return the attributes that a node's own code has set, in its ``__dict__`` or in slots."""
+    state: dict[str, Any] = getattr(node, "__dict__", {})
+    cls: type = type(node)
+    if slots := _own_slots(cls):
+        return state | {name: getattr(node, name) for name in slots if hasattr(node, name)}
+    return state
 
 
-@lru_cache(maxsize=1024)
-def _limits_us(after_ms: float, or_up_to_ms: float | None) -> tuple[int, int]:
-    """Convert a timer's delay range to microseconds. Cached, since nodes keep setting the same timers."""
-    most_ms = after_ms if or_up_to_ms is None else or_up_to_ms
-    if not 0 <= after_ms <= most_ms <= TIMER_MS_MAX:
-        raise ValueError
-    return round(after_ms * 1000), round(most_ms * 1000)
+def set_own_attributes(node: Node, state: dict[str, Any]) -> None:
+    """Give a new node the attributes that ``own_attributes`` returned. This consumes `state`."""
+    cls: type = type(node)
+    for name in _own_slots(cls):
+        if name in state:
+            object.__setattr__(node, name, state.pop(name))
+    if state:
+        node.__dict__.update(state)
 
 
-def _delay_error(node_id: NodeId, name: Any, after_ms: Any, or_up_to_ms: Any) -> str:
-    """Return the error message for an invalid timer delay."""
-    most_ms = after_ms if or_up_to_ms is None else or_up_to_ms
-    for limit in (after_ms, most_ms):
-        if not isinstance(limit, (int, float)) or not 0 <= limit <= TIMER_MS_MAX:
-            return (
-                f"{node_id} set timer {name!r} to {limit!r} ms, which is not a valid delay. "
-                f"Use a number from 0 to {TIMER_MS_MAX}."
-            )
-    return f"{node_id} set timer {name!r} to between {after_ms} and {or_up_to_ms} ms. Put the smaller first."
+@lru_cache(maxsize=256)
+def _own_slots(cls: type) -> tuple[str, ...]:
+    """Return the names of the slots that a node class adds to those of ``Node``."""
+    slots = []
+    for base in cls.__mro__:
+        if base is not Node:
+            slots += [name for name, member in vars(base).items() if isinstance(member, MemberDescriptorType)]
+    return tuple(slots)

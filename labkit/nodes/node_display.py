@@ -7,7 +7,6 @@ method gets a proxy that hands out copies.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from copy import deepcopy
 from functools import cached_property, lru_cache
 from inspect import getattr_static
@@ -16,8 +15,7 @@ from types import FunctionType
 from typing import Any
 
 from labkit.nodes.given_code import is_given_code
-from labkit.nodes.message import NodeId, decode, encode
-from labkit.nodes.node import Node, make_node, own_attributes
+from labkit.nodes.node import Node, own_attributes
 from labkit.nodes.plain import surely_plain
 from labkit.state.declaration import Display, Show
 
@@ -43,7 +41,8 @@ def _is_trusted(hook: FunctionType) -> bool:
 class _CopyingProxy:
     """Takes a node's place in a learner's ``__display__``, which must not be able to change a run.
 
-    Even reading a ``defaultdict`` changes it. So the node's methods run on copies of the attributes they use.
+    Even ``len(self.votes[self.term])`` adds a key if ``votes`` is a ``defaultdict``. With this proxy as
+    ``self``, the key goes into a copy of ``votes``.
     """
 
     def __init__(self, node: Node) -> None:
@@ -58,32 +57,13 @@ class _CopyingProxy:
         member = getattr_static(type(self.__node), name, None)
         if isinstance(member, _METHODS) and name not in own_attributes(self.__node):
             return member.__get__(self)  # bound to this proxy, so that it sees only copies too
-
-        value = getattr(self.__node, name)
-        # A long log of immutable entries needs no deep copy, so put a shallow one in the memo.
-        value_attributes = getattr(value, "__dict__", {})
-        for part in (value, *value_attributes.values()):
-            if type(part) in (list, tuple) and surely_plain(part):
-                self.__copies.setdefault(id(part), part[:])
-        return value if surely_plain((value,)) else deepcopy(value, self.__copies)
+        return _copy_of(getattr(self.__node, name), self.__copies)
 
 
-def display_from_values(
-    role: type[Node],
-    node_id: NodeId,
-    nodes: tuple[NodeId, ...],
-    values: Mapping[str, Any],
-    classes: Mapping[str, type],
-) -> Display:
-    """Run ``__display__`` for a node of class `role`, of which only these attribute `values` are known.
-
-    Its other attributes are None. That may make the method raise, so an error is not reported.
-    """
-
-    def look_up(_node: Node, name: str) -> Any:
-        # The round trip rebuilds messages and Enum members from the `classes` that `role` compares them with.
-        return decode(encode(values.get(name)), classes)
-
-    stand_in = type(role.__name__, (role,), {"__getattr__": look_up})
-    display = display_of(make_node(stand_in, node_id, nodes, system=nodes, storage=values, seed=""))
-    return display._replace(error="")
+def _copy_of(value: Any, memo: dict[int, Any]) -> Any:
+    """Like ``deepcopy(value, memo)``, but without visiting the immutable entries of a long log."""
+    value_attributes = getattr(value, "__dict__", {})
+    for part in (value, *value_attributes.values()):
+        if type(part) in (list, tuple) and surely_plain(part):
+            memo.setdefault(id(part), part[:])  # `deepcopy` will use this shallow copy
+    return value if surely_plain((value,)) else deepcopy(value, memo)

@@ -10,13 +10,10 @@ value's JSON encoding. There a tuple is ``[items]``, and a message or frozenset 
 
 from __future__ import annotations
 
-import types
-import typing
-from enum import Enum
-from functools import cache
 from typing import Any
 
-from labkit.nodes.classes import SCALARS, is_value_class
+from labkit.nodes.class_search import SCALARS
+from labkit.nodes.field_annotations import unbounded_fields
 
 INT_BITS_MAX = 4096
 BYTES_MAX = 8 << 20
@@ -31,13 +28,13 @@ NESTING_MAX = TAGGED_LEVELS * DEPTH_MAX
 DECODED_NESTING_MAX = 3 * DEPTH_MAX + 10
 """The ``nesting`` that decoders accept. The margin covers what is not counted when a value is validated: the
 levels that field annotations spell out, and a few tuples around a message."""
-SHALLOW = 8
-"""The number of nested tuples and frozensets below which their total ``nesting`` need not be computed."""
-UNIONS = (typing.Union, types.UnionType)
 
 
 def size_estimate(value: Any) -> int:
-    """Return at least half of a value's encoded size in bytes. Stop counting above ``BYTES_MAX``."""
+    """Estimate a value's encoded size in bytes. Stop counting above ``BYTES_MAX``.
+
+    The estimate can be several times too low for control characters and long floats.
+    """
     size = 0
     waiting = [value]
     while waiting and size <= BYTES_MAX:
@@ -74,7 +71,7 @@ def nesting(value: Any, limit: int = NESTING_MAX) -> int:
         parts = value
     elif hasattr(kind, "__message_fields__"):
         outer_levels = TAGGED_LEVELS
-        parts = [getattr(value, name) for name in _unbounded_fields(kind)]
+        parts = [getattr(value, name) for name in unbounded_fields(kind)]
     else:
         return 0
 
@@ -88,47 +85,3 @@ def nesting(value: Any, limit: int = NESTING_MAX) -> int:
         if outer_levels + inner_levels > limit:
             break
     return outer_levels + inner_levels
-
-
-@cache
-def _unbounded_fields(cls: Any) -> tuple[str, ...]:
-    """Return the fields of a message class that can hold values of any depth."""
-    hints = field_types(cls)
-    return tuple(name for name in cls.__message_fields__ if not _is_bounded(hints[name], enclosing=(cls,)))
-
-
-def _is_bounded(annotation: Any, enclosing: tuple[type, ...]) -> bool:
-    """Whether an annotation limits the depth of its values. It is in a field of the `enclosing` classes."""
-    origin = typing.get_origin(annotation)
-    if origin is typing.Literal or annotation is Ellipsis or annotation is None:
-        return True
-    if origin in (*UNIONS, tuple, frozenset):
-        arguments = typing.get_args(annotation)
-        return has_item_types(annotation) and all(_is_bounded(argument, enclosing) for argument in arguments)
-    if is_value_class(annotation):
-        return _is_bounded_class(annotation, enclosing)
-    return isinstance(annotation, type) and annotation in SCALARS
-
-
-def _is_bounded_class(cls: type, enclosing: tuple[type, ...]) -> bool:
-    """Like ``_is_bounded``, for a message or Enum class."""
-    if issubclass(cls, Enum):
-        return True
-    if cls in enclosing or cls.__subclasses__():  # a subclass can add any fields
-        return False
-    return all(_is_bounded(hint, (*enclosing, cls)) for hint in field_types(cls).values())
-
-
-def field_types(cls: Any) -> dict[str, Any]:
-    """Return the annotation of each field of a message class. One that cannot be resolved counts as Any."""
-    try:
-        hints = typing.get_type_hints(cls)
-    except Exception:  # an annotation can be any expression, or any text
-        hints = {}
-    return {name: hints.get(name, Any) for name in cls.__message_fields__}
-
-
-def has_item_types(annotation: Any) -> bool:
-    """Whether a generic annotation has a type for each item, unlike ``Tuple`` and ``tuple[int, *Rest]``."""
-    origins: list[Any] = [typing.get_origin(part) for part in typing.get_args(annotation)]
-    return hasattr(annotation, "__args__") and typing.Unpack not in origins

@@ -14,10 +14,11 @@ from importlib import import_module
 from typing import Any, Protocol, TypeGuard
 
 from labkit.nodes.classes import program_classes
-from labkit.nodes.handle import Handle, LocalHandle, explain, is_given, view
+from labkit.nodes.handle import Handle, LocalHandle, view
 from labkit.nodes.legacy_text import read_stub
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
+from labkit.nodes.tracebacks import explain, is_given
 
 
 class ProgramError(Exception):

@@ -1,8 +1,19 @@
 """Decide whether the instances of a message or Enum class can be sent to another process.
 
 A value is encoded with the name of its class, and the receiver looks that name up in its own copy of the
-learner's program. That works for the classes that ``classes.program_classes`` *found* when the program was
-loaded. It fails for a class that this search *missed*, such as one that is defined inside a handler.
+learner's program. Loading a program ends by *registering* the classes that its globals can reach.
+
+=======================================  ====================  ========  ==================
+The class is                             sendable              viewable  cached in SENDABLE
+=======================================  ====================  ========  ==================
+registered                               yes                   yes       yes
+unregistered, from a loaded program      no                    no        no
+unregistered, from a loading program     yes, for now          yes       no
+unregistered, from Python's library      outside handlers      no        no
+unregistered, from elsewhere (labkit)    yes                   yes       yes
+=======================================  ====================  ========  ==================
+
+An example of the second row is a class that is defined inside a handler.
 """
 
 from __future__ import annotations
@@ -11,7 +22,8 @@ import sys
 from typing import Any
 
 from labkit.nodes import running
-from labkit.nodes.classes import CLASSES_MAX, FIELDS_MAX, is_found, is_missed, is_value_class
+from labkit.nodes.class_search import is_value_class
+from labkit.nodes.classes import CLASSES_MAX, FIELDS_MAX, is_found, is_missed
 
 SENDABLE: set[type] = set()
 """The message and Enum classes that are already known to be able to cross a process boundary."""
@@ -24,9 +36,7 @@ def is_sendable(kind: type) -> bool:
     if not is_value_class(kind) or why_not_sendable(kind):
         return False
 
-    # While a program is still loading, the search may yet miss one of its own classes or one of Python's.
-    may_yet_be_missed = not is_found(kind) and (_is_from_stdlib(kind) or _is_from_program(kind))
-    if not may_yet_be_missed:
+    if _stays_sendable(kind):
         SENDABLE.add(kind)
     return True
 
@@ -55,6 +65,11 @@ def why_not_sendable(cls: Any) -> str:
             f"Add `from {cls.__module__} import {cls.__name__}` at the top level of your program."
         )
     return ""
+
+
+def _stays_sendable(cls: type) -> bool:
+    """Whether a sendable class will still be so when the program has loaded and a handler runs."""
+    return is_found(cls) or not (_is_from_stdlib(cls) or _is_from_program(cls))
 
 
 def _is_from_program(cls: type) -> bool:

@@ -13,15 +13,16 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from labkit.nodes import wording
-from labkit.nodes.effect_lines import EFFECTS_MAX, EffectLine, shortened
+from labkit.nodes.effect_line import EffectLine
+from labkit.nodes.effect_lines import EFFECTS_MAX
+from labkit.nodes.effect_ranking import shortened
 from labkit.nodes.formatted_step import FormattedStep
-from labkit.nodes.formatting import difference, is_long
-from labkit.state.text import VALUE_MAX, brief, cut
-
-Numbered = Sequence[tuple[int, FormattedStep]]
+from labkit.nodes.step_heads import Numbered as Numbered
+from labkit.nodes.step_heads import heads as heads
+from labkit.state.text import VALUE_MAX, brief
 
 SIDE_BY_SIDE_WIDTH = 109
 """A step's results go beside its head if they fit in this width."""
@@ -32,50 +33,22 @@ HEAD_COLUMN_WIDTH = 40
 _SENT_MESSAGE_MAX = VALUE_MAX // 2
 """A sent message with a longer text may be shown by its class alone."""
 STATE_LINES_MAX = 3
-"""The usual number of lines for a step's state changes. With fewer, its effects are shortened too."""
+"""The usual level of *detail*: the number of lines for a step's state changes. It limits its effects too."""
 MARGIN = " " * 9
 
 
-class _NumberedMessage(NamedTuple):
-    """A message, and the number of the step that delivers it."""
+class _EffectLimits(NamedTuple):
+    """How many effects a step lists. A schedule gets more: its steps are few, and any effect may matter."""
 
-    number: int
-    message: Any
-
-
-def heads(steps: Numbered) -> list[str]:
-    """Describe each step's input.
-
-    A long message is compared with the previous long one of its class: "Append as in 3, but term 1→2".
-    A step that applies log entries is described by that ``application`` instead of by its message.
-    """
-    texts = []
-    latest_by_class: dict[type, _NumberedMessage] = {}
-    for number, formatted in steps:
-        step = formatted.step
-        starts_with_long_storage = len(step.stored_values) > 1 and len(str(formatted)) > VALUE_MAX
-        if starts_with_long_storage:
-            texts.append(wording.starts(step.node, step.stored_values, one_per_line=True))
-        elif step.kind == "deliver" and is_long(step.data) and not formatted.application:
-            earlier = latest_by_class.get(type(step.data))
-            comparison = _compared_with_earlier(step.data, earlier) if earlier else ""
-            texts.append(formatted.text(comparison))
-            latest_by_class[type(step.data)] = _NumberedMessage(number, step.data)
-        else:
-            texts.append(str(formatted))
-    return texts
+    in_excerpt: int
+    in_schedule: int
 
 
-def _compared_with_earlier(message: Any, earlier: _NumberedMessage) -> str:
-    """Describe `message` by how it differs from an earlier one. Return "" if that is no clearer."""
-    reference = f"{type(message).__name__} as in {earlier.number}"
-    if message == earlier.message:
-        return reference
-    changed = difference(message, earlier.message)
-    is_clearer = len(changed) <= VALUE_MAX or brief(message) == brief(earlier.message)
-    if changed and is_clearer:
-        return cut(f"{reference}, but {changed}", 2 * VALUE_MAX)
-    return ""
+_EFFECT_LIMITS = {
+    1: _EffectLimits(in_excerpt=1, in_schedule=4),
+    2: _EffectLimits(in_excerpt=3, in_schedule=5),
+}
+"""The limits at the low levels of detail. At any other level, all stored effects are listed."""
 
 
 def listing(steps: Numbered, state_lines_per_step: int, focus: FormattedStep | None) -> list[str]:
@@ -87,14 +60,16 @@ def listing(steps: Numbered, state_lines_per_step: int, focus: FormattedStep | N
     width = min(HEAD_COLUMN_WIDTH, max(map(len, head_texts), default=0)) + len(MARGIN)
     lines = []
     for position, (number, formatted) in enumerate(steps):
-        state_lines = (
-            max(state_lines_per_step, STATE_LINES_MAX) if formatted is focus else state_lines_per_step
-        )
+        detail = max(state_lines_per_step, STATE_LINES_MAX) if formatted is focus else state_lines_per_step
         later_steps = steps[position + 1 :]
-        results = _effect_texts(formatted, later_steps, state_lines) + _state_texts(formatted, state_lines)
+        results = _effect_texts(formatted, later_steps, detail) + _state_texts(formatted, detail)
         if formatted.note:
             results.append(formatted.note)
-        lines += _lay_out_step(f"  {number:>3}  {head_texts[position]}", results, width)
+        head = f"  {number:>3}  {head_texts[position]}"
+        if _fits_beside(head, results, width):
+            lines += _results_beside(head, results, width)
+        else:
+            lines += _results_below(head, results)
         lines += [f"{MARGIN}printed: {line}" for line in formatted.printed]
     return lines
 
@@ -107,7 +82,7 @@ def brief_listing(steps: Numbered) -> list[str]:
         effects = [_without_long_message(line) for line in shortened(formatted.effects, limit=1)]
         results = [formatted.missing_effects_note, *effects, formatted.state_text(limit=1), formatted.note]
         summary = "; ".join(text for text in results if text)
-        lines += _lay_out_step(f"  {number:>3}  {head}", [summary], width=0)
+        lines += _results_below(f"  {number:>3}  {head}", [summary])
         lines += [f"{MARGIN}printed: {line}" for line in formatted.printed]
     return lines
 
@@ -119,14 +94,11 @@ def _without_long_message(line: EffectLine) -> str:
     return line.text
 
 
-def _effects_limit(formatted: FormattedStep, state_lines: int) -> int:
-    """Return how many effects to list. A schedule gets more: its steps are few, and any effect may matter."""
-    is_excerpt = formatted.number is not None
-    if state_lines == 1:
-        return 1 if is_excerpt else 4
-    if state_lines == 2:
-        return 3 if is_excerpt else 5
-    return EFFECTS_MAX
+def _effects_limit(formatted: FormattedStep, detail: int) -> int:
+    limits = _EFFECT_LIMITS.get(detail)
+    if limits is None:
+        return EFFECTS_MAX
+    return limits.in_excerpt if formatted.is_in_excerpt else limits.in_schedule
 
 
 def _one_effect_per_row(lines: Sequence[EffectLine]) -> list[list[EffectLine]]:
@@ -141,9 +113,9 @@ def _one_effect_per_row(lines: Sequence[EffectLine]) -> list[list[EffectLine]]:
     return rows
 
 
-def _effect_texts(formatted: FormattedStep, later: Numbered, state_lines: int) -> list[str]:
+def _effect_texts(formatted: FormattedStep, later: Numbered, detail: int) -> list[str]:
     """Return a line for each effect that fits."""
-    effects = shortened(formatted.effects, _effects_limit(formatted, state_lines))
+    effects = shortened(formatted.effects, _effects_limit(formatted, detail))
     texts = [formatted.missing_effects_note]
     for row in _one_effect_per_row(effects):
         texts.append("; ".join(_with_reference(line, later) for line in row))
@@ -170,14 +142,19 @@ def _state_texts(formatted: FormattedStep, lines_max: int) -> list[str]:
     return [text]
 
 
-def _lay_out_step(head: str, results: Sequence[str], width: int) -> list[str]:
-    """Put the results in a column beside the head if they fit there, and otherwise below it."""
-    fits_beside = len(head) + 2 <= width and all(width + len(text) <= SIDE_BY_SIDE_WIDTH for text in results)
-    if results and fits_beside:
-        lines = [head.ljust(width) + results[0]]
-        lines += [" " * width + text for text in results[1:]]
-        return lines
+def _fits_beside(head: str, results: Sequence[str], width: int) -> bool:
+    """Whether there are results, and they fit beside a column of heads that has this `width`."""
+    if not results or len(head) + 2 > width:
+        return False
+    return all(width + len(text) <= SIDE_BY_SIDE_WIDTH for text in results)
 
+
+def _results_beside(head: str, results: Sequence[str], width: int) -> list[str]:
+    first, *others = results
+    return [head.ljust(width) + first, *(" " * width + text for text in others)]
+
+
+def _results_below(head: str, results: Sequence[str]) -> list[str]:
     first, *others = head.split("\n")
     lines = _wrapped(first)
     for text in others:

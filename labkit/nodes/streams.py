@@ -12,13 +12,11 @@ from contextlib import contextmanager
 from types import FrameType
 from typing import Any
 
-from labkit.nodes import handle, printing, running
-from labkit.nodes.node import Effect, Node
+from labkit.nodes import handle, running
+from labkit.nodes.print_capture import LineRecorder
 
 OTHER_LINES_MAX = 20
 """The number of lines that a program may log outside its handlers, as in a function that a check calls."""
-JOINED_MAX = 4_000
-"""The length up to which the writes of a handler are joined into one line."""
 
 
 class StepStream:
@@ -30,11 +28,11 @@ class StepStream:
     def __init__(self, original: Any, lines_max: float = math.inf) -> None:
         self._original: Any = original._original if isinstance(original, StepStream) else original
         self._lines_left = lines_max
-        self._unfinished: Effect | None = None  # the last effect, if its line has not ended
+        self._recorder = LineRecorder()
 
     def write(self, text: str) -> int:
         if running.node is not None and _is_in_handler():
-            self._record(running.node, text)
+            self._recorder.write(running.node, text)
         elif self._lines_left > 0:
             self._lines_left -= text.count("\n")
             self._original.write(text if self._lines_left > 0 else f"{text}… further output is omitted\n")
@@ -54,21 +52,6 @@ class StepStream:
 
     def __getattr__(self, name: str) -> Any:
         return getattr(object.__getattribute__(self, "_original"), name)
-
-    def _record(self, node: Node, text: str) -> None:
-        """Add `text` to the node's unfinished line of output, or else begin a new "print" effect."""
-        effects = node._effects
-        line = text.removesuffix("\n")
-        last = effects[-1] if effects else None
-        if last and last[0] == "print" and last is self._unfinished:
-            start = last[1]
-            joined = (start + line)[:JOINED_MAX]
-            effects[-1] = ("print", joined)
-            if sample := printing.sample.get():
-                sample.replace_last(start, joined)
-        else:
-            handle.capture_print(line)
-        self._unfinished = None if text.endswith("\n") else effects[-1]
 
 
 def _is_in_handler() -> bool:

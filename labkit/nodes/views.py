@@ -13,41 +13,36 @@ tuples, frozensets and messages. Unlike a message, it may also hold an infinite 
 from __future__ import annotations
 
 import math
-import re
-from collections.abc import Iterable, Mapping
 from enum import Enum
 from json.encoder import encode_basestring_ascii
-from types import MemberDescriptorType
 from typing import Any
 
 from labkit.nodes.history import Operation
 from labkit.nodes.message import JSON_INT_LIMIT, canonical, encode
-from labkit.nodes.node import Node, Storage
+from labkit.nodes.object_text import (
+    attribute_pairs,
+    attribute_text,
+    is_openable,
+    placeholder_for,
+    stable_repr,
+)
+from labkit.nodes.object_text import without_module_numbers as without_module_numbers
 from labkit.nodes.plain import (
     ALWAYS_PLAIN,
-    BYTES_MAX,
     INT_BITS_MAX,
     NESTING_MAX,
     SHALLOW,
     is_viewable,
     nesting,
-    size_estimate,
     surely_plain,
     words,
 )
+from labkit.nodes.view_size import within_size_limit as within_size_limit
 
 RECURSION_MAX = 120
 """Anything deeper than this becomes "...". Python's own limit would make a view depend on the free stack."""
-TRUNCATED_TEXT_MAX = 1 << 18
-"""The length to which an oversized value is truncated. That still exceeds the labs' memory limits."""
-_TRUNCATED_TOTAL_MAX = BYTES_MAX // 8
-"""The total length of truncated values. It leaves a wide margin, as a character can take several bytes."""
 
 _COLLECTIONS = (tuple, list, dict, set, frozenset)
-_ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=[>;,]| \()")
-"""Matches the memory address in a repr. Removing addresses makes a counterexample's hash reproducible."""
-_LOADED_MODULE = re.compile(r"\blabkit_(?:program_(\w+)|(program|given))_\d+\b(\.?)")
-"""Matches the unique name under which a module is loaded, and any dot, as in "labkit_program_log_3."."""
 
 
 def view(value: Any, opened: set[int] | None = None) -> Any:
@@ -60,48 +55,21 @@ def view(value: Any, opened: set[int] | None = None) -> Any:
     """
     if surely_plain((value,)):
         return value
-    viewer = _Viewer(opened)
+    viewer = _Viewer(set() if opened is None else opened)
     try:
-        shown = viewer.view(value)
+        shown = viewer.view(value, may_open=opened is not None)
     except Exception:  # for example, from a subclass of a collection
-        return _placeholder(value)
+        return placeholder_for(value)
 
     # A view deeper than NESTING_MAX cannot be sent, so it becomes text. A shallow one need not be measured.
     is_too_deep = viewer.collection_depth > SHALLOW and nesting(shown) > NESTING_MAX
     return words(shown) if is_too_deep else shown
 
 
-def within_size_limit(views: Mapping[str, Any]) -> dict[str, Any]:
-    """Return `views`, with the largest ones replaced by truncated text until all fit in ``BYTES_MAX``."""
-    fitted = dict(views)
-    sizes = {name: size_estimate(value) for name, value in views.items()}
-    for name in sorted(sizes, key=sizes.__getitem__, reverse=True):
-        if sum(sizes.values()) <= BYTES_MAX:
-            break
-        length = min(TRUNCATED_TEXT_MAX, _TRUNCATED_TOTAL_MAX // len(views))
-        fitted[name] = words(views[name])[:length] + " ..."
-        sizes[name] = size_estimate(fitted[name])
-    return fitted
-
-
-def without_module_numbers(text: str) -> str:
-    """Replace the unique names of loaded modules in `text`, which change on every load, with real names."""
-
-    def real_name(match: re.Match[str]) -> str:
-        file_stem, generic_name, dot = match.groups()
-        if file_stem:  # "labkit_program_log_3.Entry" becomes "log.Entry"
-            return file_stem + dot
-        if dot:  # "labkit_program_3.Entry" becomes "Entry"
-            return ""
-        return generic_name
-
-    return _LOADED_MODULE.sub(real_name, text)
-
-
 class _Viewer:
     """Builds one view recursively, and guards against cycles and excessive depth."""
 
-    def __init__(self, opened: set[int] | None) -> None:
+    def __init__(self, opened: set[int]) -> None:
         self._opened = opened  # the ids of the objects whose attributes are shown already
         self._enclosing_collections: set[int] = set()  # the ids of the collections around the current value
         self._visited: dict[int, Any] = {}  # all collections so far; holding them keeps their ids unique
@@ -110,7 +78,7 @@ class _Viewer:
         self.collection_depth = 0  # the greatest depth of collections in the result
 
     def view(self, value: Any, *, may_open: bool = True) -> Any:
-        """Return the view of `value`. `may_open` is false inside a dict's key or a set's item."""
+        """Return the view of `value`. Objects in a dict's key or a set's item are never opened."""
         kind = type(value)
         if kind in ALWAYS_PLAIN or is_viewable(kind):
             return value
@@ -171,20 +139,15 @@ class _Viewer:
             return value.short_form()
         if isinstance(value, type):
             return value.__name__
-        if may_open and self._opened is not None and id(value) not in self._opened and _is_openable(value):
+        if may_open and id(value) not in self._opened and is_openable(value):
             self._opened.add(id(value))
             self._enclosing_objects += 1
-            shown = [f"{name}={_field_text(item, self.view(item))}" for name, item in _fields_of(value)]
+            shown = [
+                f"{name}={attribute_text(item, self.view(item))}" for name, item in attribute_pairs(value)
+            ]
             self._enclosing_objects -= 1
             return f"{type(value).__name__}({', '.join(shown)})"
-        try:
-            return without_module_numbers(_ADDRESS.sub("", repr(value)))
-        except Exception:
-            return _placeholder(value)
-
-
-def _placeholder(value: Any) -> str:
-    return f"<{type(value).__name__} that cannot be shown>"
+        return stable_repr(value)
 
 
 def _scalar(value: str | bytes | int | float) -> Any:
@@ -199,26 +162,6 @@ def _scalar(value: str | bytes | int | float) -> Any:
     if isinstance(value, int):
         return int.__int__(value) if value.bit_length() <= INT_BITS_MAX else hex(value)
     return "nan" if math.isnan(value) else float.__float__(value)
-
-
-def _is_openable(value: Any) -> bool:
-    """Whether `value` has only the default ``repr``, and is not a bare object, a node or its storage."""
-    kind: type[object] = type(value)
-    return kind.__repr__ is object.__repr__ and kind is not object and not issubclass(kind, (Node, Storage))
-
-
-def _field_text(item: Any, shown: Any) -> str:
-    """Format `shown`, the view of an attribute's value `item`. Only a real string gets quotes."""
-    is_description = isinstance(shown, str) and not isinstance(item, str)
-    return shown if is_description else words(shown)
-
-
-def _fields_of(value: Any) -> Iterable[tuple[str, Any]]:
-    """Return an object's attributes as (name, value) pairs, from both its ``__dict__`` and its slots."""
-    names = list(getattr(value, "__dict__", ()))
-    for cls in type(value).__mro__:
-        names += [name for name, member in vars(cls).items() if isinstance(member, MemberDescriptorType)]
-    return [(name, getattr(value, name)) for name in names if hasattr(value, name)]
 
 
 def _json_of(key: Any) -> str:

@@ -109,7 +109,7 @@ def test_a_wrong_answer_inside_if_is_not_mistaken_for_scratch_code(lab, tmp_path
 
 @pytest.mark.parametrize("body", ["n += 1", "try:\n        n += 1\n    except Exception:\n        pass"])
 def test_an_endless_loop_is_stopped_undone_and_named(monkeypatch, body):
-    monkeypatch.setattr("labkit.loading.cell_loading.CPU_S", 0.05)
+    monkeypatch.setattr("labkit.loading.guarded_execution.CPU_S", 0.05)
     source = f"n = 2\nwhile True:\n    {body}\n" + TIMES.replace("FACTOR", "n")
     loaded = Bundle("", (Section("cell 1", "from labkit import exercise\n" + source),)).load()
     (omission,) = loaded.omissions

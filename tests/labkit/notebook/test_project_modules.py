@@ -10,7 +10,7 @@ import pytest
 
 from labkit import System, debug, load_project, simulate
 from labkit.cluster import Cluster, load_recording
-from labkit.loading import cell_loading
+from labkit.loading import guarded_execution
 from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking import workers
@@ -193,7 +193,7 @@ def test_the_lint_follows_calls_into_modules(lab, statement, finding):
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no CPU timer")
 def test_a_module_that_never_finishes_loading_is_stopped(lab, monkeypatch):
-    monkeypatch.setattr(cell_loading, "CPU_S", 0.1)
+    monkeypatch.setattr(guarded_execution, "CPU_S", 0.1)
     save(lab, PROGRAM | {"accounts.py": ACCOUNTS + "while True: pass"})
     assert f"accounts.py, line {END}, in <module>: while True: pass" in failure()
 

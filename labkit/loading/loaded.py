@@ -1,0 +1,163 @@
+"""A learner's program once it is loaded: its globals, its answers, and what went wrong on the way.
+
+``Bundle.load`` creates a ``Loaded`` with the *given* code, which the lab provides. It then calls ``add`` with
+the learner's *sections* (cells or files). An *answer* is a definition that is marked ``@exercise``.
+"""
+
+from __future__ import annotations
+
+import re
+import types
+from collections.abc import Iterable, Mapping, Sequence
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from typing import Any
+
+from labkit.loading.deprecations import recording_deprecations
+from labkit.loading.own_modules import OwnModules, import_libraries
+from labkit.loading.redefinitions import redefinition_error
+from labkit.loading.section_loading import SectionOutcome, load_section
+from labkit.loading.sections import (
+    Section,
+    main_file,
+    own_sources,
+    run_own_file,
+)
+from labkit.loading.selection import select
+from labkit.loading.undefined_names import undefined_names
+from labkit.mistakes import blocking
+from labkit.nodes.namespaces import file_of, namespaces_of
+from labkit.nodes.node import Node
+from labkit.nodes.streams import output_by_step
+
+CLASH = "__class_name_clash__"
+"""If two classes of a program have the same name, this global holds the error message."""
+_loading: ContextVar[Loaded | None] = ContextVar("loading", default=None)
+"""The program whose sections are running. ``@exercise`` registers its answer there."""
+
+
+@dataclass
+class Loaded:
+    """The result of loading a program. Errors in the learner's code are recorded here, not raised."""
+
+    namespace: dict[str, Any]
+    given: types.ModuleType | None = None
+    exercises: dict[str, str] = field(default_factory=dict)
+    """The names of each exercise's answers, separated by spaces: {"9.1": "on_timer on_vote"}."""
+    problems: list[str] = field(default_factory=list)
+    """One message for each section that raised: "cell 3: KeyError: 'x'"."""
+    left_out: dict[str, str] = field(default_factory=dict)
+    """{"y": "x"} if ``y = x + 1`` was skipped because ``x`` is undefined."""
+    omissions: list[str] = field(default_factory=list)
+    """One message for each skipped statement that an answer depends on."""
+
+    def add(
+        self, sections: Iterable[Section | types.CodeType], of: str = "", modules: Sequence[Section] = ()
+    ) -> None:
+        """Run the sections, then copy in the given code's names.
+
+        A section may be a code object, which is how the grader hides the source of a reference solution.
+        `of` is a suffix for section names, such as " of lab 09". The sections can import the learner's
+        `modules`.
+        """
+        sections = list(sections)
+        token = _loading.set(self)
+        try:
+            # Redirect output to the trace already: a log handler keeps the sys.stderr that it sees now.
+            with blocking.forbidden(), output_by_step(), recording_deprecations():
+                if modules:
+                    self._run_with_modules(sections, of, modules)
+                else:
+                    self._run(sections, of)
+        finally:
+            _loading.reset(token)
+        if self.given is not None:
+            self._inherit(vars(self.given), sections)
+
+    def _run(self, sections: Sequence[Section | types.CodeType], name_suffix: str) -> None:
+        selection = select(own_sources(sections))
+        for section, choices in zip(sections, selection.choices, strict=True):
+            self._record(load_section(section, name_suffix, self.namespace, choices, selection.needed))
+
+    def _record(self, outcome: SectionOutcome) -> None:
+        for skipped in outcome.skipped:
+            if skipped.warning:
+                self.omissions.append(skipped.warning)
+            self.left_out |= skipped.missing_by_target
+        if outcome.error:
+            self.problems.append(outcome.error)
+
+    def _run_with_modules(
+        self, sections: Sequence[Section | types.CodeType], name_suffix: str, modules: Sequence[Section]
+    ) -> None:
+        """Run a project: its main file, then its cells, then the modules that neither has imported."""
+        main = main_file(sections)
+        module_sources = {module.name: module.source for module in modules}
+        all_sources = dict(module_sources)
+        if main:
+            all_sources[main.name] = main.source
+        import_libraries(all_sources.values(), own_files=all_sources)
+
+        main_name = main.name if main else "the notebook"
+        importer = OwnModules(self.namespace, module_sources, run_own_file, main_name)
+        importer.install()
+        if main:  # the analysis of cells cannot see what other files need, so run every statement
+            self.problems += importer.run_main(main.source)
+        self._run([section for section in sections if section is not main], name_suffix)
+        self.problems += importer.load_remaining()
+
+        given_names = vars(self.given) if self.given else {}
+        if clash := importer.name_clash(given_names):
+            self._fail_at_start(clash)
+
+    def _inherit(self, given: Mapping[str, Any], sections: Sequence[Section | types.CodeType]) -> None:
+        """Copy in the given code's globals. Fail the program if it has redefined a given class."""
+        for name, value in given.items():
+            self.namespace.setdefault(name, value)
+        has_classes = bool(self._answer_classes())
+        if error := redefinition_error(self.namespace, given, sections, has_answer_classes=has_classes):
+            self._fail_at_start(error)
+
+    def _answer_names(self) -> list[str]:
+        return " ".join(self.exercises.values()).split()
+
+    def _answer_classes(self) -> list[Any]:
+        answers = [self.namespace.get(name) for name in self._answer_names()]
+        return [answer for answer in answers if isinstance(answer, type)]
+
+    def _fail_at_start(self, message: str) -> None:
+        """Make every check fail with `message`, and the answer classes raise TypeError when a node starts."""
+        self.namespace[CLASH] = message
+
+        def on_start(_self: Node) -> None:
+            raise TypeError(message)
+
+        for answer in self._answer_classes():
+            answer.on_start = on_start
+
+    def missing_names(self) -> list[str]:
+        """List the undefined global names that the answers use, each with the function or class using it.
+
+        The search also covers every class in the program, and the helper functions that those classes or the
+        answers use.
+        """
+        missing = undefined_names(self.namespace, self._answer_names())
+        entries = [f"{name} (in {user}{self._why_undefined(name)})" for name, user in missing]
+        imported_modules = namespaces_of(self.namespace)[1:]  # the first is the program's own namespace
+        for module in imported_modules:
+            for name, user in undefined_names(module, answers=module.keys()):
+                entries.append(f"{name} (in {user}, {file_of(module)})")
+        return sorted(entries)
+
+    def _why_undefined(self, name: str) -> str:
+        return f", made from {self.left_out[name]}" if name in self.left_out else ""
+
+
+def loading() -> Loaded | None:
+    """Return the program being loaded, or None if no load is in progress (as when a notebook cell runs)."""
+    return _loading.get()
+
+
+def is_in_file(problem: str) -> bool:
+    """Whether an entry of ``Loaded.problems`` starts with the name of a ``.py`` file rather than a cell."""
+    return bool(re.match(r"\w+\.py\b", problem))

@@ -1,0 +1,46 @@
+"""Recognize a *parameter sweep*: a top-level loop that overwrites a variable only to try out values.
+
+A name is *needed* if one of the learner's answers depends on it. If TIMEOUT and PEERS are needed::
+
+    TIMEOUT = 20
+    for TIMEOUT in (10, 50): simulate(Server)  # a sweep: the program is complete without it
+    for n in range(3): PEERS.append(n)         # no sweep: it builds a part of the program
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Sequence, Set
+
+from labkit.loading.def_use import TopLevelStatement
+from labkit.loading.effects import ANSWER, effects_of
+from labkit.loading.load_safety import LoadSafety
+from labkit.loading.statement_kinds import LOADED_BY_DEFAULT
+from labkit.loading.statements import names_defined_by
+from labkit.loading.syntax import names_in
+
+
+def is_sweep(loop: TopLevelStatement, program: Sequence[TopLevelStatement], needed: Set[str]) -> bool:
+    """Whether a statement is a loop that builds no part of the program.
+
+    It builds one if it defines an answer, fills a needed variable, or has the only definition of one.
+    """
+    if not isinstance(loop.statement, ast.For | ast.While):
+        return False
+    loaded_by_default = (other for other in program if isinstance(other.statement, LOADED_BY_DEFAULT))
+    defined_only_here = loop.defined_names - names_defined_by(loaded_by_default)
+    effects = effects_of(loop.statement)
+    defines_answer = ANSWER in effects.changed
+    results = effects.filled | defined_only_here
+    return not defines_answer and results.isdisjoint(needed)
+
+
+def is_dispensable(sweep: TopLevelStatement, needed_outputs: Set[str], safety: LoadSafety) -> bool:
+    """Whether skipping a sweep needs no warning. `needed_outputs` has the needed names that it changes.
+
+    That is so if it runs simulations or checks, or changes no needed name other than its loop variable.
+    """
+    if safety.experiment_api_used_by(sweep.read_immediately):
+        return True
+    loop_variables = names_in(sweep.statement.target) if isinstance(sweep.statement, ast.For) else set()
+    return needed_outputs <= loop_variables

@@ -1,0 +1,53 @@
+"""Choose which steps (handler calls) of a counterexample to show, if a report has room for only some.
+
+Each step keeps its *listed number*, which counts the counterexample's steps from 1. If those are an excerpt
+of a long run, a step also has a *position* in that run, which is stored as ``step.number``.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from labkit.nodes.formatted_step import FormattedStep
+
+
+class StepSelection(NamedTuple):
+    """The (listed number, step) pairs to show, in order, and a description such as "the last 5"."""
+
+    steps: list[tuple[int, FormattedStep]]
+    description: str
+
+
+def select_steps(steps: Sequence[FormattedStep], ranking: Sequence[int], limit: int | None) -> StepSelection:
+    """Select up to `limit` steps: the most relevant ones if there is a `ranking`, and else the final ones.
+
+    `ranking` holds positions, with the most relevant step first. A `limit` of None or 0 means no limit.
+    """
+    numbered = list(enumerate(steps, start=1))
+    if ranking:
+        positions = ranking[:limit] if limit else ranking
+        relevant = [(number, step) for number, step in numbered if step.number in positions]
+        return StepSelection(relevant, f"the {limit or len(ranking)} most relevant")
+    if not limit or limit >= len(steps):
+        return StepSelection(numbered, "all")
+
+    ticks = _tick_numbers(steps)
+    without_ticks = [(number, step) for number, step in numbered if number not in ticks]
+    final = without_ticks[-limit:]
+    if not ticks:
+        return StepSelection(final, f"the last {limit}")
+    omitted = "1 tick that only counts" if len(ticks) == 1 else f"{len(ticks)} ticks that only count"
+    return StepSelection(final, f"the last {len(final)}, without {omitted}")
+
+
+def _tick_numbers(steps: Sequence[FormattedStep]) -> set[int]:
+    """Return the listed numbers of the *ticks*: periodic timeouts that only count and set timers."""
+    firings = Counter(formatted.step for formatted in steps if formatted.step.kind == "timer")
+    ticks = set()
+    for number, formatted in enumerate(steps[:-1], start=1):  # the final step is always shown
+        is_periodic = formatted.step.kind == "timer" and firings[formatted.step] > 1
+        if is_periodic and formatted.only_counts:
+            ticks.add(number)
+    return ticks
