@@ -42,8 +42,19 @@ def _functions(value: Any, module: Any) -> Iterator[types.FunctionType]:
     elif isinstance(value, type) and value.__module__ == module:
         for name, member in vars(value).items():
             evaluates_annotations = name == "__annotate_func__"  # generated from Python 3.14
-            if evaluates_annotations or not isinstance(member, types.FunctionType):
+            if evaluates_annotations:
                 continue
-            is_generated = member.__globals__.get("__name__") != module  # as in a dataclass
-            if not is_generated:
-                yield member
+            for function in _functions_behind(member):
+                is_generated = function.__globals__.get("__name__") != module  # as in a dataclass
+                if not is_generated:
+                    yield function
+
+
+def _functions_behind(member: Any) -> list[types.FunctionType]:
+    """Return the functions of a method or property. A learner's own descriptor is skipped: it may raise."""
+    candidates = [member]
+    if type(member) is property:
+        candidates = [member.fget, member.fset, member.fdel]
+    elif type(member) is staticmethod or type(member) is classmethod:
+        candidates = [member.__func__]
+    return [candidate for candidate in candidates if isinstance(candidate, types.FunctionType)]

@@ -255,3 +255,11 @@ def test_a_notebook_finds_the_classes_of_all_given_files(tmp_path, monkeypatch):
 def test_an_enum_contains_its_values_on_every_python():
     source = "import enum\nRole = enum.Enum('Role', 'A B')\nFOUND = [x in Role for x in (1, 3, Role.B, [])]"
     assert Bundle("", (Section("cell 1", source),)).load().namespace["FOUND"] == [True, False, True, False]
+
+
+@pytest.mark.parametrize("decorator", ["staticmethod", "classmethod", "property", "property().setter"])
+def test_an_undefined_name_in_a_decorated_method_is_listed_and_the_answer_still_works(decorator):
+    loaded = load(f"class Helper:\n    @{decorator}\n    def size(*_):\n        return missing", ANSWER)
+    assert loaded.missing_names() == ["missing (in Helper)"]
+    assert loaded.problems == []
+    assert answer_of(loaded) == answer_of(load(ANSWER))
