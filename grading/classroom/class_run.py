@@ -117,7 +117,9 @@ class ClassRun:
         selected = self._locations_of(students)
         input_digests = {}
         for key, location in selected.items():
-            self._file_digests[key] = location.problem or fingerprints.of_files(location.folder)
+            self._file_digests[key] = location.problem or fingerprints.of_files(
+                location.folder, location.assignment
+            )
             input_digests[key] = self._input_digest(location, self._file_digests[key])
 
         pending = []

@@ -61,21 +61,27 @@ def of_checks(lab: CourseLab) -> str:
     return digest(inputs)
 
 
-def of_files(folder: Path) -> str:
+def of_files(folder: Path, assignment: str = "") -> str:
     """Return a digest of a submission: the files that the grader reads, and the names of those it skips."""
     parts: list[str | bytes] = []
-    for path in submitted_files(folder):
+    for path in submitted_files(folder, assignment):
         parts += [path.name, content_of(path)]
     parts += [path.name for path in unread_files(folder)]
     return digest(parts)
 
 
-def submitted_files(folder: Path) -> Iterator[Path]:
-    """Yield the paths of a submission's notebooks, archives, programs, manifests, timestamp and metadata."""
+def submitted_files(folder: Path, assignment: str = "") -> Iterator[Path]:
+    """Yield the paths of a submission's notebooks, archives, programs, manifests, timestamp and metadata.
+
+    `assignment` names the lab that the folder is graded as. It matters if the folder is misnamed, as when
+    "01_final" holds "25_raft_project".
+    """
+    names = (folder.name, assignment or folder.name)
+    may_be_project = not all(WITHOUT_PROJECTS.match(name) for name in names)
     try:
         if not folder.is_symlink():
             yield from gradable_files(folder)[: NOTEBOOKS_MAX + 1]  # one more shows that there are too many
-            if not WITHOUT_PROJECTS.match(folder.name):
+            if may_be_project:
                 yield from python_files(folder)
             yield from manifests_in(folder)
     except OSError:

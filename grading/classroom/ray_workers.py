@@ -136,7 +136,8 @@ def _files(location: Location) -> dict[str, bytes]:
         return {}
     files = {location.folder / name: b"" for name in other_files(location.folder)}
     files |= dict.fromkeys(unread_files(location.folder), PLACEHOLDER)
-    files |= {path: fingerprints.content_of(path) for path in fingerprints.submitted_files(location.folder)}
+    for path in fingerprints.submitted_files(location.folder, location.assignment):
+        files[path] = fingerprints.content_of(path)
     return {str(path.relative_to(location.folder.parent)): content for path, content in files.items()}
 
 

@@ -272,14 +272,14 @@ def _ungraded_messages(
     """Yield a message for each new or changed submission of these `students`, by default of all."""
     digests = {label(record): record.get("files_digest") for record in records}
     for folder, name in sorted(_submission_labels(submissions, details, records).items()):
-        student = name.partition("/")[0]
+        student, _, assignment = name.partition("/")
         if students and student not in students:
             continue
         if not folder.is_dir() or folder.is_symlink() or folder.parent.is_symlink():
             continue
         # The digest is "" for a new submission, and None if an earlier release recorded none.
         graded_digest = digests.get(name, "")
-        if graded_digest not in (None, of_files(folder)):
+        if graded_digest not in (None, of_files(folder, assignment)):
             yield f"{folder} is new or has changed since it was graded."
 
 

@@ -19,3 +19,14 @@ def test_a_ray_task_sees_the_same_unread_work_as_a_local_run(tmp_path):
     assert unread_flag(there).startswith("a.ipynb.json, b.tar.gz, final was not read")
     assert other_files(there) == other_files(here) == ["a.ipynb.json", "b.tar.gz", "data.json", "final"]
     assert fingerprints.of_files(there) == fingerprints.of_files(here)
+
+
+def test_a_project_in_a_folder_named_like_another_lab_keeps_its_python_files(tmp_path):
+    folder = tmp_path / "01_final"
+    folder.mkdir()
+    empty = fingerprints.of_files(folder)
+    (folder / "raft.py").write_text("x = 1")
+    files = ray_workers._files(Location("ada", "25_raft_project", "25", folder))
+    assert files["01_final/raft.py"] == b"x = 1"
+    assert fingerprints.of_files(folder, "25_raft_project") != empty
+    assert fingerprints.of_files(folder, "09_raft") == empty
