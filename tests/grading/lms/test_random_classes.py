@@ -194,7 +194,7 @@ def test_every_exported_grade_is_right_or_its_student_is_named(instructor, seed)
     source, files = course.download("final", datetime.max)
     with pytest.MonkeyPatch.context() as patch:
         interrupt(patch, Delivery, "run", course.random.randrange(5))
-        interrupt(patch, ClassRun, "_add", course.random.randrange(3))
+        interrupt(patch, ClassRun, "_store_new_record", course.random.randrange(3))
         instructor.run(
             "collect",
             source,
