@@ -1,4 +1,4 @@
-"""Find the answers in a submitted notebook's cells, and repair common editing mistakes.
+"""Repair common editing mistakes in a submitted notebook, so that its answers can be graded.
 
 An *answer* is a function or class with a decorator such as ``@exercise("1.2")``, in any cell. If a student
 has turned that cell into Markdown by accident, `repaired` turns it back, and adds the *flag* "exercise 1.2 is
@@ -12,14 +12,15 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import NamedTuple
 
+from grading.classroom.answer_flags import answer_flags, syntax_errors
+from grading.classroom.written_answers import Answer, answers_in, answers_in_cells, written_keys
 from grading.content.course import CourseLab
 from grading.content.source import exercise_functions
 from labkit.command.update.cells import cell_digest
-from labkit.loading.statements import answers_within, first_line, marked_exercise, parsed, statements, uses
+from labkit.loading.statements import first_line, marked_exercise, parsed, uses
 from labkit.notebook.course.cells import (
     OWN,
     PROGRAM_KINDS,
@@ -27,11 +28,12 @@ from labkit.notebook.course.cells import (
     Definition,
     answered_in,
     exercise_of,
-    is_stub,
     kind_of,
     parameters,
 )
 from labkit.notebook.program.project_file import is_embedded
+
+__all__ = ["Answer", "Repaired", "answers_in", "repaired", "syntax_errors"]
 
 SOURCE_CHARS_MAX = 300_000
 """The maximum number of characters of code in a notebook. Solved notebooks contain under a tenth as many."""
@@ -41,23 +43,6 @@ FENCE = re.compile(r"(?m)^\s*```\w*\s*$")
 """Matches a line that opens or closes a code block in Markdown."""
 
 
-class Answer(NamedTuple):
-    """A function or node class decorated with ``@exercise``."""
-
-    exercise: str
-    function: Definition
-
-    @property
-    def key(self) -> tuple[str, str]:
-        """The pair (exercise, function name), which all versions of this answer share."""
-        return self.exercise, self.function.name
-
-    @property
-    def is_stub(self) -> bool:
-        """True if the body only raises NotImplementedError, as in the handout."""
-        return is_stub(self.function)
-
-
 @dataclass(frozen=True, slots=True)
 class Repaired:
     """A notebook's cells after repair, and the flags that describe the repairs and other problems."""
@@ -65,26 +50,19 @@ class Repaired:
     cells: tuple[Cell, ...]
     flags: tuple[str, ...]
     program: tuple[tuple[str, str], ...] = ()
-    """If the student writes one whole program for the lab: (question id, its source) for each question."""
+    """(question id, source) pairs that ``with_project_file`` adds if the lab is one whole program."""
 
     @property
     def written(self) -> dict[tuple[str, str], str]:
         """The AST dump of each answer that is not a stub, keyed by (exercise, function name)."""
         written = {
-            answer.key: ast.dump(answer.function) for answer in _answers(self.cells) if not answer.is_stub
+            answer.key: ast.dump(answer.function)
+            for answer in answers_in_cells(self.cells)
+            if not answer.is_stub
         }
         for question, source in self.program:
             written[question, "program"] = source
         return written
-
-
-def answers_in(source: str) -> list[Answer]:
-    """Return the answers in a cell, in order. A cell that is not valid Python has none."""
-    answers = []
-    for statement in parsed(source).statements:
-        for function in answers_within(statement):
-            answers.append(Answer(marked_exercise(function), function))
-    return answers
 
 
 def repaired(lab: CourseLab, cells: Iterable[Cell]) -> Repaired:
@@ -94,25 +72,12 @@ def repaired(lab: CourseLab, cells: Iterable[Cell]) -> Repaired:
     if size > SOURCE_CHARS_MAX:
         raise ValueError(f"it has {size:,} characters of code; the limit is {SOURCE_CHARS_MAX:,}")
 
-    flags = _restore_cell_types(result)
-    has_separate_exercises = not lab.project  # in a project, the student writes one whole program
-    if has_separate_exercises:
-        flags += _restore_decorators(lab, result)
-    flags += syntax_errors(result)
-    flags += _repeated_answers(result)
-    flags += _unknown_exercises(lab, result)
+    result, flags = _restore_cell_types(result)
+    if not lab.project:  # a project is one whole program, without decorated answers
+        result, decorator_flags = _restore_decorators(lab, result)
+        flags += decorator_flags
+    flags += answer_flags(lab, result)
     return Repaired(tuple(result), tuple(dict.fromkeys(flags)))
-
-
-def _answers(cells: Iterable[Cell]) -> Iterator[Answer]:
-    for cell in cells:
-        if cell.cell_type == "code":
-            yield from answers_in(cell.source)
-
-
-def _written(cells: Iterable[Cell]) -> set[tuple[str, str]]:
-    """Return the keys of the answers that are not stubs."""
-    return {answer.key for answer in _answers(cells) if not answer.is_stub}
 
 
 def _with_released_id(lab: CourseLab, cell: Cell) -> Cell:
@@ -122,10 +87,11 @@ def _with_released_id(lab: CourseLab, cell: Cell) -> Cell:
     return replace(cell, id=lab.ids_by_digest.get(cell_digest(cell.source), cell.id))
 
 
-def _restore_cell_types(cells: list[Cell]) -> list[str]:
-    """Turn each text cell that has an otherwise missing answer into code, in place. Return the flags."""
+def _restore_cell_types(cells: Sequence[Cell]) -> tuple[list[Cell], list[str]]:
+    """Turn each text cell that has an otherwise missing answer into code. Return (cells, flags)."""
+    restored = list(cells)
     flags = []
-    written = _written(cells)
+    written = written_keys(cells)
     for number, cell in enumerate(cells):
         is_student_text = cell.cell_type != "code" and kind_of(cell.id) != "text" and not is_embedded(cell)
         if not is_student_text or "exercise" not in cell.source:
@@ -134,22 +100,23 @@ def _restore_cell_types(cells: list[Cell]) -> list[str]:
         if len(code.source) > TEXT_CELL_CHARS_MAX:
             continue
 
-        if recovered := _written([code]) - written:
-            cells[number] = code
+        if recovered := written_keys([code]) - written:
+            restored[number] = code
             exercise, _ = min(recovered)
             kind = "Markdown" if cell.cell_type == "markdown" else "raw"
             flags.append(f"exercise {exercise} is in a {kind} cell; it was graded as code")
-    return flags
+    return restored, flags
 
 
-def _restore_decorators(lab: CourseLab, cells: list[Cell]) -> list[str]:
-    """Restore deleted ``@exercise`` decorators in `cells`, in place. Return a flag for each repair.
+def _restore_decorators(lab: CourseLab, cells: Sequence[Cell]) -> tuple[list[Cell], list[str]]:
+    """Restore deleted ``@exercise`` decorators. Return the cells, and a flag for each repair.
 
     A function is skipped if the notebook already contains a decorated answer with the same name for that
     exercise.
     """
+    restored = list(cells)
     flags = []
-    written = _written(cells)
+    written = written_keys(cells)
     for number, cell in enumerate(cells):
         if cell.cell_type != "code" or kind_of(cell.id) not in PROGRAM_KINDS:
             continue
@@ -164,11 +131,11 @@ def _restore_decorators(lab: CourseLab, cells: list[Cell]) -> list[str]:
             if exercise and (exercise, function.name) not in written:
                 original = exercise_functions(lab.exercises[exercise])[function.name]
                 lines.insert(first_line(function) - 1, f"@{ast.unparse(original.decorator_list[0])}")
-                cells[number] = replace(cell, source="\n".join(lines))
+                restored[number] = replace(cell, source="\n".join(lines))
                 flags.append(
                     f"exercise {exercise} lost its @exercise line; it was graded with that line restored"
                 )
-    return flags
+    return restored, flags
 
 
 def _exercise_answered_by(lab: CourseLab, function: Definition, cell: Cell) -> str:
@@ -186,59 +153,3 @@ def _exercise_answered_by(lab: CourseLab, function: Definition, cell: Cell) -> s
     original = exercise_functions(lab.exercises[candidates[0]])[function.name]
     is_alike = type(function) is type(original) and parameters(function) == parameters(original)
     return candidates[0] if is_alike else ""
-
-
-def syntax_errors(cells: Sequence[Cell]) -> Iterator[str]:
-    """Yield a flag for each exercise's cell that is not valid Python."""
-    for cell in cells:
-        exercises = list(answered_in(cell.source))  # a text search, so it finds decorators in broken code
-        if "ex-" in cell.id and (exercise := exercise_of(cell.id)):
-            exercises.append(exercise)
-        if cell.cell_type != "code" or not exercises:
-            continue
-        if problem := _syntax_problem(cell.source):
-            yield f"the cell of exercise {exercises[0]} {problem}"
-
-
-def _syntax_problem(source: str) -> str:
-    """Return why a cell is not valid Python, as the end of a sentence, or ""."""
-    has_statements = bool(parsed(source).statements)
-    if has_statements:
-        return ""
-    try:
-        compile(statements(source), "cell", "exec", dont_inherit=True)
-    except SyntaxError as error:
-        return f"has a syntax error, line {error.lineno}: {error.msg}"
-    except (ValueError, RecursionError, MemoryError):
-        return "cannot be compiled"
-    if source.lstrip().startswith("%%"):
-        return "begins with a cell magic, so it is not Python"
-    return ""
-
-
-def _repeated_answers(cells: Sequence[Cell]) -> Iterator[str]:
-    """Yield a flag for each answer that the notebook has in several versions."""
-    versions: dict[tuple[str, str], set[str]] = {}
-    for cell in cells:
-        if cell.cell_type != "code":
-            continue
-        for statement in parsed(cell.source).statements:
-            # Definitions in different branches of one ``if`` statement count as a single answer.
-            last_definitions = {
-                (marked_exercise(function), function.name): function
-                for function in answers_within(statement)
-                if not is_stub(function)
-            }
-            for key, function in last_definitions.items():
-                versions.setdefault(key, set()).add(ast.dump(function))
-
-    for (exercise, _), texts in versions.items():
-        if len(texts) > 1:
-            yield f"exercise {exercise} has {len(texts)} different answers; the last one was graded"
-
-
-def _unknown_exercises(lab: CourseLab, cells: Sequence[Cell]) -> Iterator[str]:
-    answered = {answer.exercise for answer in _answers(cells)}
-    if unknown := sorted(answered - lab.exercises.keys()):
-        listed = ", ".join(exercise[:10] for exercise in unknown[:5])  # the student controls their length
-        yield f"exercise {listed} is not in this grader's lab {lab.id}; is the notebook from a newer release?"

@@ -14,7 +14,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import lru_cache
 
-from grading.classroom.answer_cells import Answer, answers_in
+from grading.classroom.written_answers import Answer, answers_in
 from labkit.loading.bundle import Section
 from labkit.loading.selection import closure
 from labkit.loading.statements import parsed, rewritten, uses

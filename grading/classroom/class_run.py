@@ -15,58 +15,39 @@ A record's *flags* are messages that ask the instructor to review it.
 from __future__ import annotations
 
 import sys
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import closing
-from dataclasses import dataclass, field
-from typing import Any
 
 from tqdm import tqdm
 
 from grading.classroom import fingerprints
 from grading.classroom.identity import Directory, identifiers, read_origin
+from grading.classroom.input_digests import InputDigests, input_digests
+from grading.classroom.last_run import RunDetails
 from grading.classroom.mark_sheets import Sheets
 from grading.classroom.marks import Marks
+from grading.classroom.outcome import Outcome
 from grading.classroom.policy import Policy
 from grading.classroom.ray_workers import on_ray
-from grading.classroom.record import Record, final_score, has_manual_points, is_waived, lab_of, without_policy
-from grading.classroom.report import mark_notes, summary, write_views
-from grading.classroom.results import RunDetails
+from grading.classroom.record import (
+    Record,
+    checks_were_run,
+    lab_of,
+    without_policy,
+)
+from grading.classroom.record_text import summary
+from grading.classroom.report import open_tables
+from grading.classroom.rescoring import PERSONAL, Rescorer
 from grading.classroom.staleness import Staleness, settings_digest
 from grading.classroom.store import Key, Store
 from grading.classroom.submissions import Location, missing_submission
-from grading.classroom.unread_files import other_files
 from grading.classroom.workers import Worker, WorkerLost, in_processes
 from grading.content.course import open_lab
 from labkit.notebook.course.lab import CourseError
 
+__all__ = ["PERSONAL", "ClassRun", "Outcome", "progress_bar"]
+
 BAR = "{n} of {total} |{bar}| {elapsed} elapsed, {remaining} left"
-PERSONAL = ("name", "email", "id", "service", "known_as")
-"""The ``Origin`` fields that describe the student rather than one submission."""
-
-
-@dataclass
-class Outcome:
-    """The counts that ``grade`` reports. They also determine its exit status."""
-
-    graded: int = 0
-    unchanged: int = 0
-    left: int = 0
-    """The number of submissions that still need grading. It stays above 0 if the run is interrupted."""
-    gradable: int = 0
-    """The number of submissions that have a readable notebook."""
-    failed: int = 0
-    """The number of submissions on which the grader itself failed."""
-    rows: int = 0
-    """The number of rows in ``summary.csv``."""
-    flagged: int = 0
-    rescored: int = 0
-    """The number of submissions whose score changed because of the policy, without a regrade."""
-    reports: list[str] = field(default_factory=list)
-    """A summary line for each submission whose score or flags changed when the policy was reapplied."""
-    unused_marks: list[str] = field(default_factory=list)
-    """A message for each entry in the mark sheets that was left out."""
-    waived_labs: set[str] = field(default_factory=set)
-    """The submitted labs that are worth no points under the instructor's settings."""
 
 
 class ClassRun:
@@ -93,18 +74,18 @@ class ClassRun:
         self._marks = Marks(settings, self.sheets, student_ids, self.students)
         self._add_placeholders(locations)
 
-        # Digests of the checks, by lab, and of the submitted files show when a record is out of date.
+        # Digests of the checks, by lab, show when a record is out of date.
         labs = {location.lab for location in locations if location.lab}
         self._check_digests = {lab: fingerprints.of_checks(open_lab(lab, worker.root)) for lab in labs}
-        self._file_digests: dict[Key, str] = {}
-        self._staleness = Staleness(settings, worker.root, self._check_digests)
+        staleness = Staleness(settings, worker.root, self._check_digests)
+        self._rescorer = Rescorer(self.store, self._locations, self.policy, self._marks, staleness)
 
         self._details = RunDetails.read(worker.grading.out)
-        """What later commands, such as ``export``, need to know about this run."""
+        """Information about this run for later commands, such as ``export``."""
         self._regraded: set[Key] = set()
 
         if settings.late_policy.slip_days:
-            self._register_stored_records()
+            self._rescorer.register_stored_records()
 
     def grade(self, students: Collection[str], *, force: bool, jobs: int, ray: str | None) -> None:
         """Grade `students`, or all students if the collection is empty.
@@ -115,20 +96,9 @@ class ClassRun:
         An interruption loses only the results of the submissions that are being graded.
         """
         selected = self._locations_of(students)
-        input_digests = {}
-        for key, location in selected.items():
-            self._file_digests[key] = location.problem or fingerprints.of_files(
-                location.folder, location.assignment
-            )
-            input_digests[key] = self._input_digest(location, self._file_digests[key])
-
-        pending = []
-        for key, location in selected.items():
-            if not location.problem:
-                label = f"{location.student}/{location.assignment}"
-                self._details.folders[label] = str(location.folder.resolve())
-            if self._needs_grading(key, input_digests[key], force=force):
-                pending.append(location)
+        digests = {key: self._digests_of(location) for key, location in selected.items()}
+        self._note_folders(selected.values())
+        pending = [selected[key] for key in selected if self._needs_grading(key, digests[key], force=force)]
         self.outcome.unchanged = len(selected) - len(pending)
         self.outcome.left = len(pending)
 
@@ -140,7 +110,7 @@ class ClassRun:
         try:
             with closing(records), progress_bar(len(pending)) as progress:
                 for record in records:
-                    self._store_new_record(record, input_digests[record["student"], record["assignment"]])
+                    self._store_new_record(record, digests[record["student"], record["assignment"]])
                     progress.update()
         except (KeyboardInterrupt, WorkerLost) as error:
             done = self.outcome.graded
@@ -159,7 +129,7 @@ class ClassRun:
         """Remove a student's rows from the tables. The store keeps the earlier records."""
         if self._locations_of([student]):
             raise CourseError(f"{student} still has a folder of submissions. Remove it, then use --forget.")
-        for key in self._stored_keys(student):
+        for key in self.store.keys_of(student):
             record = without_policy(self.store.read(key))
             record.update({"questions": {}, "score": 0.0, "max_score": 0.0, "inputs": "", "origin": {}})
             record.pop("weights", None)
@@ -167,46 +137,45 @@ class ClassRun:
 
     def write_tables(self) -> None:
         """Apply the policy to each submission's latest record, and write the grade tables."""
-        grading = self._worker.grading
-        details = self._details
-        # One record of each lab, as a template for students who have manual points but no submission.
-        templates: dict[str, Record] = {}
+        out = self._worker.grading.out
+        sample_by_lab: dict[str, Record] = {}
+        with open_tables(out, self._settings) as tables:
+            for key in sorted(self.store.history):
+                refreshed = self._rescorer.refresh(key)
+                if refreshed is None:
+                    continue
+                record = refreshed.new
+                if refreshed.has_changed:
+                    self.outcome.report_change(refreshed.old, record, was_regraded=key in self._regraded)
+                self.outcome.count_row(record, is_in_this_run=key in self._locations)
 
-        def rows() -> Iterator[Record]:
-            """Stream the records, so that they are not all in memory at once."""
-            for record in self._refresh_records():
+                record.pop("graded_at", None)  # the same submissions must always give identical files
+                tables.add(record)
                 if record["max_score"]:
-                    templates[lab_of(record)] = record
-                self._count_row(record)
-                yield record
+                    sample_by_lab[lab_of(record)] = record
 
-        write_views(rows(), grading.out, grading.settings)
-
-        details.title = grading.settings.adaptation.title
+        details = self._details
+        details.title = self._settings.adaptation.title
         details.warnings = self.policy.warnings
         details.unused_marks = list(self._marks.problems())
         self.outcome.unused_marks = [message for _, message in details.unused_marks]
-        details.without_submission = []
-        for template in templates.values():
-            for record in self.policy.without_submission(template):
-                details.without_submission.append(record | {"origin": self._identity(record["student"])})
-        details.write(grading.out)
+        details.without_submission = list(self._rescorer.without_submission(sample_by_lab.values()))
+        details.write(out)
 
-    def _register_stored_records(self) -> None:
-        """Show the policy all earlier submissions, which may have used slip days (penalty-free late days)."""
-        for key in self.store.history:
-            record = self.store.read(key)
-            if self._has_row(record):
-                self.policy.register(record)
+    def _digests_of(self, location: Location) -> InputDigests:
+        return input_digests(location, self._worker.grading, self._check_digests.get(location.lab, ""))
+
+    def _note_folders(self, locations: Iterable[Location]) -> None:
+        for location in locations:
+            if not location.problem:
+                label = f"{location.student}/{location.assignment}"
+                self._details.folders[label] = str(location.folder.resolve())
 
     def _locations_of(self, students: Collection[str]) -> dict[Key, Location]:
         """Return the submissions of `students`, or all submissions if the collection is empty."""
         if not students:
             return self._locations
         return {key: location for key, location in self._locations.items() if location.student in students}
-
-    def _stored_keys(self, student: str) -> list[Key]:
-        return [(owner, assignment) for owner, assignment in self.store.history if owner == student]
 
     def _add_placeholders(self, locations: Sequence[Location]) -> None:
         """Add a placeholder submission wherever a student has manual points or a mark, but no submission."""
@@ -217,47 +186,26 @@ class ClassRun:
                 if self.policy.is_adjusted(lab, student) or self._marks.is_marked(lab, student):
                     self._locations.setdefault((student, name), missing_submission(folder, name, lab))
 
-    def _identity(self, student: str) -> dict[str, Any]:
-        """Return the student's identifiers, from their first record that has submission metadata."""
-        for key in self._stored_keys(student):
-            if origin := self.store.read(key).get("origin"):
-                return {name: value for name, value in origin.items() if name in PERSONAL}
-        return {}
-
-    def _input_digest(self, location: Location, files_digest: str) -> str:
-        """Return a digest of the submitted files, checks and settings. A new digest triggers a regrade."""
-        grading = self._worker.grading
-        settings = self._settings
-        options = (grading.host, grading.budget, grading.nbval, settings.limits, settings.scale(location.lab))
-
-        parts = [
-            self._check_digests.get(location.lab, ""),
-            files_digest,
-            location.folder.name,
-            str(settings.timezone),
-        ]
-        if not location.problem:
-            parts += other_files(location.folder)  # a flag may name them
-        if weights := settings.weights(location.lab):
-            parts.append(repr(weights.encoded()))
-        return fingerprints.digest([*parts, settings.secret, repr(options)])
-
-    def _needs_grading(self, key: Key, input_digest: str, *, force: bool) -> bool:
+    def _needs_grading(self, key: Key, digests: InputDigests, *, force: bool) -> bool:
         """Whether the submission needs to be graded in this run."""
-        if self._locations[key].problem and key in self.store.history and self.store.read(key)["questions"]:
+        if (
+            self._locations[key].problem
+            and key in self.store.history
+            and checks_were_run(self.store.read(key))
+        ):
             return False  # keep the earlier grade if the submission is now missing or cannot be graded
-        return force or not self.store.is_current(key, input_digest)
+        return force or not self.store.is_current(key, digests.combined)
 
-    def _store_new_record(self, record: Record, input_digest: str) -> None:
+    def _store_new_record(self, record: Record, digests: InputDigests) -> None:
         """Store and print a new record, with the digests that will show when it is out of date."""
         key = record["student"], record["assignment"]
         location = self._locations[key]
-        record["inputs"] = input_digest
-        record["files_digest"] = "" if location.problem else self._file_digests[key]
+        record["inputs"] = digests.combined
+        record["files_digest"] = digests.files
         record["scale"] = self._settings.scale(location.lab)
-        record["checks_digest"] = self._check_digests.get(location.lab, "")
+        record["checks_digest"] = digests.checks
         record["settings_digest"] = settings_digest(self._settings)
-        record = self._apply_policy_and_marks(record, self._last_graded(key))
+        record = self._rescorer.apply_policy_and_marks(record, self.store.last_graded(key))
         self.store.add(record)
 
         self._regraded.add(key)
@@ -265,87 +213,6 @@ class ClassRun:
         self.outcome.left -= 1
         tqdm.write(summary(record))
         sys.stdout.flush()
-
-    def _apply_policy_and_marks(self, record: Record, previous: Record | None) -> Record:
-        return self._marks.apply(self.policy.apply(record, previous), previous)
-
-    def _last_graded(self, key: Key) -> Record | None:
-        """Return the submission's latest record that is not a failure of the grader."""
-        versions = len(self.store.history.get(key, ()))
-        for version in reversed(range(versions)):
-            record = self.store.read(key, version)
-            if not record.get("failed"):
-                return record
-        return None
-
-    def _has_row(self, record: Record) -> bool:
-        """Return True if the record belongs in the tables.
-
-        Some records, such as those for stray files, have no maximum score. Such a record is listed only if
-        this run found the corresponding file or folder.
-        """
-        is_in_this_run = (record["student"], record["assignment"]) in self._locations
-        return bool(record["max_score"]) or is_waived(record) or is_in_this_run
-
-    def _refresh_records(self) -> Iterator[Record]:
-        """Yield each row's record under the current settings. If that changes the record, store it too."""
-        for key in sorted(self.store.history):
-            stored = self.store.read(key)
-            rescaled = self._staleness.rescaled(stored)
-            if not self._has_row(rescaled):
-                continue
-
-            record = self._apply_policy_and_marks(rescaled, stored)
-            # A grade without a submission has no name or ID ("origin") for the export, so use another lab's.
-            is_by_hand = has_manual_points(record) or self._marks.is_marked(lab_of(record), record["student"])
-            if is_by_hand and not record["questions"] and not record.get("origin"):
-                record["origin"] = self._identity(record["student"])
-
-            location = self._locations.get(key)
-            self._staleness.mark(record, stored, is_present=bool(location and not location.problem))
-
-            if record != stored:
-                self.store.add(record)
-                self._report_change(key, stored, record)
-            # Omit the grading time, so that the same submissions always produce identical output files.
-            record.pop("graded_at", None)
-            yield record
-
-    def _report_change(self, key: Key, old: Record, new: Record) -> None:
-        """Add a summary line to the outcome if the score or a mark changed, or there are new flags.
-
-        Scores are not compared if `old` is from an earlier release, which did not store the policy's effects.
-        """
-        is_comparable = "policy_flags" in old
-        is_rescored = is_comparable and final_score(old) != final_score(new)
-        if is_rescored and key not in self._regraded:
-            self.outcome.rescored += 1
-
-        has_new_flags = not set(new["flags"]).issubset(old["flags"])
-        if is_rescored or mark_notes(old) != mark_notes(new) or has_new_flags:
-            line = summary(new)
-            if is_rescored:
-                line += f"   (was {final_score(old):g})"
-            for note in mark_notes(old):
-                if note not in mark_notes(new):
-                    line += f"   (was {note})"
-            self.outcome.reports.append(line)
-
-    def _count_row(self, record: Record) -> None:
-        """Add one row of the tables to the totals in ``self.outcome``."""
-        self.outcome.rows += 1
-        if record["flags"]:
-            self.outcome.flagged += 1
-
-        is_in_this_run = (record["student"], record["assignment"]) in self._locations
-        if not is_in_this_run:
-            return
-        if is_waived(record) and "outdated" not in record:
-            self.outcome.waived_labs.add(lab_of(record))
-        if record.get("failed"):
-            self.outcome.failed += 1
-        if record.get("digest") or record.get("failed"):  # only readable code has a digest
-            self.outcome.gradable += 1
 
 
 def _all_students(store: Store, locations: Iterable[Location]) -> Directory:

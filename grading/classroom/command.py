@@ -6,12 +6,15 @@ import argparse
 import sys
 from pathlib import Path
 
-from grading.classroom.class_run import ClassRun, Outcome
+from grading.classroom.class_run import ClassRun
+from grading.classroom.course_settings import Settings
 from grading.classroom.diff import differences
 from grading.classroom.grade import Grading
-from grading.classroom.report import printable
-from grading.classroom.results import NO_POINTS, note_run, one_student
-from grading.classroom.settings import Settings, read_settings, settings_file
+from grading.classroom.last_run import note_run
+from grading.classroom.outcome import Outcome
+from grading.classroom.record_text import printable
+from grading.classroom.results import NO_POINTS, one_student
+from grading.classroom.settings import read_settings, settings_file
 from grading.classroom.store import Store, exclusive_run
 from grading.classroom.submissions import Location, locate
 from grading.classroom.workers import Worker

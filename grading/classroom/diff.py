@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from itertools import groupby
 
 from grading.classroom.record import CheckResult, Record, checks_of, final_score, mark_text, question_points
-from grading.classroom.report import label, printable
+from grading.classroom.record_text import label, printable
 from grading.classroom.store import Key, Store
 from labkit.nodes.plain import counted
 

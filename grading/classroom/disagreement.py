@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import platform
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 from grading.classroom.flags import EDITED_GIVEN, FLAG_CHARS_MAX, cause_of
@@ -45,83 +45,82 @@ def disagreement(
     verdicts: Sequence[Verdict], local: LocalResults, program: Callable[[], Bundle]
 ) -> Disagreement | None:
     """Compare one question's verdicts with its `local` results. `program` returns the graded code."""
-    comparison = _LocalComparison(verdicts, local, program)
-    suspects = comparison.version_suspects() + comparison.result_suspects()
-    if not suspects:
-        return None
+    student = _StudentRun(local.python, local.labkit, local.results.get(verdicts[0].check.exercise, {}))
+    failures = [verdict for verdict in verdicts if not verdict.passed]
 
-    verdict = suspects[0]
-    text = f"{comparison.where_it_fails(verdict)}: {comparison.likely_cause(verdict)}"
-    return Disagreement(text, replaces=cause_of(verdict))
+    # First, blame the version of Python, if the program needs another one or was written with another one.
+    if version_errors := list(filter(_may_depend_on_version, failures)):
+        failure = version_errors[0]
+        if line := _unsupported_line(program(), student.python_minor):
+            return _flag(failure, student, f"{line} ({_first_line(failure)})")
+        has_other_python = student.python_minor not in (None, RUNNING)
+        may_have_passed = student.passed_all or not student.statuses
+        if has_other_python and may_have_passed:
+            return _flag(failure, student, _likely_cause(failure, student))
+
+    if surprises := _surprising(failures, student, all_failed=len(failures) == len(verdicts)):
+        return _flag(surprises[0], student, _likely_cause(surprises[0], student))
+    return None
 
 
-class _LocalComparison:
-    """One question's verdicts and its local results. A *suspect* is a failure that deserves a flag."""
+class _StudentRun(NamedTuple):
+    """The versions on the student's machine ("" if unknown), and one question's statuses there, by check."""
 
-    def __init__(
-        self, verdicts: Sequence[Verdict], local: LocalResults, program: Callable[[], Bundle]
-    ) -> None:
-        self._local = local
-        self._local_statuses = local.results.get(verdicts[0].check.exercise, {})
-        self._all_passed_locally = set(self._local_statuses.values()) == {"passed"}
-        self._student_minor = int(local.python.split(".")[1]) if local.python else None
-        """The minor version of the student's Python, such as 12. ``RUNNING`` is the grader's."""
+    python: str
+    labkit: str
+    statuses: Mapping[str, str]
 
-        self._failures = [verdict for verdict in verdicts if not verdict.passed]
-        self._all_failed = len(self._failures) == len(verdicts)
-        self._version_errors = list(filter(_may_depend_on_version, self._failures))
-        self._unsupported_line = (
-            _unsupported_line(program(), self._student_minor) if self._version_errors else ""
-        )
+    @property
+    def python_minor(self) -> int | None:
+        return int(self.python.split(".")[1]) if self.python else None
 
-    def version_suspects(self) -> list[Verdict]:
-        """Return the failures that the grader's version of Python may have caused."""
-        has_other_python = self._student_minor is not None and self._student_minor != RUNNING
-        may_have_passed = self._all_passed_locally or not self._local_statuses
-        if self._unsupported_line or (has_other_python and may_have_passed):
-            return self._version_errors
-        return []
+    @property
+    def passed_all(self) -> bool:
+        return set(self.statuses.values()) == {"passed"}
 
-    def result_suspects(self) -> list[Verdict]:
-        """Return the failures that are surprising, given the local results."""
-        contradicted = list(filter(self._passed_locally, self._failures))
-        if self._all_passed_locally:
-            return list(filter(_has_known_cause, self._failures)) + contradicted
-        # If nothing passes here although several checks passed there, a rare bug is an unlikely explanation.
-        if self._all_failed and len(contradicted) > 1:
-            return contradicted
-        # A program that already failed locally may fail more checks with the grader's random seeds. That is
-        # surprising only if the failure does not look like an ordinary wrong answer.
-        return [verdict for verdict in contradicted if cause_of(verdict) or _may_depend_on_version(verdict)]
+    def passed(self, verdict: Verdict) -> bool:
+        return self.statuses.get(verdict.check.name) == "passed"
 
-    def where_it_fails(self, verdict: Verdict) -> str:
-        """Return the first half of the flag, which names the versions on both machines."""
-        grader = f"the grader (Python {platform.python_version()})"
-        student = f"Python {self._local.python}"
-        if self._local.labkit:
-            student += f", labkit {self._local.labkit}"
 
-        if self._all_passed_locally:
-            return f"passed on the student's machine ({student}), but not in {grader}"
-        if self._passed_locally(verdict):
-            return f"a check passed on the student's machine ({student}), but not in {grader}"
-        if self._local.python:
-            return f"fails in {grader}, and was written with {student}"
-        return f"fails in {grader}"
+def _surprising(failures: Sequence[Verdict], student: _StudentRun, *, all_failed: bool) -> list[Verdict]:
+    """Return the failures that the local results make surprising, the most informative first."""
+    contradicted = list(filter(student.passed, failures))
+    if student.passed_all:
+        return list(filter(_has_known_cause, failures)) + contradicted
+    # If nothing passes here although several checks passed there, a rare bug is an unlikely explanation.
+    if all_failed and len(contradicted) > 1:
+        return contradicted
+    # A program that already failed locally may fail more checks with the grader's random seeds. That is
+    # surprising only if the failure does not look like an ordinary wrong answer.
+    return [verdict for verdict in contradicted if cause_of(verdict) or _may_depend_on_version(verdict)]
 
-    def likely_cause(self, verdict: Verdict) -> str:
-        """Return the second half of the flag, which explains the failure."""
-        message = verdict.what.partition("\n")[0][:FLAG_CHARS_MAX]
-        if self._unsupported_line:
-            return f"{self._unsupported_line} ({message})"
 
-        cause = cause_of(verdict) or f"{verdict.check.title}: {message}"
-        if self._passed_locally(verdict) and not _has_known_cause(verdict):
-            return f"{cause.rstrip('.')}; the grader's runs may have found a rare bug, or {EDITED_GIVEN}"
-        return cause
+def _flag(failure: Verdict, student: _StudentRun, cause: str) -> Disagreement:
+    grader = f"the grader (Python {platform.python_version()})"
+    versions = f"Python {student.python}"
+    if student.labkit:
+        versions += f", labkit {student.labkit}"
 
-    def _passed_locally(self, verdict: Verdict) -> bool:
-        return self._local_statuses.get(verdict.check.name) == "passed"
+    if student.passed_all:
+        where = f"passed on the student's machine ({versions}), but not in {grader}"
+    elif student.passed(failure):
+        where = f"a check passed on the student's machine ({versions}), but not in {grader}"
+    elif student.python:
+        where = f"fails in {grader}, and was written with {versions}"
+    else:
+        where = f"fails in {grader}"
+    return Disagreement(f"{where}: {cause}", replaces=cause_of(failure))
+
+
+def _likely_cause(failure: Verdict, student: _StudentRun) -> str:
+    cause = cause_of(failure) or f"{failure.check.title}: {_first_line(failure)}"
+    if student.passed(failure) and not _has_known_cause(failure):
+        return f"{cause.rstrip('.')}; the grader's runs may have found a rare bug, or {EDITED_GIVEN}"
+    return cause
+
+
+def _first_line(verdict: Verdict) -> str:
+    return verdict.what.partition("\n")[0][:FLAG_CHARS_MAX]
 
 
 def _has_known_cause(verdict: Verdict) -> bool:

@@ -12,11 +12,13 @@ A correct answer may fail because of the other cells in the notebook, so there a
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
-from functools import partial
+from functools import cached_property, partial
+from typing import NamedTuple
 
-from grading.classroom.work import Work, do_nothing, reference_work
+from grading.classroom.check_runner import CheckRunner
+from grading.classroom.work import Work, do_nothing
 from grading.content.course import CourseLab
 from grading.untrusted.judge import LabJudge, Seed, judging
 from labkit.judging.evidence import Cause
@@ -25,6 +27,12 @@ from labkit.loading.bundle import Bundle
 from labkit.notebook.program.run_order import without_scratch_code
 
 NO_CREDIT = "passed, but earns no points: an answer that does nothing passes the same checks"
+
+
+class _GradingAttempt(NamedTuple):
+    verdicts: list[Verdict]
+    retry_reason: str = ""
+    """A warning for the instructor, or "" for the first attempt."""
 
 
 @dataclass
@@ -38,8 +46,6 @@ class Examiner:
     host: str
     budget: str
     seed: Seed
-    _needed_solutions: dict[Check, frozenset[str]] = field(default_factory=dict)
-    """For each check, the later exercises without which it cannot run."""
     _passes_when_empty: dict[Check, bool] = field(default_factory=dict)
     """For each check, whether an answer that does nothing passes it."""
 
@@ -66,63 +72,49 @@ class Examiner:
             return verdicts
         return [verdict if verdict.passed else _with_omission(verdict, omissions[0]) for verdict in verdicts]
 
-    def _run_with_retries(
+    def _run_with_retries(self, judge: LabJudge, work: Work, checks: Sequence[Check]) -> _GradingAttempt:
+        """Make up to three attempts, and return the one that counts."""
+        as_checked = partial(work.program, checks[0].exercise)
+        best = _GradingAttempt(self._runner.run(judge, work.lab, checks, as_checked))
+        if not _all_pass(best.verdicts):
+            retry = self._retry_with_later_changes(judge, work, checks)
+            if retry and _points(retry.verdicts) > _points(best.verdicts):
+                best = retry
+        if not _all_pass(best.verdicts):
+            retry = self._retry_without_scratch_code(judge, work, checks)
+            if retry and _all_pass(retry.verdicts):
+                best = retry
+        return best
+
+    def _retry_with_later_changes(
         self, judge: LabJudge, work: Work, checks: Sequence[Check]
-    ) -> tuple[list[Verdict], str]:
-        """Return the verdicts that count, and the reason for the retry that gave them, or ""."""
+    ) -> _GradingAttempt | None:
         question = checks[0].exercise
-        run = partial(self._run_checks, judge, work.lab, checks)
+        warning = work.relies_on_later_change(question)
+        if not warning:
+            return None
         whole_program = partial(work.program, question, whole=True)
+        return _GradingAttempt(self._runner.run(judge, work.lab, checks, whole_program), warning)
 
-        verdicts = run(partial(work.program, question))
-        retry_reason = ""
-        if _all_pass(verdicts):
-            return verdicts, retry_reason
-
-        # The student may have run the cells in another order.
-        if order_warning := work.relies_on_later_change(question):
-            retried = run(whole_program)
-            if _points(retried) > _points(verdicts):
-                verdicts = retried
-                retry_reason = order_warning
-        if _all_pass(verdicts):
-            return verdicts, retry_reason
-
-        # Scratch code may have broken a correct answer.
-        cleaned = without_scratch_code(whole_program())
+    def _retry_without_scratch_code(
+        self, judge: LabJudge, work: Work, checks: Sequence[Check]
+    ) -> _GradingAttempt | None:
+        question = checks[0].exercise
+        cleaned = without_scratch_code(work.program(question, whole=True))
         if not cleaned:
-            return verdicts, retry_reason
-        _, scratch_warning = cleaned
+            return None
+        _, warning = cleaned
 
         def cleaned_program(solved: Collection[str]) -> Bundle:
-            program, _ = without_scratch_code(whole_program(solved)) or cleaned
+            # If the solutions of `solved` leave no scratch code to remove, use the program without them.
+            program, _ = without_scratch_code(work.program(question, solved, whole=True)) or cleaned
             return program
 
-        retried = run(cleaned_program)
-        if _all_pass(retried):
-            return retried, scratch_warning
-        return verdicts, retry_reason
+        return _GradingAttempt(self._runner.run(judge, work.lab, checks, cleaned_program), warning)
 
-    def _run_checks(
-        self,
-        judge: LabJudge,
-        lab: CourseLab,
-        checks: Sequence[Check],
-        program: Callable[[Collection[str]], Bundle],
-    ) -> list[Verdict]:
-        """Run the checks, and return their verdicts.
-
-        ``program(ids)`` builds the student's program plus the reference solutions of the exercises `ids`. If
-        a check needs a later exercise that the program lacks, the check is rerun with that exercise's
-        reference solution.
-        """
-        without_solutions = program(())
-        verdicts = judge.verdicts(without_solutions, {check.name for check in checks}, self.seed, self.budget)
-        for index, (check, verdict) in enumerate(zip(checks, verdicts, strict=True)):
-            missing_exercise = verdict.awaits
-            if missing_exercise and (needed := self._later_solutions(lab, check)):
-                (verdicts[index],) = judge.verdicts(program(needed), {check.name}, self.seed, self.budget)
-        return verdicts
+    @cached_property
+    def _runner(self) -> CheckRunner:
+        return CheckRunner(self.budget, self.seed)
 
     def is_no_better_than_nothing(self, lab: CourseLab, verdicts: Sequence[Verdict]) -> bool:
         """Return True if some but not all checks passed, and ``return None`` would pass the same checks.
@@ -146,23 +138,6 @@ class Examiner:
                 if not self._passes_when_empty[check]:
                     return False
         return True
-
-    def _later_solutions(self, lab: CourseLab, check: Check) -> frozenset[str]:
-        """Return the later exercises that this check needs, found by running it on the reference solution."""
-        if check in self._needed_solutions:
-            return self._needed_solutions[check]
-
-        needed: frozenset[str] = frozenset()
-        work = reference_work(lab)
-        while True:  # each run reveals at most one missing exercise
-            program = work.program(check.exercise, needed)
-            (verdict,) = LabJudge(lab, host=None).verdicts(program, {check.name}, self.seed, self.budget)
-            missing_exercise = verdict.awaits
-            if not missing_exercise or missing_exercise in needed:
-                break
-            needed |= {missing_exercise}
-        self._needed_solutions[check] = needed
-        return needed
 
 
 def _with_omission(verdict: Verdict, omission: str) -> Verdict:

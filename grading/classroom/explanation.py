@@ -1,7 +1,6 @@
-"""Prepare a record for student feedback: decode its counterexamples and remove private details.
+"""Remove private details from a record, one student's result for one lab, before the student sees it.
 
-A record is one student's result for one lab, as JSON. A counterexample is the sequence of steps that made a
-check fail. A flag is a message that asks the instructor to review the record.
+A flag is a message that asks the instructor to review the record. Only some flags are meant for students.
 """
 
 from __future__ import annotations
@@ -9,18 +8,16 @@ from __future__ import annotations
 import re
 import sys
 import tempfile
-from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 from typing import Any
 
 import labkit
 from grading.classroom.identity import Origin
-from grading.classroom.record import CheckResult, Record, without_policy
-from grading.untrusted.wire import read_classes
-from labkit.nodes.counterexample import Counterexample
-from labkit.nodes.plain import is_message
-from labkit.state.text import MESSAGE_MAX, UNNAMED, readable
+from grading.classroom.record import Record, without_policy
+from grading.classroom.stored_counterexamples import counterexample_of, messages_of
+
+__all__ = ["counterexample_of", "for_student", "messages_of"]
 
 GRADER_FAILED = "The grader could not finish this submission. Your instructor will grade it again."
 
@@ -37,81 +34,6 @@ def for_student(record: Record) -> Record:
     result["flags"] = _without_paths(flags)
     result["questions"] = _without_paths(record["questions"])
     return result
-
-
-def counterexample_of(check: CheckResult) -> Counterexample | None:
-    """Decode a check's counterexample. Return None if it is missing or invalid.
-
-    A stored message has only its class name and its values, as in ``{"message": ["Vote", 3]}``. The real
-    class may be the student's, whose code must not run here, so a placeholder class is generated instead.
-    """
-    if "counterexample" not in check:
-        return None
-    shapes = _class_shapes(check["counterexample"]["steps"])
-    try:
-        classes = read_classes(shapes, known={})
-        example = Counterexample.from_encoded(check["counterexample"], classes)
-    except ValueError:
-        return None
-
-    # A placeholder would print its invented field names, as in Vote(field0=3). Give it a ``short_form``
-    # method that returns the text stored during grading, or "Vote(3)" if an older record has none.
-    texts: dict[Any, str] = dict(zip(messages_of(example), check.get("messages", ()), strict=False))
-
-    def short_form(message: Any) -> str:
-        if text := texts.get(message):
-            return text
-        values = [getattr(message, name) for name in message.__message_fields__]
-        without_brackets = readable(values, MESSAGE_MAX)[1:-1]
-        return f"{type(message).__name__}({without_brackets})"
-
-    for name, (kind, _) in shapes.items():
-        if kind == "message":
-            classes[name].short_form = short_form  # type: ignore[attr-defined]
-            setattr(classes[name], UNNAMED, True)  # always display it with ``short_form``
-    return example
-
-
-def messages_of(example: Counterexample) -> list[Any]:
-    """Return the distinct messages that a counterexample's steps deliver or pass to an operation."""
-    messages: list[Any] = []
-    for step in example.schedule:
-        values = step.data if step.kind == "invoke" else [step.data]
-        messages.extend(filter(is_message, values))
-    return list(dict.fromkeys(messages))
-
-
-def _class_shapes(steps: Any) -> dict[str, Any]:
-    """Describe the classes in encoded steps as ``read_classes`` expects: {name: [kind, members]}.
-
-    >>> _class_shapes([{"message": ["Vote", 3, {"enum": ["Role", "LEADER"]}]}])
-    {'Vote': ['message', ['field0', 'field1']], 'Role': ['enum', [['LEADER', 'LEADER']]]}
-    """
-    shapes: dict[str, Any] = {}
-    for kind, name, members in _classes_in(steps):
-        _, known_members = shapes.get(name, [kind, []])
-        new_members = [member for member in members if member not in known_members]
-        shapes[name] = [kind, known_members + new_members]
-    return shapes
-
-
-def _classes_in(value: Any) -> Iterator[tuple[str, str, list[Any]]]:
-    """Yield (kind, class name, members) for each enum value and message in encoded data, at any depth.
-
-    An enum's member is a [name, value] pair. A message's members are invented names for its fields.
-    """
-    if isinstance(value, dict):
-        if "enum" in value:
-            name, member = value["enum"]
-            yield "enum", name, [[member, member]]
-        elif "message" in value:
-            name, *fields = value["message"]
-            yield "message", name, [f"field{number}" for number in range(len(fields))]
-        for item in value.values():
-            yield from _classes_in(item)
-    elif isinstance(value, list):
-        for item in value:
-            yield from _classes_in(item)
 
 
 def _without_paths(value: Any) -> Any:

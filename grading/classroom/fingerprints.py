@@ -14,7 +14,7 @@ import labkit
 from grading.classroom.identity import origin_path
 from grading.classroom.local_results import manifests_in
 from grading.classroom.notebooks import NOTEBOOKS_MAX, gradable_files
-from grading.classroom.project_files import python_files
+from grading.classroom.program_files import python_files
 from grading.classroom.unread_files import unread_files
 from grading.content.course import GRADING, CourseLab, open_lab
 from labkit.notebook.course.cells import NOTEBOOK_BYTES_MAX

@@ -7,7 +7,7 @@ notebook together. ``Work`` extracts the student's code, ``Examiner`` runs each 
     {"student": "ada", "assignment": "09_raft", "score": 71.0, "questions": {...}, "flags": [], ...}
 
 A *flag* is a message that asks the instructor to review the record. In a *project* lab, the student writes
-one whole program, which is ``work.code``.
+one whole program.
 """
 
 from __future__ import annotations
@@ -18,36 +18,33 @@ import os
 import platform
 import sys
 import traceback
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import cached_property
 from pathlib import Path
 
-from grading.classroom.disagreement import disagreement
+from grading.classroom.course_settings import Settings
 from grading.classroom.examiner import Examiner
-from grading.classroom.flags import REVIEW, cause_of, flags_for, grouped
+from grading.classroom.failure_flags import failure_flags
+from grading.classroom.flags import REVIEW
 from grading.classroom.leaks import LeakFilter
 from grading.classroom.local_results import read_local_results
 from grading.classroom.nbval_cross_check import run_nbval
-from grading.classroom.record import CodeCell, QuestionResult, Record, checks_of
+from grading.classroom.own_cells import own_code, own_prose
+from grading.classroom.record import QuestionResult, Record, checks_of
 from grading.classroom.scoring import Scorer
-from grading.classroom.settings import Settings
 from grading.classroom.submissions import Submission
 from grading.classroom.work import Work
 from grading.content.course import CourseLab
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import LabJudge, judging
 from grading.untrusted.limits import NOT_LOADED
-from labkit.command.update.cells import cell_digest
 from labkit.judging.explanation import fix_first
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
-from labkit.notebook.course.cells import Cell, answered_in, exercise_of, kind_of
 from labkit.notebook.course.document import PROSE_CHARS_MAX, Document
-from labkit.notebook.course.settings import is_settings_note
 from labkit.notebook.program.hand_in_file import LocalResults, kit_version
-from labkit.notebook.program.project_file import embedded_in, embedded_modules, is_embedded
 
 __all__ = ["PROSE_CHARS_MAX", "REVIEW", "Grading", "Record", "answers_digest", "save_counterexamples"]
 
@@ -132,24 +129,24 @@ class Grading:
         verdicts = self._verdicts(lab, work)
         scorer = Scorer(self.settings, self._examiner)
         questions = scorer.score_questions(lab, verdicts)
-        if work.code and work.code.problem:
+        if work.load_error:
             _mark_not_loaded(questions.values())
 
         # The results of the checks on the student's own machine. They never affect the points.
         local = {notebook.number: read_local_results(notebook.path) for notebook in submission.notebooks}
         flags = [submission.doubt] if submission.doubt else []
-        flags += _failure_flags(work, verdicts, local)
+        flags += failure_flags(work, verdicts, local)
         flags += work.flags
 
         record = _with_student_python(record, local.values())
-        record = _with_document(record, Document(_own_prose(submission, lab)))
+        record = _with_document(record, Document(own_prose(submission, lab)))
         if self.nbval:
             flags += run_nbval(submission, lab, questions, self.out, self.settings.weights(lab.id))
 
         score = scorer.total(lab, [question["points"] for question in questions.values()])
         return record | {
             "digest": _digest(work),
-            "code": list(_own_code(submission, lab)),
+            "code": list(own_code(submission, lab)),
             "questions": questions,
             "score": score,
             "penalty": self.settings.penalty(lab.id, submission.handed_in, score),
@@ -170,9 +167,9 @@ class Grading:
         checks = self._graded_checks(work.lab, question)
         if work.is_blank(question):
             return [Verdict(check, "unwritten", NOT_WRITTEN) for check in checks]
-        if work.code and work.code.problem:
+        if work.load_error:
             # The program cannot be loaded, so a check's hint at the likely bug (`look_at`) does not apply.
-            return [Verdict(replace(check, look_at=""), "failed", work.code.problem) for check in checks]
+            return [Verdict(replace(check, look_at=""), "failed", work.load_error) for check in checks]
 
         verdicts = self._examiner.verdicts(judge, work, checks)
         if all(verdict.passed for verdict in verdicts):
@@ -234,29 +231,6 @@ def _with_fix_first_advice(
     ]
 
 
-def _failure_flags(
-    work: Work, verdicts: Mapping[str, Sequence[Verdict]], local: Mapping[int, LocalResults]
-) -> list[str]:
-    """Return the flags for failed checks. `local` has each notebook's results on the student's machine.
-
-    If a question may have passed there, one flag says so and names the likely cause. Failures with that same
-    cause get no second flag.
-    """
-    lab = work.lab
-    disagreements = []
-    unflagged: list[Verdict] = []
-    for question, question_verdicts in verdicts.items():
-        notebook_number = lab.parts.index(lab.part_of(question))
-        results = local.get(notebook_number, LocalResults(python="", labkit="", results={}))
-        flag = disagreement(question_verdicts, results, partial(work.program, question, whole=True))
-        if flag:
-            disagreements.append((question, flag.text))
-            unflagged += [verdict for verdict in question_verdicts if cause_of(verdict) != flag.replaces]
-        else:
-            unflagged += question_verdicts
-    return grouped(disagreements) + flags_for(unflagged)
-
-
 def save_counterexamples(record: Record, out: Path) -> None:
     """Write each of a record's counterexamples to the file named in its replay command, under `out`."""
     folder = out / "counterexamples" / record["student"] / record["assignment"]
@@ -272,38 +246,6 @@ def answers_digest(submission: Submission) -> str:
     if not submission.lab or submission.problem:
         return ""
     return _digest(work_of(submission, submission.lab))
-
-
-def _own_code(submission: Submission, lab: CourseLab) -> Iterator[CodeCell]:
-    """Yield a project's files, if any, then the code cells that the student added or changed."""
-    if lab.project:
-        if program := embedded_in(submission.cells):
-            yield {"exercises": [], "source": program, "title": lab.project.file}
-        for name, source in embedded_modules(submission.cells).items():
-            yield {"exercises": [], "source": source, "title": name}
-
-    for cell in _edited(submission.cells, lab):
-        if cell.cell_type == "code" and cell.source.strip():
-            exercises = sorted(answered_in(cell.source))
-            if not exercises and kind_of(cell.id) == "ex":
-                exercises = [str(exercise_of(cell.id))]
-            yield {"exercises": exercises, "source": cell.source}
-
-
-def _own_prose(submission: Submission, lab: CourseLab) -> Iterator[Cell]:
-    """Yield the Markdown and raw cells that the student added or changed."""
-    text_cells = (cell for cell in submission.cells if cell.cell_type != "code" and not is_embedded(cell))
-    for cell in _edited(text_cells, lab):
-        if not is_settings_note(cell.source):
-            yield cell
-
-
-def _edited(cells: Iterable[Cell], lab: CourseLab) -> Iterator[Cell]:
-    """Yield the cells whose text is in neither the current release of the lab nor an earlier one."""
-    released = {source.strip() for source in lab.released.values()}
-    for cell in cells:
-        if cell.source.strip() not in released and cell_digest(cell.source) not in lab.ids_by_digest:
-            yield cell
 
 
 def work_of(submission: Submission, lab: CourseLab) -> Work:

@@ -2,7 +2,10 @@
 
 These *local results* are in the *manifest*, a JSON file in the zip file that the student hands in. It is
 saved next to each notebook that is unpacked from there. The student controls these data, so they never
-affect the points. They can only cause a warning for the instructor.
+affect the points. They can only cause a warning for the instructor. A manifest looks like this::
+
+    {"python": "3.13.1", "labkit": "1.2.0",
+     "files": [{"sha256": "<digest of a notebook>", "results": {"1.2": {"<check>": "passed"}}}]}
 """
 
 from __future__ import annotations
@@ -11,6 +14,7 @@ import json
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
+from typing import NamedTuple
 
 from labkit.notebook.program.hand_in_file import (
     MANIFEST,
@@ -41,23 +45,25 @@ def save_manifest(manifests: Iterable[bytes], notebook: Path) -> None:
     """
     data = notebook.read_bytes()
     path = _manifest_path(notebook)
-    old = local_results(manifests_in(notebook.parent).get(path, b""), notebook=data)
-    for manifest in manifests:
-        if new := local_results(manifest, notebook=data):
-            if not old or (new.results and new.results != old.results):
-                path.unlink(missing_ok=True)  # never write through a symbolic link
-                path.write_bytes(manifest)
-            return
+    saved = manifests_in(notebook.parent)
+    old = local_results(saved[path], notebook=data) if path in saved else None
+    new = _first_listing(data, manifests)
+    if new and _should_replace(old, new.local):
+        path.unlink(missing_ok=True)  # never write through a symbolic link
+        path.write_bytes(new.raw)
+
+
+def _should_replace(old: LocalResults | None, new: LocalResults) -> bool:
+    return old is None or (bool(new.results) and new.results != old.results)
 
 
 def read_local_results(notebook: Path) -> LocalResults:
     """Return a notebook's local results. Without a manifest, at most its kernel's Python version is known."""
     data = notebook.read_bytes()
     manifests = manifests_in(notebook.parent)
-    own_manifest = manifests.get(_manifest_path(notebook), b"")
-    for manifest in (own_manifest, *manifests.values()):
-        if results := local_results(manifest, notebook=data):
-            return results
+    own_first = sorted(manifests, key=lambda path: path != _manifest_path(notebook))
+    if manifest := _first_listing(data, [manifests[path] for path in own_first]):
+        return manifest.local
 
     try:
         kernel_version = json.loads(data)["metadata"]["language_info"]["version"]
@@ -68,3 +74,16 @@ def read_local_results(notebook: Path) -> LocalResults:
 
 def _manifest_path(notebook: Path) -> Path:
     return notebook.with_suffix(f".{MANIFEST}")
+
+
+class _ParsedManifest(NamedTuple):
+    raw: bytes
+    local: LocalResults
+
+
+def _first_listing(notebook: bytes, manifests: Iterable[bytes]) -> _ParsedManifest | None:
+    """Return the first manifest that lists this notebook's SHA-256 digest, with its results for it."""
+    for manifest in manifests:
+        if local := local_results(manifest, notebook=notebook):
+            return _ParsedManifest(manifest, local)
+    return None

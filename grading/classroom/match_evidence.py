@@ -10,6 +10,7 @@ Evidence(strength=<Strength.NONE: 0>, doubt='Ada Okafor has another Canvas ID (9
 
 ``KINDS`` has the kinds of unique identifier. They include "student" (a student ID), "id" (an ID of unknown
 origin) and ``SERVICE_KINDS``, the IDs that a learning management system such as Canvas issues itself.
+``Person.texts(kind)`` gives identifiers as they were written, and ``Person.values(kind)`` normalizes them.
 """
 
 from __future__ import annotations
@@ -17,10 +18,15 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from itertools import product
+from typing import NamedTuple
 
 from grading.classroom.names import Strength, compare_names, folded, overlap
 from grading.classroom.person import KINDS, SERVICE_KINDS, Person, conflict
 
+NUMERIC_KINDS = frozenset({*SERVICE_KINDS, "student", "id"})
+"""Unlike an email address or a login, these identifiers can be equal by coincidence."""
+REUSED_KINDS = frozenset({"moodle"})
+"""Moodle reuses its participant numbers for groups and for other assignments."""
 PLACEHOLDER_NAME = re.compile(r"participant|[\d\W]*$")
 """Matches an anonymous name such as "participant 17", or a name without letters."""
 
@@ -35,53 +41,56 @@ class Evidence:
     """A warning for the instructor, which explains an uncertain match or a rejected near match."""
 
 
+class _IdComparison(NamedTuple):
+    shared: list[str]
+    """The kinds of unique identifier in which two people agree, in the order of ``KINDS``."""
+    differing: str
+    """The first kind in which they disagree, or ""."""
+
+
 def compare(one: Person, other: Person) -> Evidence:
     """Return the evidence that `one` (a student) and `other` (a roster row) are the same person."""
-    shared_kinds = [kind for kind in KINDS if one.values(kind) & other.values(kind)]
-    differing_kind = conflict(one, other)
-
+    ids = _IdComparison(
+        shared=[kind for kind in KINDS if one.values(kind) & other.values(kind)],
+        differing=conflict(one, other),
+    )
     # One person may have two email addresses, but two Canvas IDs mean two people.
-    if shared_kinds and differing_kind not in SERVICE_KINDS:
-        return _evidence_from_ids(one, other, shared_kinds, differing_kind)
-    if not differing_kind:
-        return _evidence_from_names(one, other)
+    if ids.shared and ids.differing not in SERVICE_KINDS:
+        return _evidence_from_ids(student=one, row=other, ids=ids)
+    if ids.differing:
+        return _rejection(student=one, row=other, ids=ids)
+    return _evidence_from_names(student=one, row=other)
 
-    # They are different people. If they look alike, say why the row was rejected.
-    is_near_match = bool(shared_kinds) or name_strength(one, other) != Strength.NONE
-    if is_near_match:
-        name = other.name or "a similar row"
-        return Evidence(doubt=f"{name} {_difference(other, differing_kind)}")
+
+def _rejection(student: Person, row: Person, ids: _IdComparison) -> Evidence:
+    """Rate two different people. If they look alike, say why the row was rejected."""
+    if ids.shared or name_strength(student, row) != Strength.NONE:
+        name = row.name or "a similar row"
+        return Evidence(doubt=f"{name} {_difference(row, ids.differing)}")
     return Evidence()
 
 
-def _evidence_from_ids(person: Person, row: Person, shared_kinds: list[str], differing_kind: str) -> Evidence:
-    """Rate two people who share a unique identifier, and warn if their names or student IDs disagree.
+def _evidence_from_ids(student: Person, row: Person, ids: _IdComparison) -> Evidence:
+    """Rate two people who share a unique identifier, and warn if their names or student IDs disagree."""
+    label = KINDS[ids.shared[0]]
 
-    `shared_kinds` is in the order of ``KINDS``. `differing_kind` is "" if no identifier differs.
-    """
-    label = KINDS[shared_kinds[0]]
-
-    # Unlike an email address or a login, a number can be equal by coincidence.
-    shares_only_numbers = set(shared_kinds) <= {*SERVICE_KINDS, "student", "id"}
-    if shares_only_numbers and names_differ(person, row):
-        # Reject the match if it rests only on a Moodle participant number, because Moodle reuses those
-        # numbers for groups and for other assignments.
-        strength = Strength.NONE if shared_kinds == ["moodle"] else Strength.ID
+    if NUMERIC_KINDS.issuperset(ids.shared) and names_differ(student, row):
+        strength = Strength.NONE if REUSED_KINDS.issuperset(ids.shared) else Strength.ID
         return Evidence(strength, f"the same {label} belongs to {row.name}")
 
-    if differing_kind == "student" and shared_kinds[0] not in SERVICE_KINDS:
-        return Evidence(Strength.ID, f"the row with the same {label} {_difference(row, differing_kind)}")
+    if ids.differing == "student" and ids.shared[0] not in SERVICE_KINDS:
+        return Evidence(Strength.ID, f"the row with the same {label} {_difference(row, ids.differing)}")
     return Evidence(Strength.ID)
 
 
-def _evidence_from_names(person: Person, row: Person) -> Evidence:
+def _evidence_from_names(student: Person, row: Person) -> Evidence:
     """Rate two people who have no kind of unique identifier in common."""
-    if _matches_alias(person, row) or _matches_alias(row, person):
+    if _matches_alias(student, row) or _matches_alias(row, student):
         return Evidence(Strength.ALIAS)
 
-    strength = name_strength(person, row)
+    strength = name_strength(student, row)
     name = row.name
-    if strength == Strength.NONE and person.values(*SERVICE_KINDS) & row.values("id"):
+    if strength == Strength.NONE and student.values(*SERVICE_KINDS) & row.values("id"):
         subject = name or "its row"
         return Evidence(Strength.GUESS, f"only the number in the ID column matches {subject}")
     if strength == Strength.GUESS:
@@ -100,7 +109,7 @@ def _matches_alias(person: Person, other: Person) -> bool:
     - A name or alias of `person` equals an alias or unique identifier of `other`, excluding Moodle numbers.
     - A generic ID of `person` equals the student ID or login of `other`.
     """
-    ids = other.values(*KINDS.keys() - {"moodle"})
+    ids = other.values(*KINDS.keys() - REUSED_KINDS)
     return bool(
         person.values("name", "alias") & (ids | other.values("alias"))
         or person.values("id") & other.values("student", "login")

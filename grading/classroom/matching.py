@@ -18,9 +18,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from itertools import product
 
-from grading.classroom.match_evidence import Evidence, compare, name_strength, names_differ
+from grading.classroom.id_column import has_lookalike_id, with_inferred_id_kind
+from grading.classroom.match_evidence import Evidence, compare
 from grading.classroom.names import Strength, keys
 from grading.classroom.person import KIND_OF_SERVICE, KINDS, SERVICE_KINDS, Person, comparable, conflict
 
@@ -40,7 +40,12 @@ __all__ = [
 
 @dataclass(frozen=True, slots=True)
 class Match:
-    """The result of matching one person against a table."""
+    """The result of matching one person against a table.
+
+    - Found: ``Match(rows=(3,), row=3)``.
+    - Ambiguous: ``Match(rows=(3, 7), row=None)``, or ``rows=(3,)`` if somebody else fits row 3 equally well.
+    - Not found: ``Match(rows=(), row=None)``.
+    """
 
     rows: tuple[int, ...] = ()
     """The indexes of the best-matching rows, excluding any that match someone else better."""
@@ -54,17 +59,33 @@ class Match:
 def match(people: Sequence[Person], rows: Sequence[Person]) -> list[Match]:
     """Match each person to a roster row. Two people share a row only if both match it by ID or alias."""
     candidates = _candidate_rows(people, rows)
-    rows = _with_inferred_id_kind(people, rows, candidates)
+    rows = with_inferred_id_kind(people, rows, candidates)
 
     # Everybody claims their best rows first, because a decision depends on who else wants the row.
-    comparisons = []
-    claims: dict[int, list[Strength]] = {}
+    ratings = []
+    claims = _RowClaims()
     for person, indexes in zip(people, candidates, strict=True):
         evidence = {index: compare(person, rows[index]) for index in indexes}
-        comparisons.append((person, evidence))
+        ratings.append((person, evidence))
         for index in _best_rows(evidence):
-            claims.setdefault(index, []).append(evidence[index].strength)
-    return [_decide(person, evidence, claims, rows) for person, evidence in comparisons]
+            claims.add(index, evidence[index].strength)
+    return [_decide(person, evidence, claims, rows) for person, evidence in ratings]
+
+
+class _RowClaims:
+    """For each row index, the strength of the evidence of everybody whose best match is that row."""
+
+    def __init__(self) -> None:
+        self.by_index: dict[int, list[Strength]] = {}
+
+    def add(self, index: int, strength: Strength) -> None:
+        self.by_index.setdefault(index, []).append(strength)
+
+    def is_outbid(self, index: int, strength: Strength) -> bool:
+        return max(self.by_index[index]) > strength
+
+    def is_tied(self, index: int, strength: Strength) -> bool:
+        return self.by_index[index].count(strength) > 1
 
 
 def _candidate_rows(people: Sequence[Person], rows: Sequence[Person]) -> list[list[int]]:
@@ -84,13 +105,9 @@ def _candidate_rows(people: Sequence[Person], rows: Sequence[Person]) -> list[li
 
 
 def _decide(
-    person: Person, evidence: dict[int, Evidence], claims: dict[int, list[Strength]], rows: Sequence[Person]
+    person: Person, evidence: dict[int, Evidence], claims: _RowClaims, roster: Sequence[Person]
 ) -> Match:
-    """Choose a person's row, or none if the choice is ambiguous.
-
-    Both dicts are keyed by row index. `evidence` rates this person against each candidate row. `claims` has
-    one strength for each person, including this one, for whom the row is a best match.
-    """
+    """Choose a person's row, or none if the choice is ambiguous. `evidence` is keyed by row index."""
     best = _best_rows(evidence)
     if not best:
         return Match(doubt=_first_doubt(evidence.values()))
@@ -102,22 +119,22 @@ def _decide(
     # A weak match loses its row to anybody who has a stronger claim.
     available = tuple(best)
     if is_weak:
-        available = tuple(candidate for candidate in best if max(claims[candidate]) <= strength)
+        available = tuple(candidate for candidate in best if not claims.is_outbid(candidate, strength))
     if not available:
         return Match()
 
     # Leave ties to the instructor: several rows for one student, or several students for one row.
     if len(best) > 1:
         return Match(rows=available, strength=strength, doubt=f"{len(best)} rows match this student")
-    row = rows[index]
-    if is_weak and claims[index].count(strength) > 1:
+    row = roster[index]
+    if is_weak and claims.is_tied(index, strength):
         return Match(rows=available, strength=strength, doubt=f"the row of {row.name} fits several students")
 
     # If this is the only claimed row, no other student can show what the ID column holds. So a different
     # ID there may mean that the row belongs to somebody else with the same name.
     doubt = evidence[index].doubt
-    is_only_claimed_row = len(claims) == 1
-    if is_weak and is_only_claimed_row and _has_lookalike_id(person, row):
+    is_only_claimed_row = len(claims.by_index) == 1
+    if is_weak and is_only_claimed_row and has_lookalike_id(person, row):
         doubt = doubt or f"the row with this name has another ID ({row.texts('id')[0]})"
     return Match(rows=available, row=index, strength=strength, doubt=doubt)
 
@@ -131,54 +148,6 @@ def _best_rows(evidence_by_row: dict[int, Evidence]) -> list[int]:
     if strongest == Strength.NONE:
         return []
     return [index for index, evidence in evidence_by_row.items() if evidence.strength == strongest]
-
-
-def _with_inferred_id_kind(
-    people: Sequence[Person], rows: Sequence[Person], candidates: list[list[int]]
-) -> list[Person]:
-    """Infer what the roster's ID column holds, and return the rows with that kind in place of "id".
-
-    For example, if its values equal the students' Canvas IDs, ("id", "17") becomes ("canvas", "17").
-    ``candidates[i]`` lists the indexes of the candidate rows for ``people[i]``.
-    """
-    pairs = []
-    for person, indexes in zip(people, candidates, strict=True):
-        pairs += [(person, rows[index]) for index in indexes]
-
-    for kind in ("id", "student", *SERVICE_KINDS, "login"):
-        if _id_column_holds(kind, pairs):
-            return [_with_id_as(kind, row) for row in rows]
-    return list(rows)
-
-
-def _id_column_holds(kind: str, pairs: Iterable[tuple[Person, Person]]) -> bool:
-    """Whether reading the ID column as `kind` confirms some rows, and no fewer than it contradicts.
-
-    A row is confirmed if a student has its ID, and their names do not clash. Otherwise, it is contradicted
-    if a student has its name but another ID. `pairs` are (student, candidate row).
-    """
-    confirmed = set()
-    matched_by_name = set()
-    for person, row in pairs:
-        if not person.values(kind) or not row.values("id"):
-            continue
-        if person.values(kind) & row.values("id") and not names_differ(person, row):
-            confirmed.add(row)
-        elif name_strength(person, row) != Strength.NONE:
-            matched_by_name.add(row)
-    contradicted = matched_by_name - confirmed
-    return bool(confirmed) and len(confirmed) >= len(contradicted)
-
-
-def _with_id_as(new_kind: str, row: Person) -> Person:
-    return Person.of((new_kind if kind == "id" else kind, value) for kind, value in row.identifiers)
-
-
-def _has_lookalike_id(person: Person, row: Person) -> bool:
-    """Whether the row's ID differs from the person's but has the same format, as with 4711 and 4712."""
-    person_ids = person.values("canvas", "brightspace", "student")
-    other_ids = row.values("id") - person_ids
-    return any(len(a) == len(b) and a.isdigit() == b.isdigit() for a, b in product(person_ids, other_ids))
 
 
 def _lookup_keys(person: Person) -> set[str]:

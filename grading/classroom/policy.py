@@ -13,35 +13,25 @@ instructor to review a record.
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
-from datetime import datetime
-from typing import NamedTuple
 
-from grading.classroom.fingerprints import digest
+from grading.classroom.adjustments import add_adjustment, adjustment_basis, adjustment_flags
+from grading.classroom.course_settings import Settings
 from grading.classroom.identity import Directory
-from grading.classroom.lateness import Lateness, LatePolicy
+from grading.classroom.lateness import LatePolicy
 from grading.classroom.policy_entries import PER_STUDENT, Entries
-from grading.classroom.policy_flags import adjustment_flags, due_in_lms, may_be_late, submitted_at, time_flags
+from grading.classroom.policy_flags import time_flags
 from grading.classroom.record import (
-    AdjustmentBasis,
     Record,
     add_policy_flags,
-    earned_score,
+    checks_were_run,
     has_manual_points,
     lab_of,
     without_policy,
 )
-from grading.classroom.settings import Adjustment, Settings
+from grading.classroom.slip_days import SlipDayLedger
 
 __all__ = ["PER_STUDENT", "Policy"]
-
-
-class _TimedScore(NamedTuple):
-    """A submission's time, if it is known, and its score before the late penalty."""
-
-    submitted: datetime | None = None
-    score: float = 0.0
 
 
 class Policy:
@@ -53,12 +43,7 @@ class Policy:
     def __init__(self, settings: Settings, students: Directory) -> None:
         self._settings = settings
         self._entries = Entries(settings, students)
-        self._submissions: dict[str, dict[str, _TimedScore]] = {}
-        """The time and the earned score of each submission seen so far, by lab and student."""
-        self._has_unknown_slip_days: dict[tuple[str, str], bool] = {}
-        """By (lab, student): whether the grader failed, or the submission may be late but has no time."""
-        self._due_in_lms: dict[tuple[str, str], datetime | None] = {}
-        """By (lab, student): their due date in the learning management system (LMS), such as Canvas."""
+        self._ledger = SlipDayLedger(settings, self._entries)
 
     @property
     def notes(self) -> list[str]:
@@ -72,25 +57,26 @@ class Policy:
 
     def register(self, record: Record) -> None:
         """Store a submission's time and score for the slip day calculation. `apply` stores them too."""
-        self._adjust_and_register(record)
+        self._ledger.register(self._adjusted(record))
 
     def apply(self, record: Record, previous: Record | None = None) -> Record:
         """Return the record with its due date, penalty and manual points recomputed.
 
         `previous` is the submission's last stored record.
         """
-        result = self._adjust_and_register(record)
+        result = self._adjusted(record)
+        self._ledger.register(result)
+
         lab = lab_of(record)
         student = record["student"]
-        due = self._due(lab, student)
+        due = self._ledger.due(lab, student)
         extension = self._entries.extension(lab, student)
-        lateness, slip_days_left = self._lateness(lab, student)
+        lateness, slip_days_left = self._ledger.lateness(lab, student)
 
         if due:
             result["due"] = due.isoformat()
             result["has_extension"] = due != self._settings.due(lab)
-        checks_were_run = bool(record["questions"])
-        if checks_were_run or lateness.days:
+        if checks_were_run(record) or lateness.days:
             result["penalty"] = lateness.penalty
         if lateness.days:
             result["days_late"] = lateness.days
@@ -98,13 +84,13 @@ class Policy:
             result["slip_days"] = lateness.slip_days
             result["slip_days_left"] = slip_days_left
         if has_manual_points(result) and not record.get("failed"):
-            result["adjustment_basis"] = _adjustment_basis(
+            result["adjustment_basis"] = adjustment_basis(
                 self._entries.adjustment(lab, student), record, previous
             )
 
         flags = [
             *time_flags(result, self._settings, due, extension),
-            *self._slip_day_flags(lab, student, lateness),
+            *self._ledger.flags(lab, student, lateness),
             *self._entries.flags(result),
             *adjustment_flags(result),
         ]
@@ -115,81 +101,26 @@ class Policy:
         """Whether the student has an entry in the lab's adjustments."""
         return bool(self._entries.adjustment(lab, student))
 
-    def without_submission(self, model: Record) -> Iterator[Record]:
+    def without_submission(self, template: Record) -> Iterator[Record]:
         """Yield a record for each student who has an adjustment for a lab, but no submission.
 
-        `model` is any record of that lab, and serves as the template.
+        `template` is any record of that lab.
         """
-        lab = lab_of(model)
-        blank = without_policy(model)
+        lab = lab_of(template)
+        blank = without_policy(template)
         blank.update({"timestamp": None, "questions": {}, "score": 0.0, "flags": [], "origin": {}})
         blank.update({"code": [], "prose": [], "figures": [], "failed": False})
 
         for student, adjustment in self._entries.adjustments(lab):
-            if student not in self._submissions.get(lab, {}):
-                record = _add_adjustment(blank | {"student": student}, adjustment)
+            if student not in self._ledger.submissions.get(lab, {}):
+                record = add_adjustment(blank | {"student": student}, adjustment)
                 add_policy_flags(record, list(adjustment_flags(record)))
                 yield record
 
-    def _adjust_and_register(self, record: Record) -> Record:
-        """Return a copy of the record with its current manual points, and remember its time and score."""
-        lab = lab_of(record)
-        student = record["student"]
-        result = _add_adjustment(without_policy(record), self._entries.adjustment(lab, student))
-
-        zone = self._settings.timezone
-        submission = _TimedScore(submitted_at(result, zone), earned_score(result))
-        self._submissions.setdefault(lab, {})[student] = submission
-        self._due_in_lms[lab, student] = due_in_lms(record, zone)
-        self._has_unknown_slip_days[lab, student] = record.get("failed", False) or may_be_late(record)
-        return result
-
-    def _due(self, lab: str, student: str) -> datetime | None:
-        """Return the student's deadline. A date of their own never shortens a deadline or creates one."""
-        due = self._settings.due(lab)
-        if due is None:
-            return None
-        extension = self._entries.extension(lab, student)
-        lms_due = self._due_in_lms.get((lab, student))
-        return max(date for date in (due, extension, lms_due) if date)
-
-    def _labs_before(self, lab: str) -> list[str]:
-        """Return the labs that allow slip days and are due before `lab`, ordered by due date."""
-        dated = []
-        for other, _lab_settings in self._settings.labs:
-            if due := self._settings.due(other):
-                dated.append((due, other))
-
-        by_due_date = [other for _, other in sorted(dated)]
-        if lab not in by_due_date:
-            return []
-        earlier = by_due_date[: by_due_date.index(lab)]
-        return [other for other in earlier if self._settings.max_slip_days(other)]
-
-    def _lateness(self, lab: str, student: str) -> tuple[Lateness, int]:
-        """Return the submission's lateness, and the number of slip days that remain after this lab."""
-        late = self._settings.late_policy
-        lateness = Lateness()
-        slip_days_left = late.slip_days
-        # Spend the slip days in the order of the due dates. The last iteration is for `lab` itself.
-        for lab_id in (*self._labs_before(lab), lab):
-            submitted, score = self._submissions.get(lab_id, {}).get(student, _TimedScore())
-            usable = min(slip_days_left, self._settings.max_slip_days(lab_id))
-            lateness = late.assess(self._due(lab_id, student), submitted, score, usable)
-            slip_days_left -= lateness.slip_days
-        return lateness, slip_days_left
-
-    def _slip_day_flags(self, lab: str, student: str, lateness: Lateness) -> Iterator[str]:
-        """Yield flags if this lab used slip days that an earlier lab may already have spent."""
-        if not lateness.slip_days:
-            return
-        earlier = self._labs_before(lab)
-        absent = ", ".join(other for other in earlier if other not in self._submissions)
-        if absent:
-            yield f"there are no grades of lab {absent} here, so its slip days were not counted"
-        unknown = ", ".join(other for other in earlier if self._has_unknown_slip_days.get((other, student)))
-        if unknown:
-            yield f"the slip days that lab {unknown} used are unknown, so none were counted; see its flags"
+    def _adjusted(self, record: Record) -> Record:
+        """Return a copy of the record with its current manual points, and no other effects of the policy."""
+        adjustment = self._entries.adjustment(lab_of(record), record["student"])
+        return add_adjustment(without_policy(record), adjustment)
 
     def _ineffective_setting_warnings(self) -> Iterator[str]:
         late = self._settings.late_policy
@@ -199,39 +130,8 @@ class Policy:
         if not late.slip_days and any(self._settings.max_slip_days(lab) for lab, _ in self._settings.labs):
             yield "Warning: [late] has no slip_days, so max_slip_days has no effect."
 
-        for lab, submissions in sorted(self._submissions.items()):
-            could_lose_points = any(time and score for time, score in submissions.values())
+        for lab, submissions in sorted(self._ledger.submissions.items()):
+            could_lose_points = any(entry.submitted and entry.score for entry in submissions.values())
             if late.percent_per_day and could_lose_points and not self._settings.due(lab):
                 yield f"Warning: [labs.{lab}] has no due date, so late submissions lose nothing."
             yield from self._entries.unused(lab, submissions)
-
-
-def _adjustment_basis(adjustment: Adjustment, record: Record, previous: Record | None) -> AdjustmentBasis:
-    """Return the state of the grade when the instructor last edited the adjustment.
-
-    If a regrade changes that state, the manual points may no longer be meant, so the record is flagged.
-    """
-    entry_digest = digest([json.dumps(adjustment, sort_keys=True)])
-    earlier = previous.get("adjustment_basis") if previous else None
-    if earlier and earlier["entry"] == entry_digest:
-        return earlier
-
-    basis: AdjustmentBasis = {
-        "entry": entry_digest,
-        "score": record["score"],
-        "max_score": record["max_score"],
-    }
-    if "weights" in record:
-        basis["weights"] = record["weights"]
-    return basis
-
-
-def _add_adjustment(record: Record, adjustment: Adjustment) -> Record:
-    """Copy an adjustment's points and comment into `record`, and return that same record."""
-    if "points" in adjustment:
-        record["adjustment"] = float(adjustment["points"])
-    if comment := adjustment.get("comment"):
-        record["comment"] = comment
-    if overrides := adjustment.get("questions"):
-        record["overrides"] = overrides
-    return record

@@ -20,9 +20,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
+from grading.classroom.course_settings import Adjustment, Settings
 from grading.classroom.identity import Directory, keys
 from grading.classroom.record import Record, lab_of
-from grading.classroom.settings import Adjustment, Settings
 from labkit.notebook.course.lab import CourseError
 
 EXTENSIONS = "extensions"

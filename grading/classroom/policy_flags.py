@@ -1,32 +1,81 @@
-"""Flag late penalties and adjustments that are based on missing or contradictory inputs.
+"""Flag late penalties that are based on missing or contradictory times.
 
 A flag asks the instructor to review a record, which is one student's result for one lab. The record's
-"origin" is its metadata from the learning management system (LMS), such as Canvas. An adjustment is an entry
-in ``course.toml`` that changes a student's points manually.
+"origin" is its metadata from the learning management system (LMS), such as Canvas.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta, tzinfo
+from typing import NamedTuple
 
+from grading.classroom.adjustments import adjustment_flags
+from grading.classroom.course_settings import Settings
 from grading.classroom.lateness import LatePolicy
 from grading.classroom.record import (
-    AdjustmentBasis,
     Record,
-    earned_score,
-    final_score,
     has_grade,
-    has_manual_points,
     lab_of,
 )
-from grading.classroom.settings import ASSUMED_UTC, Settings
+from grading.classroom.settings import ASSUMED_UTC
 from grading.classroom.timestamps import is_whole_day, parse_time
+
+__all__ = ["adjustment_flags", "due_in_lms", "may_be_late", "submitted_at", "time_flags"]
 
 PLAUSIBLE = timedelta(days=180)
 """The largest plausible gap between submission time and due date. A larger gap suggests a mistyped year."""
 UTC_OFFSETS = (timedelta(hours=-12), timedelta(hours=14))
 """The offsets of the westernmost and the easternmost time zone."""
+
+
+class _Timing(NamedTuple):
+    """The three deadlines of one submission, and the interval in which it was made."""
+
+    class_due: datetime
+    configured_due: datetime
+    """The later of `class_due` and the student's extension in ``course.toml``."""
+    applied_due: datetime
+    """The later of `configured_due` and the student's date in the LMS. The penalty is based on this."""
+    earliest: datetime
+    latest: datetime
+    """The same as `earliest`, unless only the day is known. Then the two are 00:00 and 23:59."""
+
+
+def time_flags(
+    record: Record, settings: Settings, due: datetime | None, extension: datetime | None
+) -> Iterator[str]:
+    """Yield flags for a late penalty that may be wrong.
+
+    `due` is the deadline that was applied: the latest of the class's due date, the student's `extension` in
+    ``course.toml``, and their date in the LMS. It is None if the lab has no due date.
+    """
+    late = settings.late_policy
+    submitted = submitted_at(record, settings.timezone)
+    if not late.percent_per_day or not has_grade(record) or record.get("has_unreadable_time"):
+        return
+    if submitted is None:
+        yield from _unknown_time(record, due)
+        return
+
+    class_due = settings.due(lab_of(record))
+    if extension and late.days(extension, submitted) > 0:
+        yield from _ignored_extension(extension, due, class_due)
+    if due is None or class_due is None:
+        if _canvas_says_late(record):
+            yield "Canvas marked it late, but the lab has no due date, so no penalty was applied"
+        return
+
+    timing = _Timing(
+        class_due=class_due,
+        configured_due=max(class_due, extension or class_due),
+        applied_due=due,
+        earliest=submitted,
+        latest=_latest_possible_time(record),
+    )
+    yield from _uncertain_dates(record, settings, timing)
+    yield from _contradicted_by_canvas(record, late, timing)
+    yield from _wrong_year_or_zone(late, due, submitted)
 
 
 def submitted_at(record: Record, zone: tzinfo | None = None) -> datetime | None:
@@ -60,36 +109,6 @@ def _canvas_says_on_time(record: Record) -> bool:
     return record.get("origin", {}).get("service") == "canvas" and not _canvas_says_late(record)
 
 
-def time_flags(
-    record: Record, settings: Settings, due: datetime | None, extension: datetime | None
-) -> Iterator[str]:
-    """Yield flags for a late penalty that may be wrong.
-
-    `due` is the deadline that was applied: the latest of the class's due date, the student's `extension` in
-    ``course.toml``, and their date in the LMS. It is None if the lab has no due date.
-    """
-    late = settings.late_policy
-    submitted = submitted_at(record, settings.timezone)
-    if not late.percent_per_day or not has_grade(record) or record.get("has_unreadable_time"):
-        return
-    if submitted is None:
-        yield from _unknown_time(record, due)
-        return
-
-    class_due = settings.due(lab_of(record))
-    if extension and late.days(extension, submitted) > 0:
-        yield from _ignored_extension(extension, due, class_due)
-    if due is None or class_due is None:
-        if _canvas_says_late(record):
-            yield "Canvas marked it late, but the lab has no due date, so no penalty was applied"
-        return
-
-    configured_due = max(class_due, extension or class_due)
-    yield from _uncertain_dates(record, settings, due, configured_due)
-    yield from _contradicted_by_canvas(record, class_due, days_late=late.days(due, submitted))
-    yield from _wrong_year_or_zone(late, due, submitted)
-
-
 def _unknown_time(record: Record, due: datetime | None) -> Iterator[str]:
     if _canvas_says_late(record):
         yield "Canvas marked it late but gives no time, so no penalty was applied; use collect --times"
@@ -105,10 +124,10 @@ def _ignored_extension(
         yield f"the extension to {extension:%Y-%m-%d %H:%M} {reason}, so it was ignored"
 
 
-def _contradicted_by_canvas(record: Record, class_due: datetime, days_late: int) -> Iterator[str]:
-    if _canvas_says_late(record) and _latest_possible_time(record) < class_due:
+def _contradicted_by_canvas(record: Record, late: LatePolicy, timing: _Timing) -> Iterator[str]:
+    if _canvas_says_late(record) and timing.latest < timing.class_due:
         yield "Canvas marked it late, but its time is before the due date; is the times file current?"
-    if _canvas_says_on_time(record) and days_late:
+    if _canvas_says_on_time(record) and late.days(timing.applied_due, timing.earliest):
         yield "its time is after the due date, but Canvas did not mark it late"
 
 
@@ -122,25 +141,19 @@ def _wrong_year_or_zone(late: LatePolicy, due: datetime, submitted: datetime) ->
             yield "the due date has no time zone and UTC was assumed; set timezone in course.toml"
 
 
-def _uncertain_dates(
-    record: Record, settings: Settings, due: datetime, configured_due: datetime
-) -> Iterator[str]:
-    """Flag a penalty that depends on a time of day that is unknown, or on a date that only the LMS gives.
-
-    `configured_due` is the student's deadline according to ``course.toml``.
-    """
+def _uncertain_dates(record: Record, settings: Settings, timing: _Timing) -> Iterator[str]:
+    """Flag a penalty that depends on an unknown time of day, or on a date that only the LMS gives."""
     late = settings.late_policy
-    latest = _latest_possible_time(record)
-    days_late = late.days(due, latest)
+    due = timing.applied_due
+    days_late = late.days(due, timing.latest)
     lms_due_text = record.get("origin", {}).get("due")
-    earliest = submitted_at(record, settings.timezone) or latest
 
-    if days_late != late.days(due, earliest):
+    if days_late != late.days(due, timing.earliest):
         yield "only the day of the submission is known, and the penalty depends on the time; 00:00 was used"
-    if days_late != late.days(configured_due, latest):
+    if days_late != late.days(timing.configured_due, timing.latest):
         yield (
             f"this student's due date in the LMS, {due:%Y-%m-%d %H:%M}, was used instead of "
-            f"{configured_due:%Y-%m-%d %H:%M}; to confirm it, add an extension to course.toml"
+            f"{timing.configured_due:%Y-%m-%d %H:%M}; to confirm it, add an extension to course.toml"
         )
     if days_late and lms_due_text and not due_in_lms(record, settings.timezone):
         yield f"this student's due date in the LMS, {lms_due_text!r}, is not a time and was ignored"
@@ -150,32 +163,3 @@ def _latest_possible_time(record: Record) -> datetime:
     """Return the submission time, or 23:59 if only the day is known. That is how deadlines end a day."""
     when = datetime.fromisoformat(str(record["timestamp"]))
     return when.replace(second=0, microsecond=0) if is_whole_day(when) else when
-
-
-def adjustment_flags(record: Record) -> Iterator[str]:
-    """Yield flags for manual points that may not have the intended effect."""
-    if not has_manual_points(record):
-        return
-    if final_score(record) > record["max_score"]:
-        yield f"points given by hand raise the score above the maximum of {record['max_score']:g}"
-    unclamped_score = earned_score(record) - record.get("penalty", 0) + record.get("adjustment", 0)
-    if round(unclamped_score, 6) < 0:
-        yield "the adjustment is larger than the score, which was set to 0"
-    checks_were_run = bool(record["questions"])
-    if not checks_were_run and record.get("adjustment") and record.get("days_late"):
-        yield "it is late, but no penalty is taken from an adjustment"
-    if basis := record.get("adjustment_basis"):
-        yield from _changed_since_adjustment(record, basis)
-
-
-def _changed_since_adjustment(record: Record, basis: AdjustmentBasis) -> Iterator[str]:
-    """Flag a difference from `basis`, the state of the grade when the manual points were first applied."""
-    when = "when points were given by hand"
-    maximum = record["max_score"]
-    advice = "to confirm the entry in course.toml, edit its points or its comment"
-    if basis.get("max_score", maximum) != maximum:
-        yield f"the lab had {basis['max_score']:g} points {when}, and now has {maximum:g}; {advice}"
-    elif basis.get("weights") != record.get("weights"):
-        yield f"the lab had other optional notebooks or [points] {when}; {advice}"
-    elif basis["score"] != record["score"]:
-        yield f"the checks gave {basis['score']:g} {when}, and now give {record['score']:g}; {advice}"

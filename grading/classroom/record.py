@@ -38,7 +38,7 @@ class CheckResult(TypedDict):
     rule: NotRequired[str]
     """The property that was violated, if `title` does not state it."""
     problem: NotRequired[str]
-    """What stopped the check, such as an exception, if it was not a violation."""
+    """The event that stopped the check, such as an exception, if it was not a violation."""
     look_at: NotRequired[str]
     """Advice for the student on where to look for the bug."""
     counterexample: NotRequired[dict[str, Any]]
@@ -221,12 +221,22 @@ def has_manual_points(record: Record) -> bool:
     return "adjustment" in record or any("points" in override for override in overrides)
 
 
+def checks_were_run(record: Record) -> bool:
+    """Return True if the record has verdicts, unlike that of a missing or unreadable submission."""
+    return bool(record["questions"])
+
+
+def is_item(record: Record) -> bool:
+    """Return True if the record is for work that is marked by hand, such as an oral check, not for a lab."""
+    return "item" in record
+
+
 def has_grade(record: Record) -> bool:
     """Return True if the score is a real grade.
 
     Unreadable submissions and grader errors receive a placeholder score of 0, which is not a grade.
     """
-    return not record.get("failed") and (bool(record["questions"]) or has_manual_points(record))
+    return not record.get("failed") and (checks_were_run(record) or has_manual_points(record))
 
 
 def is_waived(record: Record) -> bool:

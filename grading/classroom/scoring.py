@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
+from grading.classroom.course_settings import Settings
 from grading.classroom.examiner import NO_CREDIT, Examiner
-from grading.classroom.explanation import messages_of
 from grading.classroom.leaks import WithheldVerdict
 from grading.classroom.record import CheckResult, QuestionResult
-from grading.classroom.settings import Settings
+from grading.classroom.stored_counterexamples import messages_of
 from grading.classroom.weights import DIGITS
 from grading.content.course import CourseLab
 from labkit.judging.explanation import look_at, problem, reference, safety_first

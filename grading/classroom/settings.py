@@ -1,8 +1,15 @@
-"""Parse and validate ``course.toml``.
+"""Find and read ``course.toml``, the instructor's settings. For example::
 
-The file configures the secret for random seeds, due dates, the late policy, manual adjustments, items that
-are marked by hand, time limits, hints, the roster, and the course's title, optional notebooks and points.
-``settings_tables`` validates the individual tables.
+    [grading]
+    secret = "course-secret"        # the file from which the checks' random seeds are derived
+    timezone = "America/Chicago"
+    roster = "roster.csv"
+
+    [late]
+    percent_per_day = 10
+
+    [labs.09]
+    due = 2027-03-01
 
 `read_settings` reads everything. `configured_roster`, `read_hint_policy` and `read_adaptation` serve commands
 that need only one setting, and tolerate an invalid file that does not mention it. In every reader, `root` is
@@ -11,42 +18,34 @@ the folder of the course's sources.
 
 from __future__ import annotations
 
-import hashlib
-import hmac
 import os
-import re
 import sys
 import tomllib
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, field, replace
-from datetime import datetime, timedelta, timezone, tzinfo
+from datetime import timedelta, timezone
 from pathlib import Path
-from typing import Any, TypedDict
 
 from grading.classroom.adaptation import Adaptation
+from grading.classroom.course_settings import MARKS, NO_SECRET, Adjustment, Settings
 from grading.classroom.hint_policy import HintPolicy
-from grading.classroom.lateness import LatePolicy
-from grading.classroom.record import Override
+from grading.classroom.settings_labs import Item, parse_labs
+from grading.classroom.settings_mentions import ABOUT_ADAPTATION, ABOUT_HINTS, mentions, mentions_roster
 from grading.classroom.settings_tables import (
-    Item,
     parse_course_and_points,
-    parse_file_name,
     parse_hints,
-    parse_labs,
     parse_late_policy,
     parse_limits,
     parse_timezone,
-    require_table,
 )
-from grading.classroom.weights import Weights
-from grading.content.course import CourseLab, all_labs, sources_of
-from grading.untrusted.limits import Limits
+from grading.classroom.settings_values import parse_file_name, require_table
+from grading.content.course import all_labs, sources_of
 from labkit.notebook.course.lab import PACKED, CourseError
 
 __all__ = [
     "ASSUMED_UTC",
     "LATE",
+    "MARKS",
     "NO_SECRET",
     "TOML_ADVICE",
     "Adjustment",
@@ -60,98 +59,12 @@ __all__ = [
     "settings_file",
 ]
 
-NO_SECRET = b"this course has no secret"
-MARKS = "marks"
+
 LATE = ("none", "zero")
 """The values of ``late`` in ``[grading]``: late work loses nothing, or gets zero points."""
 TOML_ADVICE = "Each [table] and each key may appear only once, and strings need quotes."
-ABOUT_HINTS = re.compile(rb"(?i)hint|handout|with+[eo]ld")
-"""Matches a line that appears to configure hints, even if it is misspelled, as in ``withold = all``."""
-ABOUT_ADAPTATION = re.compile(rb"""(?i)^\W*(cours|title|option|point|\d+\.\w+["']?\s*=(?!\s*{))""")
-"""Matches a line that appears to set the title, the optional notebooks or a question's points.
-
-It matches ``[course]`` and ``"9.1" = 5``, but not one student's override, ``"9.1" = { points = 1 }``.
-"""
 ASSUMED_UTC = timezone(timedelta(0), "UTC")
 """The default time zone of due dates. Compare with ``is`` to distinguish it from a configured UTC."""
-
-
-class Adjustment(TypedDict, total=False):
-    """A manual change to one student's grade. `points` is added to the score after the late penalty."""
-
-    points: float
-    comment: str
-    questions: dict[str, Override]
-
-
-@dataclass(frozen=True, slots=True)
-class Settings:
-    """The grading settings from ``course.toml``."""
-
-    secret: bytes = NO_SECRET
-    late: str = "none"
-    """The short form of a late policy: "zero" gives late work no points."""
-    labs: tuple[tuple[str, dict[str, Any]], ...] = ()
-    """A (two-digit lab number, validated table) pair for each table ``[labs.NN]``."""
-    limits: Limits = field(default_factory=Limits)
-    secret_file: Path | None = field(default=None, compare=False)
-    late_policy: LatePolicy = field(default_factory=LatePolicy)
-    timezone: tzinfo | None = None
-    hints: HintPolicy = field(default_factory=HintPolicy, compare=False)
-    marks_folder: Path = field(default=Path(MARKS), compare=False)
-    roster: Path | None = field(default=None, compare=False)
-    adaptation: Adaptation = field(default_factory=Adaptation, hash=False)
-    """The instructor's title, optional notebooks and points."""
-
-    def __post_init__(self) -> None:
-        if self.late == "zero":
-            object.__setattr__(self, "late_policy", replace(self.late_policy, percent_per_day=100))
-
-    @property
-    def is_secret(self) -> bool:
-        """True if the seeds are derived from a secret. Otherwise, a student could compute them."""
-        return self.secret != NO_SECRET
-
-    def seed(self, *names: str) -> str:
-        """Return a random seed that is derived from the secret and `names`."""
-        return hmac.new(self.secret, "/".join(names).encode(), hashlib.sha256).hexdigest()[:16]
-
-    def scale(self, lab: str) -> float:
-        """Return the factor by which a lab's points are multiplied."""
-        return float(self._of_lab(lab).get("scale", 1))
-
-    def weights(self, lab: str) -> Weights:
-        """Return a lab's optional notebooks and reweighted questions."""
-        return self.adaptation.weights(lab)
-
-    def maximum(self, lab: CourseLab, *, public_only: bool = False) -> float:
-        """Return a lab's maximum score, with its weights and its scale."""
-        return self.weights(lab.id).maximum(lab, self.scale(lab.id), public_only=public_only)
-
-    def due(self, lab: str) -> datetime | None:
-        """Return a lab's due date, or None."""
-        due: datetime | None = self._of_lab(lab).get("due")
-        return due
-
-    def max_slip_days(self, lab: str) -> int:
-        """Return how many slip days (penalty-free late days) a student may use for one lab."""
-        return int(self._of_lab(lab).get("max_slip_days", self.late_policy.slip_days))
-
-    @property
-    def all_items(self) -> list[Item]:
-        """Everything in the course that is marked by hand, such as design documents and oral checks."""
-        return [item for lab, _ in self.labs for item in self.items(lab)]
-
-    def items(self, lab: str) -> list[Item]:
-        """Return a lab's items that are marked by hand."""
-        return list(self._of_lab(lab).get("items", ()))
-
-    def penalty(self, lab: str, handed_in: datetime | None, score: float) -> float:
-        """Return the late penalty in points, assuming that the student has no extension or slip days."""
-        return self.late_policy.assess(self.due(lab), handed_in, score).penalty
-
-    def _of_lab(self, lab: str) -> dict[str, Any]:
-        return dict(self.labs).get(lab, {})
 
 
 def read_settings(root: Path, seed_file: Path | None = None, file: Path | None = None) -> Settings:
@@ -222,10 +135,7 @@ def configured_roster(root: Path, file: Path | None = None) -> Path | None:
     Settings that do not mention a roster are not validated, because some commands need none of them.
     """
     path = file or settings_file(root)
-    # Drop zero bytes, so that the search also works on a file saved as UTF-16.
-    content = path.read_bytes().replace(b"\0", b"") if path.is_file() else b""
-    roster_outside_comment = re.search(rb"(?mi)^[^#\n]*roster", content)
-    if not roster_outside_comment:
+    if not mentions_roster(path):
         return None
     roster = _read_without_secret(root, file).roster
     if roster and not roster.is_file():
@@ -243,7 +153,7 @@ def read_hint_policy(root: Path, file: Path | None = None) -> HintPolicy:
     try:
         return _read_without_secret(root, file).hints
     except CourseError as error:
-        if _mentions(file or settings_file(root), ABOUT_HINTS):
+        if mentions(file or settings_file(root), ABOUT_HINTS):
             raise
         print(f"Warning: {error}", file=sys.stderr)
         return HintPolicy()
@@ -259,22 +169,11 @@ def read_adaptation(root: Path, file: Path | None = None) -> Adaptation | None:
     try:
         adaptation = _read_without_secret(root, file).adaptation
     except CourseError:
-        if _mentions(path, ABOUT_ADAPTATION):
+        if mentions(path, ABOUT_ADAPTATION):
             raise
         return None
     is_instructors_file = bool(file) or (path.exists() and path != sources_of(root) / "course.toml")
     return adaptation if adaptation or is_instructors_file else None
-
-
-def _mentions(path: Path, pattern: re.Pattern[bytes]) -> bool:
-    """Whether a line that is not a comment matches. An unreadable file could mention anything."""
-    try:
-        # Drop zero bytes, so that the search below also works on a file saved as UTF-16.
-        content = path.read_bytes().replace(b"\0", b"")
-    except OSError:
-        return True
-    lines = (line for line in content.splitlines() if not line.lstrip().startswith(b"#"))
-    return any(pattern.search(line) for line in lines)
 
 
 def settings_file(root: Path) -> Path:

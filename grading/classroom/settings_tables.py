@@ -1,27 +1,12 @@
-"""Parse and validate the individual tables of ``course.toml``, for ``settings.read_settings``.
+"""Parse the course-wide tables of ``course.toml``, for ``settings.read_settings``.
 
-An invalid value raises ValueError with a message for the instructor. The parameters `name` and `where` say
-where the value is in the file, for that message.
-
-The table of a lab is the most deeply nested::
-
-    [labs.09]
-    due = 2027-03-01
-    max_slip_days = 2                                 # penalty-free late days
-    items.oral = { max = 20 }                         # an item is marked by hand
-    extensions.ada = 2027-03-08                       # one student's later due date
-    adjustments.bo.points = -1.5                      # added to one student's total
-    adjustments.bo.questions."9.1" = { points = 1 }   # an override replaces a question's points
+An invalid value raises ValueError with a message for the instructor. `labs` has the validated tables
+``[labs.NN]`` by lab number, as in ``{"09": {"scale": 0.5}}``.
 """
 
 from __future__ import annotations
 
-import difflib
-import math
-import re
-from collections.abc import Collection
-from dataclasses import dataclass
-from datetime import date, datetime, time, tzinfo
+from datetime import tzinfo
 from pathlib import Path
 from typing import Any
 from zoneinfo import ZoneInfo
@@ -29,71 +14,17 @@ from zoneinfo import ZoneInfo
 from grading.classroom.adaptation import Adaptation, parse_adaptation
 from grading.classroom.hint_policy import SETTING, HintPolicy
 from grading.classroom.lateness import LatePolicy
-from grading.classroom.names import words
-from grading.classroom.weights import DIGITS, Weights
+from grading.classroom.settings_adjustments import validate_overrides
+from grading.classroom.settings_values import require_number, require_table, require_whole_days
 from grading.content.course import open_lab
 from grading.untrusted.limits import Limits
-
-MISPLACED_KEY_ADVICE = {
-    "title": "the course's title belongs in [course]",
-    "optional": "optional notebooks belong in [course]",
-    "points": "a question's points belong in [points]",
-}
-"""Advice for the keys that are easily put in the wrong table."""
-
-
-@dataclass(frozen=True, slots=True)
-class Item:
-    """Something that is marked by hand, such as a design document. `title` names its gradebook column."""
-
-    lab: str
-    name: str
-    title: str
-    maximum: float
-
-    @property
-    def id(self) -> str:
-        """The item's name in the paths of its mark sheets, and in ``summary.csv``."""
-        return f"{self.lab}-{self.name}"
-
-
-def require_table(name: str, table: Any, keys: Collection[str] | None = None) -> dict[str, Any]:
-    """Return `table` if it is a table and has no keys other than `keys`. By default, any key is allowed."""
-    if not isinstance(table, dict):
-        raise ValueError(f"{name} must be a table, but it is {table!r}")
-    for key in table:
-        if keys and key not in keys:
-            similar = difflib.get_close_matches(key.lower(), keys, n=1)
-            advice = f"did you mean {similar[0]!r}?" if similar else f"its keys are {', '.join(keys)}"
-            advice = MISPLACED_KEY_ADVICE.get(key, advice)
-            raise ValueError(f"{name} has the unknown key {key!r}; {advice}")
-    return table
-
-
-def parse_file_name(table: dict[str, Any], key: str) -> str:
-    """Return the file name under `key`, or "" if there is none."""
-    name = table.get(key, "")
-    if not isinstance(name, str):
-        raise ValueError(f"{key} is {name!r}; it must be a file name in quotes")
-    return name
-
-
-def _require_number(name: str, value: Any) -> float:
-    if isinstance(value, bool) or not isinstance(value, int | float) or not 0 <= value < math.inf:
-        raise ValueError(f"{name} is {value!r}; it must be a number that is not negative, such as 0.5")
-    return value
-
-
-def _require_whole_days(name: str, value: Any) -> None:
-    if type(value) is not int or value < 0:
-        raise ValueError(f"{name} is {value!r}; it must be a whole number of days, such as 3")
 
 
 def parse_limits(table: Any) -> Limits:
     """Parse ``[limits]``, the time limits for submitted code."""
     values = require_table("[limits]", table, ("check_s", "submission_s"))
     for key, value in values.items():
-        if _require_number(f"{key} in [limits]", value) == 0:
+        if require_number(f"{key} in [limits]", value) == 0:
             raise ValueError(f"{key} in [limits] is 0; it must be a positive number of seconds")
     return Limits(**values)
 
@@ -101,9 +32,9 @@ def parse_limits(table: Any) -> Limits:
 def parse_late_policy(table: Any, grading: dict[str, Any]) -> LatePolicy:
     """Parse ``[late]``, which must not contradict the table `grading`."""
     values = require_table("[late]", table, ("percent_per_day", "grace_minutes", "max_percent", "slip_days"))
-    _require_whole_days("slip_days in [late]", values.get("slip_days", 0))
+    require_whole_days("slip_days in [late]", values.get("slip_days", 0))
     for key, value in values.items():
-        if _require_number(f"{key} in [late]", value) > 100 and "percent" in key:
+        if require_number(f"{key} in [late]", value) > 100 and "percent" in key:
             raise ValueError(f"{key} in [late] is {value}; it cannot be more than 100")
     if "percent_per_day" in values and "late" in grading:
         raise ValueError("[late] has percent_per_day, so remove the key late from [grading]")
@@ -125,89 +56,6 @@ def parse_hints(table: Any, labs: dict[str, dict[str, Any]]) -> HintPolicy:
     return HintPolicy(handout.get(SETTING), levels)
 
 
-def parse_labs(table: Any, known: Collection[str], zone: tzinfo) -> dict[str, dict[str, Any]]:
-    """Parse ``[labs]``, and return each lab's table by its two-digit number, which must be in `known`."""
-    labs: dict[str, dict[str, Any]] = {}
-    items: list[Item] = []
-    for key, value in require_table("[labs]", table).items():
-        if not key.isdecimal():
-            raise ValueError(f"[labs.{key}] is not a lab; use its number, such as [labs.05]")
-        number = f"{int(key):02d}"
-        lab_table = _parse_lab(f"labs.{key}", value, zone)
-        if number in labs:
-            raise ValueError(f"lab {number} has two entries")
-        if known and number not in known:
-            raise ValueError(f"[labs.{key}] is not a lab of this course, which has {', '.join(known)}")
-
-        if "items" in lab_table:
-            lab_table["items"] = _parse_items(number, lab_table["items"])
-            items += lab_table["items"]
-        labs[number] = lab_table
-
-    _require_distinct_titles(items, known)
-    return labs
-
-
-def _require_distinct_titles(items: list[Item], lab_ids: Collection[str]) -> None:
-    """Raise ValueError if an item would share its gradebook column with another item or with a lab."""
-    columns = [words(item.title) for item in items]
-    columns += [words(f"Lab {lab_id}") for lab_id in lab_ids]
-    for item in items:
-        if columns.count(words(item.title)) > 1:
-            raise ValueError(f"the title {item.title!r} is also that of another item or of a lab")
-
-
-def _parse_items(lab: str, table: Any) -> list[Item]:
-    items = []
-    for name, entry in require_table(f"[labs.{lab}.items]", table).items():
-        where = f"{name!r} in [labs.{lab}.items]"
-        if not re.fullmatch(r"[a-z][a-z0-9_]*", name):
-            raise ValueError(f"{where} must be named with lowercase letters, digits and underscores")
-        title = require_table(where, entry, ("max", "title")).get("title", f"Lab {lab} {name}")
-        if _require_number(f"max of {where}", entry.get("max", 0)) == 0:
-            raise ValueError(f"{where} needs a maximum above 0, as in {name} = {{ max = 20 }}")
-        if not isinstance(title, str) or not words(title):
-            raise ValueError(f"{where} has the title {title!r}; it must be a name in quotes")
-        items.append(Item(lab, name, title, float(entry["max"])))
-    return items
-
-
-def _parse_lab(name: str, table: Any, zone: tzinfo) -> dict[str, Any]:
-    """Validate one lab's entry, and convert its due dates to timezone-aware datetimes."""
-    lab_table = require_table(
-        f"[{name}]", table, ("due", "scale", "max_slip_days", "extensions", "adjustments", "items", SETTING)
-    )
-    _require_whole_days(f"max_slip_days in [{name}]", lab_table.get("max_slip_days", 0))
-    _require_number(f"scale in [{name}]", lab_table.get("scale", 1))
-    if "due" in lab_table:
-        lab_table["due"] = _due_datetime(f"due in [{name}]", lab_table["due"], zone)
-
-    extensions = require_table(f"[{name}.extensions]", lab_table.get("extensions", {}))
-    for student, due in extensions.items():
-        extensions[student] = _due_datetime(f"{student!r} in [{name}.extensions]", due, zone)
-    for student, entry in require_table(f"[{name}.adjustments]", lab_table.get("adjustments", {})).items():
-        _validate_adjustment(f"{student!r} in [{name}.adjustments]", entry)
-    return lab_table
-
-
-def _validate_adjustment(where: str, entry: Any) -> None:
-    _validate_manual_points(where, require_table(where, entry, ("points", "comment", "questions")))
-    for question, override in require_table(f"questions of {where}", entry.get("questions", {})).items():
-        if "." not in question:
-            raise ValueError(f'{where} has the question {question}; write it in quotes, as in "1.3"')
-        place = f"question {question} of {where}"
-        _validate_manual_points(place, require_table(place, override, ("points", "comment")))
-
-
-def _validate_manual_points(where: str, entry: dict[str, Any]) -> None:
-    """Validate the points and the comment of an adjustment or override."""
-    points = entry.get("points", 0)
-    if type(points) not in (int, float) or not math.isfinite(points):
-        raise ValueError(f"{where} has points = {points!r}; it must be a number, such as 2 or -1.5")
-    if not isinstance(entry.get("comment", ""), str):
-        raise ValueError(f"{where} has a comment that is not a string; put it in quotes")
-
-
 def parse_course_and_points(root: Path, raw: dict[str, Any], labs: dict[str, dict[str, Any]]) -> Adaptation:
     """Parse ``[course]`` and ``[points]``, and validate each lab's manual points against them."""
     course = require_table("[course]", raw.get("course", {}), ("title", "optional"))
@@ -223,41 +71,5 @@ def parse_course_and_points(root: Path, raw: dict[str, Any], labs: dict[str, dic
                 f"[labs.{lab_id}.{manual_tables[0]}] would be ignored; "
                 "remove that table, or keep the points of one question"
             )
-        _validate_overrides(root, lab_id, lab_table, weights)
+        validate_overrides(root, lab_id, lab_table, weights)
     return adaptation
-
-
-def _validate_overrides(root: Path, lab: str, lab_table: dict[str, Any], weights: Weights) -> None:
-    """Raise ValueError if a manual override names an unknown question or its points are out of range."""
-    adjustments = lab_table.get("adjustments", {})
-    entries = {student: entry["questions"] for student, entry in adjustments.items() if "questions" in entry}
-    if not entries:
-        return
-
-    original = open_lab(lab, root)
-    points = weights.question_points(original)
-    optional_questions = original.points.keys() - points.keys()
-    for student, overrides in entries.items():
-        for question, override in overrides.items():
-            where = f"question {question} of {student!r} in [labs.{lab}.adjustments]"
-            if question in optional_questions:
-                raise ValueError(f"{where} is in an optional notebook, which is not graded; remove the entry")
-            if question not in points:
-                raise ValueError(f"{where} does not exist; the lab has {', '.join(points)}")
-            maximum = round(points[question] * lab_table.get("scale", 1), DIGITS)
-            if not 0 <= override.get("points", 0) <= maximum:
-                raise ValueError(
-                    f"{where} has points = {override['points']}; it must be from 0 to {maximum:g}"
-                )
-
-
-def _due_datetime(name: str, due: Any, zone: tzinfo) -> datetime:
-    """Convert a due date to a timezone-aware datetime.
-
-    `zone` is used if `due` has no time zone. A date without a time means the end of that day.
-    """
-    if isinstance(due, date) and not isinstance(due, datetime):
-        due = datetime.combine(due, time.max)
-    if not isinstance(due, datetime):
-        raise ValueError(f"{name} is {due!r}; write 2027-02-01T23:59:00+01:00, without quotes")
-    return due if due.tzinfo else due.replace(tzinfo=zone)

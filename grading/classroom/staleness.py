@@ -14,8 +14,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from grading.classroom import fingerprints
-from grading.classroom.record import Record, add_policy_flags, is_waived, lab_of
-from grading.classroom.settings import Settings
+from grading.classroom.course_settings import Settings
+from grading.classroom.record import Record, add_policy_flags, checks_were_run, is_waived, lab_of
 from grading.content.course import all_labs, open_lab
 
 SCALE = "scale"
@@ -52,7 +52,7 @@ class Staleness:
     def rescaled(self, record: Record) -> Record:
         """Update the maximum score of a record that has no graded questions. This needs no regrade."""
         lab = lab_of(record)
-        if record["questions"] or is_waived(record) or not self._causes_of_other_points(record):
+        if checks_were_run(record) or is_waived(record) or not self._why_points_changed(record):
             return record
         maximum = self._maximum(lab)
         weights = self.settings.weights(lab)
@@ -73,11 +73,11 @@ class Staleness:
         `previous` is the record's last stored version. `is_present` says whether this run found the
         submission.
         """
-        causes = self._causes_of_other_points(record)
-        has_other_points = bool(causes)
-        if self._has_other_settings(record):
+        points_cause = self._why_points_changed(record)
+        causes = [points_cause] if points_cause else []
+        if self._settings_changed(record):
             causes.append(SETTINGS)
-        if self._has_other_checks(record, previous):
+        if self._checks_changed(record, previous):
             causes.append(CHECKS)
         if not causes:
             return
@@ -87,34 +87,34 @@ class Staleness:
         # A changed scale or weight always blocks the export. Other changes only warn if the submission is
         # known to be gone, or if the record is from a release that stored no "settings_digest".
         can_be_regraded = is_present or lab_of(record) not in self.checks
-        if has_other_points or (can_be_regraded and "settings_digest" in record):
+        if points_cause or (can_be_regraded and "settings_digest" in record):
             record["outdated"] = causes
 
-    def _has_other_settings(self, record: Record) -> bool:
+    def _settings_changed(self, record: Record) -> bool:
         current = settings_digest(self.settings)
-        return bool(record["questions"]) and record.get("settings_digest", current) != current
+        return checks_were_run(record) and _differs(record.get("settings_digest"), current)
 
-    def _has_other_checks(self, record: Record, previous: Record) -> bool:
+    def _checks_changed(self, record: Record, previous: Record) -> bool:
         current = self.checks.get(lab_of(record))
         if current is None:  # the lab is not in this run, so keep the last finding
             return CHECKS in previous.get("outdated", ())
-        return bool(record["questions"]) and record.get("checks_digest", current) != current
+        return checks_were_run(record) and _differs(record.get("checks_digest"), current)
 
-    def _causes_of_other_points(self, record: Record) -> list[str]:
-        """Return a list of at most one cause for which the lab's points differ from the record's."""
-        if self._has_other_weights(record):
-            return [WEIGHTS]
-        return [SCALE] if self._has_other_scale(record) else []
+    def _why_points_changed(self, record: Record) -> str | None:
+        """Return WEIGHTS or SCALE if the lab's points have changed since the record was graded."""
+        if self._weights_changed(record):
+            return WEIGHTS
+        return SCALE if self._scale_changed(record) else None
 
-    def _has_other_weights(self, record: Record) -> bool:
-        if not record["max_score"] and "weights" not in record:
+    def _weights_changed(self, record: Record) -> bool:
+        if not _is_worth_points(record) and "weights" not in record:
             return False
         weights = self.settings.weights(lab_of(record))
         return record.get("weights") != (weights.encoded() if weights else None)
 
-    def _has_other_scale(self, record: Record) -> bool:
+    def _scale_changed(self, record: Record) -> bool:
         lab = lab_of(record)
-        if not record["max_score"]:
+        if not _is_worth_points(record):
             return False
         if "scale" in record:
             return record["scale"] != self.settings.scale(lab)
@@ -129,3 +129,13 @@ class Staleness:
             is_known = lab in all_labs(self.root)
             self._max_scores[lab] = self.settings.maximum(open_lab(lab, self.root)) if is_known else None
         return self._max_scores[lab]
+
+
+def _differs(stored_digest: str | None, current_digest: str) -> bool:
+    """Compare two digests. Earlier releases stored none, which counts as unchanged."""
+    return stored_digest is not None and stored_digest != current_digest
+
+
+def _is_worth_points(record: Record) -> bool:
+    """Return False for the record of a stray file, or of a lab that was left no points."""
+    return bool(record["max_score"])

@@ -21,11 +21,11 @@ from typing import IO
 
 from grading.classroom.identity import Origin, identifiers
 from grading.classroom.record import Record
-from grading.classroom.report import STORE, append
 from labkit.notebook.course.lab import CourseError
 
 Key = tuple[str, str]
 """A student and an assignment."""
+STORE = "grades.jsonl"
 SCRATCH_PREFIX = "labkit-grading-"
 LOCK = ".lock"
 
@@ -63,6 +63,19 @@ class Store:
         stamped.setdefault("graded_at", datetime.now(UTC).isoformat(timespec="microseconds"))
         offset = append(stamped, self._out)
         self._index(record, offset)
+
+    def keys_of(self, student: str) -> list[Key]:
+        """Return the keys of a student's submissions."""
+        return [(owner, assignment) for owner, assignment in self.history if owner == student]
+
+    def last_graded(self, key: Key) -> Record | None:
+        """Return the submission's latest record that is not a failure of the grader."""
+        versions = len(self.history.get(key, ()))
+        for version in reversed(range(versions)):
+            record = self.read(key, version)
+            if not record.get("failed"):
+                return record
+        return None
 
     def is_current(self, key: Key, inputs: str) -> bool:
         """Return True if the submission's latest record has the input digest `inputs`."""
@@ -159,3 +172,17 @@ def _lock(file: IO[str]) -> None:
         import fcntl
 
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+
+
+def append(record: Record, out: Path) -> int:
+    """Append one record to ``grades.jsonl``, and return its offset in the file."""
+    out.mkdir(parents=True, exist_ok=True)
+    with (out / STORE).open("a+b") as file:
+        # If a killed run left an incomplete last line, terminate it before appending.
+        if file.tell():
+            file.seek(-1, os.SEEK_END)
+            if file.read(1) != b"\n":
+                file.write(b"\n")
+        offset = file.tell()
+        file.write(json.dumps(record, sort_keys=True).encode() + b"\n")
+    return offset

@@ -12,7 +12,8 @@ from datetime import datetime, tzinfo
 from pathlib import Path
 
 from grading.classroom.identity import Origin, read_origin
-from grading.classroom.notebooks import Notebook, choose, lab_of_folder
+from grading.classroom.notebooks import choose, lab_of_folder
+from grading.classroom.submitted_notebook import Notebook
 from grading.classroom.timestamps import SUMMER_HOURS, submission_time
 from grading.classroom.unread_files import NAMES_SHOWN, unread_flag
 from grading.content.course import CourseLab

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from grading.classroom.names import JOINERS, folded, word_characters
-from grading.classroom.report import as_text, replacing
+from grading.classroom.safe_output import as_text, replacing
 from labkit.notebook.course.lab import CourseError
 
 BYTES_MAX = 20_000_000

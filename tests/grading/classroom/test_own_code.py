@@ -2,7 +2,7 @@
 
 from types import SimpleNamespace
 
-from grading.classroom.grade import _own_code
+from grading.classroom.own_cells import own_code
 from grading.content.course import open_lab
 from labkit.notebook.course.cells import Cell, read_notebook
 from tests.testkit.released_data import copy_released
@@ -14,4 +14,4 @@ def test_unedited_cells_of_an_earlier_release_are_left_out(tmp_path):
     cells = read_notebook(solved / "01_messages_and_failures.ipynb")
     submission = SimpleNamespace(cells=[*cells, Cell("mine", "x = 1")])
     answers = [cell.source for cell in cells if cell.id.startswith("ex-")]
-    assert [cell["source"] for cell in _own_code(submission, lab)] == [*answers, "x = 1"]
+    assert [cell["source"] for cell in own_code(submission, lab)] == [*answers, "x = 1"]

@@ -1,0 +1,127 @@
+"""Convert a record, one student's result for one lab, to its rows in the CSV grade tables.
+
+``as_text`` escapes text that a spreadsheet would take for a formula.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from typing import Any
+
+from grading.classroom.course_settings import Settings
+from grading.classroom.record import (
+    EXCUSED,
+    Record,
+    checks_of,
+    earned_score,
+    final_score,
+    lab_of,
+    question_points,
+)
+from grading.classroom.record_text import comments
+from grading.classroom.safe_output import as_text
+
+NBGRADER = (
+    "assignment", "duedate", "timestamp", "student_id", "last_name", "first_name", "email",
+    "raw_score", "late_submission_penalty", "score", "max_score",
+)  # fmt: skip
+LAST_COLUMNS = ("adjustment", "comment", "flags")
+SUMMARY = (
+    "student_id", "name", "assignment", "score", "max_score", "flags",
+    "days_late", "slip_days", "penalty", "adjustment", "comment",
+)  # fmt: skip
+CHECK_COLUMNS = (
+    "student_id",
+    "assignment",
+    "question",
+    "check",
+    "status",
+    "points",
+    "max",
+    "grades_csv_column",
+)
+
+
+def grades_row(record: Record, settings: Settings) -> dict[str, Any]:
+    """Return the row for ``grades.csv``: `NBGRADER`, a column per check, and `LAST_COLUMNS`."""
+    due = settings.due(lab_of(record))
+    row = nbgrader_row(record, due.isoformat() if due else "") | _points_by_check(record)
+    row["adjustment"] = record.get("adjustment", "")
+    row["comment"] = "; ".join(comments(record))
+    row["flags"] = "; ".join(record["flags"])
+    # All rows stay in memory, so let them share their headings.
+    return {sys.intern(column): as_text(value) for column, value in row.items()}
+
+
+def nbgrader_row(record: Record, due: str) -> dict[str, Any]:
+    """Return the record as nbgrader's columns. As in nbgrader, the raw score includes manual changes."""
+    origin = record.get("origin", {})
+    first_name, last_name = _split_name(origin.get("name", ""))
+    penalty = record.get("penalty", 0.0)
+    # The final score is never negative, so the raw score must cover the penalty.
+    raw_score = max(earned_score(record) + record.get("adjustment", 0), penalty)
+    return {
+        "assignment": record["assignment"],
+        "duedate": record.get("due", due),
+        "timestamp": record["timestamp"] or "",
+        "student_id": record["student"],
+        "last_name": last_name,
+        "first_name": first_name,
+        "email": origin.get("email", ""),
+        "raw_score": round(raw_score, 6),
+        "late_submission_penalty": penalty,
+        "score": final_score(record),
+        "max_score": record["max_score"],
+    }
+
+
+def _split_name(name: str) -> tuple[str, str]:
+    """Split "Okafor, Ada" or "Ada Okafor" into (first name, last name)."""
+    if ", " in name:
+        last, _, first = name.partition(", ")
+    else:
+        first, _, last = name.rpartition(" ")
+    return first, last
+
+
+def _points_by_check(record: Record) -> dict[str, float]:
+    return {
+        check.get("column", f"{question} {check['title']}"): check["points"]
+        for question, check in checks_of(record)
+    }
+
+
+def summary_row(record: Record) -> dict[str, Any]:
+    """Return the row for ``summary.csv``: `SUMMARY`, and a column per question."""
+    row = {
+        "student_id": record["student"],
+        "name": record.get("origin", {}).get("name", ""),
+        "assignment": record["assignment"],
+        "score": final_score(record),
+        "max_score": record["max_score"],
+        "flags": "; ".join(record["flags"]),
+        "days_late": record.get("days_late") or "",
+        "slip_days": record.get("slip_days") or "",
+        "penalty": record.get("penalty") or "",
+        "adjustment": record.get("adjustment") or "",
+        "comment": "; ".join(comments(record)),
+    }
+    return {column: as_text(value) for column, value in row.items()} | question_points(record)
+
+
+def item_columns(record: Record) -> dict[str, Any]:
+    """Return the mark and the comment of each item that is marked by hand, for ``summary.csv``."""
+    columns: dict[str, Any] = {}
+    for name, item in record.get("items", {}).items():
+        item_id = f"{lab_of(record)}-{name}"
+        mark = EXCUSED if "excused" in item else item.get("points", "")
+        columns |= {item_id: mark, f"{item_id} comment": as_text(item.get("comment", ""))}
+    return columns
+
+
+def check_rows(record: Record) -> Iterator[list[Any]]:
+    """Yield a row of ``checks.csv`` for each check, with the `CHECK_COLUMNS`."""
+    for question, check in checks_of(record):
+        result = check["title"], check["status"], check["points"], check["max"], check.get("column", "")
+        yield [as_text(value) for value in (record["student"], record["assignment"], question, *result)]
