@@ -11,7 +11,7 @@ import re
 from collections.abc import Sequence
 
 from grading.classroom.identity import Origin
-from grading.lms.contents import ARCHIVE_SUFFIX
+from grading.lms.archives import ARCHIVE_SUFFIX
 from grading.lms.files import File
 from grading.lms.folder_names import DATE, is_class_folder, may_identify
 from grading.lms.submitted_folder import Parts

@@ -16,7 +16,7 @@ from grading.classroom import notebooks
 from grading.classroom.local_results import save_manifest
 from grading.classroom.optional import ignored_notebooks
 from grading.content.course import CourseLab
-from grading.lms.student_folders import safe_name
+from grading.lms.safe_names import safe_name
 from grading.lms.upload_details import (
     content,
     notebook_path,

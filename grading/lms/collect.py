@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import tzinfo
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -26,21 +26,20 @@ from tempfile import TemporaryDirectory
 from grading.classroom.identity import read_origin
 from grading.content.course import CourseLab
 from grading.lms.authors import ClassList
+from grading.lms.batches import UploadBatch, read_batches
 from grading.lms.choice import Choice
-from grading.lms.contents import Examiner
 from grading.lms.delivery import Delivery
+from grading.lms.files import Download
 from grading.lms.ledger import Fate, Ledger
-from grading.lms.owners import UNOWNED, OwnerAssignment
+from grading.lms.owners import OwnerAssignment
 from grading.lms.roster import Roster
 from grading.lms.staging import Chooser
-from grading.lms.strays import is_in_course_copy
 from grading.lms.student_folders import StudentFolders
-from grading.lms.submission_metadata import look_up_listings, write_metadata
+from grading.lms.submission_metadata import write_metadata
+from grading.lms.time_listings import look_up_listings
 from grading.lms.times import TIME_COLUMNS, Listed
-from grading.lms.upload_details import content, is_from_service
+from grading.lms.unowned_uploads import UNOWNED
 from grading.lms.uploads import Upload
-from labkit.nodes.plain import counted
-from labkit.notebook.course.lab import CourseError
 
 __all__ = ["TIME_COLUMNS", "UNOWNED", "Collection"]
 
@@ -64,6 +63,7 @@ class Collection:
     notebooks: int = 0
     """The number of students' notebooks found, including those that could not be put in a folder."""
     roster: ClassList | None = None
+    """The students and groups of the class (``--roster``)."""
     zone: tzinfo | None = None
     """The time zone assumed for timestamps that do not specify a zone."""
 
@@ -77,53 +77,54 @@ class Collection:
     def add(self, uploads: Sequence[Upload], *more: Sequence[Upload]) -> None:
         """Collect one or more downloads, in order. An unusable file is reported and skipped."""
         with TemporaryDirectory() as scratch:
-            downloads = [_examined(download, Examiner(Path(scratch))) for download in (uploads, *more)]
-            lab_ids = [self.only or _inferred_lab(download, self.labs) for download in downloads]
+            batches = read_batches((uploads, *more), self.labs, self.only, Path(scratch))
             folders = StudentFolders(self.target)
-            downloads = self._assign_owners(downloads, lab_ids, folders)
-            listings = self._match_times(downloads, lab_ids, folders)
+            batches = self._assign_owners(batches, folders)
+            listings = self._match_times(batches, folders)
             self.target.mkdir(parents=True, exist_ok=True)
-
-            choices = []
-            for download, lab_id in zip(downloads, lab_ids, strict=True):
-                chooser = Chooser(self.labs, lab_id, self.ledger, self.zone)
-                for student_uploads in _by_student(download).values():
-                    choices += chooser.choices(student_uploads)
-            _warn_if_ambiguous(choices, listings)
-
-            for choice in choices:
+            for choice in self._choose_files(batches, listings):
                 self._deliver(choice, listings.get(choice.latest.student, Listed()))
+
+    def record_skipped(self, download: Download) -> None:
+        """Add a download's hidden files and empty folders to the report."""
+        self.ledger.hidden += download.ignored
+        self.problems += download.problems
 
     def unused_times(self) -> list[str]:
         """Return the students who are listed in the times file but have no submission."""
         return self._unused_times or []
 
-    def _assign_owners(
-        self, downloads: list[list[Upload]], lab_ids: list[str], folders: StudentFolders
-    ) -> list[list[Upload]]:
+    def _assign_owners(self, batches: Sequence[UploadBatch], folders: StudentFolders) -> list[UploadBatch]:
         """Return the uploads whose owner is known, with ``student`` set to the owner's folder."""
         owners = OwnerAssignment(
             self.target, self.labs, self.ledger, roster=self.roster, times=self.times, student=self.student
         )
-        assigned = owners.assign(downloads, lab_ids, folders)
+        assigned = owners.assign(batches, folders)
         self.notebooks += owners.rejected_notebooks
         return assigned
 
-    def _match_times(
-        self, downloads: list[list[Upload]], lab_ids: list[str], folders: StudentFolders
-    ) -> dict[str, Listed]:
+    def _match_times(self, batches: Sequence[UploadBatch], folders: StudentFolders) -> dict[str, Listed]:
         """Return each student's entry in the times file, and record the other rows for ``unused_times``."""
         if not self.times:
             return {}
 
-        assignment = next((self.labs[lab_id].name for lab_id in lab_ids if lab_id), "")
-        uploads = [upload for download in downloads for upload in download]
+        assignment = next((self.labs[batch.lab_id].name for batch in batches if batch.lab_id), "")
+        uploads = [upload for batch in batches for upload in batch.uploads]
         listings, unused = look_up_listings(self.times, uploads, folders, assignment)
 
         if self._unused_times is not None:  # an earlier call of ``add`` may have used some of these rows
             unused = [name for name in unused if name in self._unused_times]
         self._unused_times = unused
         return listings
+
+    def _choose_files(self, batches: Sequence[UploadBatch], listings: Mapping[str, Listed]) -> list[Choice]:
+        choices = []
+        for batch in batches:
+            chooser = Chooser(self.labs, batch.lab_id, self.ledger, self.zone)
+            for uploads in batch.by_student().values():
+                choices += chooser.choices(uploads)
+        _warn_if_ambiguous(choices, listings)
+        return choices
 
     def _deliver(self, choice: Choice, listing: Listed) -> None:
         """Assemble a submission in a temporary folder, then move it into the student's folder."""
@@ -132,13 +133,11 @@ class Collection:
             staged = Path(stage, choice.lab.name)
             choice.write(staged)
             write_metadata(staged, choice, listing, self.times, self.zone)
-            # Only a file in a home directory has `changed`. A time from the times file overrides it.
-            is_home = bool(choice.latest.file.changed) and not listing.time
             delivery = Delivery(
                 choice.lab,
                 staged,
                 folder,
-                is_home=is_home,
+                is_home=choice.latest.file.is_in_home and not listing.time,  # the times file overrides a save
                 is_correction=bool(self.student),
                 has_times=bool(self.times),
             )
@@ -153,28 +152,14 @@ class Collection:
                 self.ledger.reject(choice.used, str(error))
                 return
             self.outcomes[outcome].append(folder.parent.name)
+        self._record_delivered(choice, folder)
 
+    def _record_delivered(self, choice: Choice, folder: Path) -> None:
         self.ledger.enter([*choice.used, *choice.programs], Fate.COLLECTED)
         self.delivered.append(folder)
         if choice.used:
             for doubt in read_origin(folder).doubts:
                 self.ledger.say(f"{folder.parent.name} will be flagged: {doubt}")
-
-
-def _examined(uploads: Sequence[Upload], examiner: Examiner) -> list[Upload]:
-    """Read the files whose content is not known yet. An archive of notebooks gives an upload per member."""
-    examined = []
-    for upload in uploads:
-        files = [upload.file] if upload.file.content else examiner.examine([upload.file])
-        examined += [replace(upload, file=file) for file in files]
-    return examined
-
-
-def _by_student(uploads: Sequence[Upload]) -> dict[str, list[Upload]]:
-    students: dict[str, list[Upload]] = {}
-    for upload in uploads:
-        students.setdefault(upload.student, []).append(upload)
-    return students
 
 
 def _warn_if_ambiguous(choices: Sequence[Choice], listings: Mapping[str, Listed]) -> None:
@@ -195,26 +180,3 @@ def _warn_if_ambiguous(choices: Sequence[Choice], listings: Mapping[str, Listed]
             )
         if lab_counts[student] > 1 and listings.get(student, Listed()).time:
             choice.notes.append("one time was applied to several labs; collect each of them with --lab")
-
-
-def _inferred_lab(uploads: Sequence[Upload], labs: Mapping[str, CourseLab]) -> str:
-    """Return the lab that an LMS download is for, or "" if it cannot be inferred.
-
-    Raises CourseError if the download contains notebooks from several labs. Without this check, a student who
-    uploaded an earlier lab's notebook by mistake would overwrite their real submission for that lab.
-    """
-    by_file = {}  # a group's file counts once
-    for upload in uploads:
-        if is_from_service(upload) and content(upload).lab in labs:
-            by_file[id(upload.file)] = upload
-    notebooks = list(by_file.values())
-
-    # A copy of the course has notebooks of every lab, so separate notebooks are better evidence.
-    separate = [upload for upload in notebooks if not is_in_course_copy(upload)]
-    counts = Counter(str(content(upload).lab) for upload in separate or notebooks)
-    if len(counts) > 1:
-        summary = ", ".join(
-            f"{counted(count, 'notebook')} of lab {lab}" for lab, count in counts.most_common()
-        )
-        raise CourseError(f"The download has {summary}. Choose the assignment's lab with --lab.")
-    return next(iter(counts), "")

@@ -12,24 +12,26 @@ from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import NamedTuple
 
 from grading.classroom.adaptation import Adaptation
-from grading.classroom.identity import read_origin
-from grading.classroom.report import printable
-from grading.classroom.settings import Settings, read_adaptation, read_settings
+from grading.classroom.course_settings import Settings
+from grading.classroom.record_text import printable
+from grading.classroom.settings import read_adaptation, read_settings
 from grading.content.course import CourseLab, all_labs, open_lab
+from grading.lms.archives import ARCHIVE_SUFFIX
 from grading.lms.authors import ClassList
 from grading.lms.collect import Collection
-from grading.lms.contents import ARCHIVE_SUFFIX, Examiner, is_one_students
-from grading.lms.delivery import TIME
-from grading.lms.download import FILES_MAX, TOTAL_BYTES_MAX, notebook_file, open_download
+from grading.lms.collect_report import report_lines
+from grading.lms.contents import Examiner, is_one_students
+from grading.lms.download import TOTAL_BYTES_MAX, notebook_file, open_download
 from grading.lms.files import Download
+from grading.lms.folder_listing import FILES_MAX
 from grading.lms.layouts import attribute
 from grading.lms.pattern import Pattern
 from grading.lms.roster import Roster
-from grading.lms.student_folders import StudentFolders
 from grading.lms.times import read_times
-from labkit.nodes.plain import counted
+from grading.lms.uploads import Upload
 from labkit.notebook.course.cells import NOTEBOOK_BYTES_MAX
 from labkit.notebook.course.lab import CourseError
 
@@ -67,36 +69,45 @@ def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> Non
 def _collect(args: argparse.Namespace) -> int:
     """Run the command, and return its exit status."""
     collection = _new_collection(args)
-    roster = collection.roster
     pattern = Pattern(args.pattern) if args.pattern else None
-    course_names = _course_names(collection.labs.values())
-
-    downloads = []
     with ExitStack() as stack:
         examiner = Examiner(Path(stack.enter_context(TemporaryDirectory())))
-        for source, download in _open_sources(args.sources, args.to, stack):
-            layout, uploads = attribute(
-                examiner.examine(download.files),
-                course_names,
-                source=ARCHIVE_SUFFIX.sub("", source.resolve().name) if source else "",
-                pattern=pattern,
-                is_on_roster=roster.knows if roster else lambda _: False,
-            )
-            if source:
-                print(printable(f"{source}: {layout}"))
-            downloads.append(uploads)
-            collection.ledger.hidden += download.ignored
-            collection.problems += download.problems
+        uploads_per_source = []
+        for source in _open_sources(args.sources, args.to, stack):
+            uploads_per_source.append(_uploads_from(source, examiner, pattern, collection))
+            collection.record_skipped(source.download)
         try:
-            collection.add(*downloads)
+            collection.add(*uploads_per_source)
         except KeyboardInterrupt:
             print("Stopped. Run the same command to collect the rest.")
             return 1
 
-    for line in _report(collection, args):
+    for line in report_lines(collection, args.times):
         print(printable(line))
     found_notebooks = collection.notebooks > 0
     return 0 if found_notebooks else 1
+
+
+class _OpenSource(NamedTuple):
+    download: Download
+    path: Path | None = None
+    """The folder or archive, or None for the files that were named individually."""
+
+
+def _uploads_from(
+    source: _OpenSource, examiner: Examiner, pattern: Pattern | None, collection: Collection
+) -> list[Upload]:
+    """Return a source's files, each with its student, and print the naming scheme that was detected."""
+    layout, uploads = attribute(
+        examiner.examine(source.download.files),
+        _course_names(collection.labs.values()),
+        source=ARCHIVE_SUFFIX.sub("", source.path.resolve().name) if source.path else "",
+        pattern=pattern,
+        is_on_roster=collection.roster.knows if collection.roster else lambda _: False,
+    )
+    if source.path:
+        print(printable(f"{source.path}: {layout}"))
+    return uploads
 
 
 def _new_collection(args: argparse.Namespace) -> Collection:
@@ -125,13 +136,8 @@ def _course_names(labs: Iterable[CourseLab]) -> set[str]:
     return names
 
 
-def _open_sources(
-    sources: Sequence[Path], target: Path, stack: ExitStack
-) -> Iterator[tuple[Path | None, Download]]:
-    """Open the sources, and yield (path, download) for each folder or archive of a class's submissions.
-
-    Sources that are individual files are combined into one download, which comes first and has the path None.
-    """
+def _open_sources(sources: Sequence[Path], target: Path, stack: ExitStack) -> Iterator[_OpenSource]:
+    """Yield all individual files as one source, and then open each folder or archive of a class."""
     for source in sources:
         if source.resolve() == target.resolve():
             raise CourseError(f"{source} is also the folder to collect into. Name another one with --to.")
@@ -139,10 +145,10 @@ def _open_sources(
     distinct_sources = {source.resolve(): source for source in sources}.values()
     individual_files = [source for source in distinct_sources if is_one_students(source)]
     if individual_files:
-        yield None, _as_download(individual_files)
+        yield _OpenSource(_as_download(individual_files))
     for source in distinct_sources:
         if source not in individual_files:
-            yield source, stack.enter_context(open_download(source, without=target))
+            yield _OpenSource(stack.enter_context(open_download(source, without=target)), source)
 
 
 def _as_download(paths: Sequence[Path]) -> Download:
@@ -167,51 +173,3 @@ def _settings(root: Path) -> Settings:
         return read_settings(root)
     except CourseError:
         return Settings(adaptation=read_adaptation(root) or Adaptation())
-
-
-def _report(collection: Collection, args: argparse.Namespace) -> Iterator[str]:
-    """Yield the lines to print: warnings, which start with "!", and then a summary."""
-    yield from (f"! {problem}" for problem in collection.problems)
-    yield from _time_warnings(collection, args.times)
-
-    if absent := _absent_students(collection):
-        yield f"No submission so far from: {'; '.join(absent)}"
-    if replaced := collection.outcomes["replaced"]:
-        yield f"Replaced the submissions of: {', '.join(replaced)}"
-    if not collection.notebooks:
-        for_lab = f" for lab {collection.only}" if collection.only else ""
-        yield f"Nothing can be graded: no student's notebook{for_lab} was found."
-
-    total = sum(len(students) for students in collection.outcomes.values())
-    counts = ", ".join(f"{len(students)} {outcome}" for outcome, students in collection.outcomes.items())
-    yield f"{counted(total, 'submission')} in {args.to}: {counts}."
-    yield collection.ledger.totals()
-
-
-def _time_warnings(collection: Collection, times_file: Path | None) -> Iterator[str]:
-    if unused := collection.unused_times():
-        yield f"! {times_file} has times that match no submission: {'; '.join(unused)}"
-
-    without_time = (path for path in collection.delivered if not (path / TIME).exists())
-    late = [path.parent.name for path in without_time if read_origin(path).marked_late]
-    if not late:
-        return
-    if times_file:
-        yield (
-            f"! Canvas marked these late, but {times_file} has no usable time for: {', '.join(late)}. "
-            "Add or correct their entries, and collect again. Canvas lists 100 submissions per page."
-        )
-    else:
-        yield (
-            f"! Canvas marked these late, but gives no times: {', '.join(late)}. In your browser, save "
-            "/api/v1/courses/COURSE/assignments/ASSIGNMENT/submissions?per_page=100 from Canvas, "
-            "and pass that file as --times."
-        )
-
-
-def _absent_students(collection: Collection) -> list[str]:
-    """Return the roster's students without a submission, if this run collected one lab of a whole class."""
-    assignments = {path.name for path in collection.delivered}
-    if not collection.roster or collection.student or len(assignments) != 1:
-        return []
-    return collection.roster.absent(StudentFolders(collection.target), assignments.pop())

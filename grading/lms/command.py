@@ -11,23 +11,23 @@ import argparse
 from collections.abc import Callable
 from pathlib import Path
 
-from grading.classroom.record import Record, has_grade, item_record, lab_of
-from grading.classroom.report import printable
-from grading.classroom.results import NO_POINTS, RunDetails, read_results
+from grading.classroom.last_run import RunDetails
+from grading.classroom.record import Record
+from grading.classroom.record_text import printable
+from grading.classroom.results import NO_POINTS, read_results
 from grading.classroom.settings import read_settings, settings_file
 from grading.classroom.tables import write_table
 from grading.content.course import open_lab
 from grading.lms import collect_command, gradebooks
-from grading.lms.autograder import CHECKING_SHARE, TIMEOUT, TIMEOUT_MAX, write_autograder
+from grading.lms.autograder import CHECKING_SHARE
+from grading.lms.autograder_archive import TIMEOUT, TIMEOUT_MAX, write_autograder
 from grading.lms.export import Export
+from grading.lms.export_selection import select_item, select_labs
 from grading.lms.gradescope import write_results
 from grading.lms.roster import Roster
 from grading.lms.similarity import write_code
 from labkit.judging.verdict import BUDGETS
 from labkit.notebook.course.lab import CourseError
-
-_UNKNOWN_ITEM = ""
-"""The item id of marks that could not be attributed to an item."""
 
 
 def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
@@ -36,25 +36,13 @@ def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> Non
 
     parser = commands.add_parser("export", help="write grades for Canvas, Moodle, Gradescope or nbgrader")
     formats = parser.add_subparsers(required=True, metavar="FORMAT")
+    canvas = _add_grade_format(formats, "canvas", _export_gradebook, "a gradebook to import")
+    _add_roster_options(canvas, "the gradebook that Canvas exports")
+    moodle = _add_grade_format(formats, "moodle", _export_gradebook, "a grading worksheet to upload")
+    _add_roster_options(moodle, "the assignment's grading worksheet")
+    _add_grade_format(formats, "nbgrader", _export_gradebook, "the CSV file that nbgrader exports")
     _add_grade_format(
-        formats,
-        "canvas",
-        _export_gradebook,
-        output_help="a gradebook to import",
-        roster_help="the gradebook that Canvas exports",
-    )
-    _add_grade_format(
-        formats,
-        "moodle",
-        _export_gradebook,
-        output_help="a grading worksheet to upload",
-        roster_help="the assignment's grading worksheet",
-    )
-    _add_grade_format(
-        formats, "nbgrader", _export_gradebook, output_help="the CSV file that nbgrader exports"
-    )
-    _add_grade_format(
-        formats, "gradescope", _export_gradescope, output_help="a folder with each submission's results.json"
+        formats, "gradescope", _export_gradescope, "a folder with each submission's results.json"
     )
 
     parser = formats.add_parser("autograder", help="a Gradescope autograder for one lab")
@@ -78,26 +66,29 @@ def _add_grade_format(
     formats: argparse._SubParsersAction[argparse.ArgumentParser],
     name: str,
     run: Callable[[argparse.Namespace], int],
-    *,
     output_help: str,
-    roster_help: str = "",
-) -> None:
-    """Add ``export NAME``. Only a format with `roster_help` gets --roster, --column and --keep-existing."""
+) -> argparse.ArgumentParser:
+    """Add ``export NAME``, and return its parser."""
     parser = formats.add_parser(name, help=output_help)
     add = parser.add_argument
     add("grades", type=Path, metavar="GRADES", help="the --out folder of grade")
     add("--to", type=Path, required=True, metavar="PATH", help=output_help)
     add("--lab", default="", help="only this lab")
     add("--item", default="", metavar="NAME", help="only this item that is marked by hand")
-    if roster_help:
-        add("--roster", type=Path, metavar="CSV", help=f"{roster_help} (default: roster in course.toml)")
-        add("--column", default="", metavar="NAME", help="the column to fill in, if it is not found")
-        add("--keep-existing", action="store_true", help="fill in only the grades that are empty")
-    parser.set_defaults(run=run, format=name)
+    parser.set_defaults(run=run, format=name, column="", keep_existing=False)
+    return parser
+
+
+def _add_roster_options(parser: argparse.ArgumentParser, roster_help: str) -> None:
+    """Add the options of a format that fills in a *roster*, a table downloaded from the other system."""
+    add = parser.add_argument
+    add("--roster", type=Path, metavar="CSV", help=f"{roster_help} (default: roster in course.toml)")
+    add("--column", default="", metavar="NAME", help="the column to fill in, if it is not found")
+    add("--keep-existing", action="store_true", help="fill in only the grades that are empty")
 
 
 def _export_gradebook(args: argparse.Namespace) -> int:
-    needs_roster = "roster" in args
+    needs_roster = args.format != "nbgrader"
     if needs_roster and not args.roster:
         raise CourseError(
             f"This export fills in a file from {args.format.title()}. Pass it as --roster, "
@@ -150,57 +141,19 @@ def _export_similarity(args: argparse.Namespace) -> int:
 
 
 def _start_export(args: argparse.Namespace) -> tuple[list[Record], Export]:
-    """Return the records to export, and an ``Export`` that holds the messages for the instructor so far.
-
-    With ``--item``, the records are those of that item. Otherwise they are those of the labs and, if the
-    output can have several grade columns, those of each item that has marks.
-    """
+    """Return the records to export, and an ``Export`` that holds the messages for the instructor so far."""
     records = read_results(args.grades, args.lab)
     details = RunDetails.read(args.grades)
     export = Export(
         notes=details.warnings,
         without_submission=details.without_submission,
-        keep_existing=getattr(args, "keep_existing", False),
+        keep_existing=args.keep_existing,
     )
 
-    items = _records_by_item(records, only=args.item)
-    if items:
-        export.problems += _unused_marks(details, item_id=_UNKNOWN_ITEM)
-
-    has_one_column = args.format == "moodle" or getattr(args, "column", "")
-    selected = [] if args.item else records
-    for (lab, name), item_records in items.items():
-        title = item_records[0]["item"]
-        if has_one_column and not args.item:
-            export.notes.append(f"{title} is exported separately, with --item {name}.")
-            continue
-        export.problems += _unused_marks(details, item_id=f"{lab}-{name}")
-        if args.item or _has_marks(item_records):
-            selected += item_records
-        else:
-            export.notes.append(f"{title} has no marks yet, and was left out.")
-    return selected, export
-
-
-def _records_by_item(records: list[Record], only: str) -> dict[tuple[str, str], list[Record]]:
-    """Return the records of every item, or of the item named `only`, keyed by (lab, item name)."""
-    items: dict[tuple[str, str], list[Record]] = {}
-    for record in records:
-        for name in record.get("items", ()):
-            if not only or name == only:
-                items.setdefault((lab_of(record), name), []).append(item_record(record, name))
-    if only and not items:
-        raise CourseError(f"These grades have no item {only!r}. Declare it in course.toml, and run grade.")
-    return items
-
-
-def _has_marks(item_records: list[Record]) -> bool:
-    return any(has_grade(record) or "excused" in record for record in item_records)
-
-
-def _unused_marks(details: RunDetails, item_id: str) -> list[str]:
-    """Return the messages about an item's marks that were left out."""
-    return [message for marked_item, message in details.unused_marks if marked_item == item_id]
+    if args.item:
+        return select_item(records, args.item, details, export), export
+    has_one_column = args.format == "moodle" or bool(args.column)
+    return select_labs(records, details, export, has_one_column=has_one_column), export
 
 
 def _report(export: Export, path: Path) -> int:

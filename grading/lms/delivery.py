@@ -7,9 +7,15 @@ The new submission is *staged*: it has been assembled in a temporary folder. If 
 - Any other replaces it, and the old one moves to a backup such as ``ada/.previous/09_raft-1/``. The new one
   first inherits the notebooks and identifiers that it lacks.
 
-Each submission has a timestamp file, and an ``Origin`` with identifiers and warnings for the instructor.
-Its `time_notes` warn about the time, `history_notes` about resubmissions, and `notes` about anything else.
-Answers are compared by a digest of the student's code, because merely running a notebook changes its file.
+The replacement gets this submission time:
+
+    its own time              graded answers    --student    time used
+    reliable                  any               any          its own
+    missing, or a last save   unchanged         any          the old one, if there is one
+    missing, or a last save   changed           yes          the old one, if there is one
+    missing, or a last save   changed           no           its own, if it has one
+
+A submission's ``Origin`` has the student's identifiers, and warnings ("notes") for the instructor.
 """
 
 from __future__ import annotations
@@ -22,14 +28,13 @@ from itertools import count
 from pathlib import Path
 
 from grading.classroom import fingerprints
-from grading.classroom.grade import answers_digest
 from grading.classroom.identity import Origin, origin_path, read_origin
 from grading.classroom.local_results import manifests_in, save_manifest
-from grading.classroom.notebooks import notebook_files, own_documents
-from grading.classroom.optional import ignored_notebooks
+from grading.classroom.notebooks import notebook_files
 from grading.classroom.submissions import Location, Submission, read_submission
 from grading.content.course import CourseLab
-from grading.lms.uploads import joined, listed
+from grading.lms.resubmission import graded_digest, is_outdated, merged_origin, replacement_warnings
+from grading.lms.uploads import joined
 
 PREVIOUS = ".previous"
 """The subfolder of a student's folder that holds the backups of replaced submissions."""
@@ -44,16 +49,9 @@ class Delivery:
     staged: Path
     folder: Path
     is_home: bool = False
-    """True if the submission comes from a home directory.
-
-    The submission time is then the time of the last save. If no graded answer has changed, the previous
-    submission time is kept.
-    """
+    """True if the submission comes from a home directory, so that its time is only that of the last save."""
     is_correction: bool = False
-    """True for ``collect --student``, which may replace even a newer submission.
-
-    The previous submission time is kept unless a new time is supplied.
-    """
+    """True for ``collect --student``, which may replace even a newer submission."""
     has_times: bool = False
     """True for ``collect --times``. Earlier warnings about a missing submission time then no longer apply."""
 
@@ -70,15 +68,12 @@ class Delivery:
 
         old = self._read(self.folder)
         self._inherit_missing_notebooks(old)
-        new = self._read(self.staged)
-        has_same_answers = answers_digest(old) == answers_digest(new)
-        has_same_graded_answers = self._graded_digest(old) == self._graded_digest(new)
-        self._inherit_metadata(old, has_same_graded_answers)
+        self._inherit_metadata(old)
         # The notebooks and metadata that were just copied may have been the only difference.
         if _contents(self.folder) == _contents(self.staged):
             return self._leave_unchanged()
 
-        if not self.is_correction and self._is_outdated(old, has_same_answers):
+        if not self.is_correction and is_outdated(self.lab, old, self._read(self.staged), self._replaced()):
             raise ValueError(f"{self.folder.parent.name} already has a later submission")
         self._back_up()
         self._move_into_place()
@@ -92,7 +87,7 @@ class Delivery:
         # notebooks. Unless Canvas's upload number shows its age, assume that this is that upload again.
         was_seen_before = not new.origin.upload_number and self._has_backup_without_notebooks()
 
-        if self._is_outdated(old, has_same_answers=False):
+        if is_outdated(self.lab, old, new, self._replaced()):
             return
         if not old.notebooks:  # neither is usable, so only update the reason
             write_origin(self.folder, replace(old.origin, uncollected=new.origin.uncollected))
@@ -127,19 +122,15 @@ class Delivery:
     def _backups(self) -> Iterator[Path]:
         return (self.folder.parent / PREVIOUS).glob(f"{self.lab.name}-*")
 
+    def _replaced(self) -> Iterator[Submission]:
+        return map(self._read, self._backups())
+
     def _has_backup_without_notebooks(self) -> bool:
         return any(not notebook_files(backup) for backup in self._backups())
 
     def _read(self, folder: Path) -> Submission:
         location = Location(student="", assignment=self.lab.name, lab=self.lab.id, folder=folder)
         return read_submission(location, self.lab)
-
-    def _graded_digest(self, submission: Submission) -> str:
-        """Return a digest of the answers that can affect the grade."""
-        cells = {notebook.number: notebook.content.cells for notebook in submission.notebooks}
-        ignored = ignored_notebooks(self.lab, cells)
-        graded = tuple(notebook for notebook in submission.notebooks if notebook.number not in ignored)
-        return answers_digest(replace(submission, notebooks=graded))
 
     def _inherit_missing_notebooks(self, old: Submission) -> None:
         """Copy each notebook from the `old` submission, unless the student has resubmitted that notebook."""
@@ -156,96 +147,38 @@ class Delivery:
             note = "the latest submission lacks some notebooks, so these were taken from the one before"
             write_origin(self.staged, replace(origin, notes="; ".join(filter(None, [origin.notes, note]))))
 
-    def _inherit_metadata(self, old: Submission, has_same_graded_answers: bool) -> None:
-        """Copy the student's identifiers from the `old` submission to the staged one.
-
-        A staged submission without a reliable time also inherits the old time in two cases: the graded
-        answers are unchanged, or the submission is an instructor's correction.
-        """
+    def _inherit_metadata(self, old: Submission) -> None:
+        """Give the staged submission the `old` one's identifiers and, where the table says so, its time."""
         new = self._read(self.staged)
-        origin = _merged_origin(old.origin, new.origin)
-        origin = replace(origin, history_notes=self._history_notes(old, new, has_same_graded_answers))
+        has_same_answers = graded_digest(self.lab, old) == graded_digest(self.lab, new)
+        if self.is_correction:
+            history_notes = ""
+        elif has_same_answers:
+            history_notes = old.origin.history_notes
+        else:
+            history_notes = replacement_warnings(old, new)
+        origin = replace(merged_origin(old.origin, new.origin), history_notes=history_notes)
 
         has_reliable_time = (self.staged / TIME).exists() and not self.is_home
-        if not has_reliable_time and (has_same_graded_answers or self.is_correction):
-            origin = self._inherit_time(old.origin, origin)
+        if not has_reliable_time and (has_same_answers or self.is_correction):
+            origin = replace(origin, time_notes=self._inherit_time(old.origin, new.origin))
         write_origin(self.staged, origin)
 
-    def _inherit_time(self, old: Origin, new: Origin) -> Origin:
-        """Copy the old timestamp file, if any. Return `new` with the time warnings that then apply."""
+    def _inherit_time(self, old: Origin, new: Origin) -> str:
+        """Copy the old timestamp file, if any. Return the warnings about the time that then apply."""
         has_old_time = (self.folder / TIME).is_file()
         if has_old_time:
             shutil.copyfile(self.folder / TIME, self.staged / TIME)
 
         # A times file clears old warnings about a missing time, and its own warnings replace any old ones.
         if self.has_times and (not has_old_time or new.time_notes):
-            return new
-        return replace(new, time_notes=old.time_notes)
-
-    def _history_notes(self, old: Submission, new: Submission, has_same_graded_answers: bool) -> str:
-        """Return the warnings about replacing `old` with `new`."""
-        if self.is_correction:
-            return ""
-        if has_same_graded_answers:
-            return old.origin.history_notes
-
-        notes = []
-        if lost := sorted(_answered_exercises(old) - _answered_exercises(new)):
-            notes.append(f"the submission that it replaced answers {listed(lost)}, and this one does not")
-        if old.notebooks and new.handed_in and new.handed_in == old.handed_in:
-            notes.append("its answers have changed, but its time has not; is the times file current?")
-        return joined(notes)
-
-    def _is_outdated(self, old: Submission, has_same_answers: bool) -> bool:
-        """Return True if the staged submission is older than `old`, the one already collected."""
-        new = self._read(self.staged)
-        # Canvas numbers its uploads in increasing order.
-        if new.origin.upload_number and new.origin.upload_number != old.origin.upload_number:
-            return new.origin.upload_number < old.origin.upload_number
-
-        is_same_work = has_same_answers and self._student_prose(old) == self._student_prose(new)
-        if is_same_work or not old.notebooks:
-            return False
-        if new.handed_in and old.handed_in and new.handed_in != old.handed_in:
-            return new.handed_in < old.handed_in
-        return self._matches_a_backup(new)
-
-    def _matches_a_backup(self, submission: Submission) -> bool:
-        """Return True if the same work was collected before, and has been replaced since."""
-        backups = map(self._read, self._backups())
-        replaced_work = [(answers_digest(backup), self._student_prose(backup)) for backup in backups]
-        return (answers_digest(submission), self._student_prose(submission)) in replaced_work
-
-    def _student_prose(self, submission: Submission) -> set[str]:
-        """Return the prose that the student wrote, such as a project's design document."""
-        return {text for notebook in submission.notebooks for text in own_documents(self.lab, notebook)}
+            return new.time_notes
+        return old.time_notes
 
 
 def write_origin(folder: Path, origin: Origin) -> None:
     """Save `origin` as the metadata of the submission in `folder`."""
     origin_path(folder).write_text(json.dumps(origin.encoded()), encoding="utf-8")
-
-
-def _merged_origin(old: Origin, new: Origin) -> Origin:
-    """Return the `new` metadata, with any identifiers that only the `old` submission has."""
-    # A name that comes with further identifiers, as from a roster, is preferred.
-    identified = new if new.known_as else old
-    preferred_name = identified.name if identified.known_as else ""
-    return replace(
-        new if new.service else old,  # only a service such as Canvas supplies a new user ID
-        name=preferred_name or new.name or old.name,
-        email=new.email or old.email,
-        known_as=identified.known_as,
-        section=new.section or old.section,
-        notes=new.notes,
-        time_notes=new.time_notes,
-        due=new.due or old.due,
-        uncollected="",
-    )
-
-
-def _answered_exercises(submission: Submission) -> set[str]:
-    return {exercise for notebook in submission.notebooks for exercise, _ in notebook.content.written}
 
 
 def _contents(folder: Path) -> list[bytes]:

@@ -1,4 +1,4 @@
-"""Match grades to the rows of a gradebook from a learning management system (LMS), for ``export``.
+"""Decide which grades to write to a gradebook from a learning management system (LMS), for ``export``.
 
 A *record* holds one student's results for one lab. The Canvas and Moodle exporters call ``Export.match`` to
 find each record's row, and ``Export.new_grade`` for the number to write there. For example, 15 of 20 points
@@ -7,28 +7,25 @@ become 75 in an assignment that is out of 100, and the instructor gets a note th
 An *item* is a part of a lab that is marked by hand. It has its own records, which have the key "item".
 An *adjustment* is points that the instructor awards manually for a lab, even without a submission.
 
-The *roster* is the downloaded gradebook. A ``Match`` has the `rows` that may be a student's, the `row` if it
-is unambiguous, and a `doubt`: the reason why the match is uncertain, if it is.
+The *roster* is the downloaded gradebook.
 """
 
 from __future__ import annotations
 
 import re
-from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
-from grading.classroom.identity import Origin
-from grading.classroom.matching import Match
-from grading.classroom.record import Record, final_score, has_grade, lab_of, subject_of
-from grading.classroom.report import comments, label
-from grading.classroom.results import differing
-from grading.classroom.tables import Table, heading_key, number, points_text
+from grading.classroom.record import Record, final_score, has_grade, is_item, lab_of, subject_of
+from grading.classroom.record_text import label
+from grading.classroom.stale_results import differing
+from grading.classroom.tables import Table, number, points_text
+from grading.lms.gradebook_rows import CANVAS_TEST_STUDENT, RowMatcher, match_class
 from grading.lms.roster import Roster
-from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
 
-CANVAS_TEST_STUDENT = ("studenttest", "teststudent")
+__all__ = ["CANVAS_TEST_STUDENT", "Export", "match_class", "parse_maximum"]
+
 THOUSANDS_SEPARATOR = re.compile(r"(?<=\d)[., ](?=\d{3}[.,]\d)")
 """Matches the first separator in "1,000.00" or "1.000,00"."""
 
@@ -87,31 +84,17 @@ class Export:
                 f"! {record['student']} is excused from {record['item']}. This format cannot say so, and has "
                 "no grade for it. Excuse the student in your gradebook."
             )
-        return [record for record in self.usable(records) if "item" not in record or has_grade(record)]
+        return [record for record in self.usable(records) if not is_item(record) or has_grade(record)]
 
     def match(self, records: Sequence[Record], roster: Roster) -> dict[int, Record]:
         """Map roster row indexes to one lab's records. Each has a grade, a comment or an excuse."""
-        candidates: dict[int, list[Record]] = {}
-        matches = match_class(records, roster)
-        for record in self.usable(records):
-            has_result = has_grade(record) or any(comments(record)) or "excused" in record
-            if not has_result:
-                # No notebook was graded. Leave the row unchanged, so that the instructor decides on a grade.
-                continue
-            match = matches[label(record)]
-            if match.row is not None:
-                candidates.setdefault(match.row, []).append(record)
-                if match.doubt:
-                    name = roster.name(roster.rows[match.row])
-                    self.notes.append(f"! Check that {label(record)} is {name}: {match.doubt}")
-            elif _is_test_student(record, roster):
-                self.notes.append(f"{label(record)} is Canvas's Test Student, and was left out.")
-            else:
-                self.problems.append(f"{label(record)}: {_describe_mismatch(match, roster)}")
-
-        matched = self._reject_shared_rows(candidates, roster)
-        manual = list(self._manual_records(records))
-        return matched | self._match_manual(manual, matches.values(), roster)
+        matcher = RowMatcher(roster)
+        matched = matcher.match(
+            records, usable=self.usable(records), manual=list(self._manual_records(records))
+        )
+        self.notes += matcher.notes
+        self.problems += matcher.problems
+        return matched
 
     def new_grade(self, record: Record, name: str, existing: str, maximum: float | None) -> float | None:
         """Return the grade to write, or None to keep the `existing` one. Add a note if the two differ."""
@@ -152,7 +135,7 @@ class Export:
 
     def fits(self, record: Record, maximum: float | None) -> bool:
         """Return False, and report it, if an item has another maximum in the LMS. Items are never scaled."""
-        if "item" not in record or not maximum or maximum == record["max_score"]:
+        if not is_item(record) or not maximum or maximum == record["max_score"]:
             return True
         problem = (
             f"{record['item']}: its maximum is {record['max_score']:g}, but {maximum:g} in the gradebook; "
@@ -170,67 +153,14 @@ class Export:
             subject = item or f"lab {lab}"
             self.notes.append(f"No grade for {subject}, so left unchanged: {'; '.join(names)}")
 
-    def _reject_shared_rows(self, candidates: dict[int, list[Record]], roster: Roster) -> dict[int, Record]:
-        """Return the rows that exactly one record matched, and report the others as problems."""
-        matched = {}
-        for row, row_records in candidates.items():
-            if len(row_records) == 1:
-                matched[row] = row_records[0]
-            else:
-                labels = " and ".join(map(label, row_records))
-                self.problems.append(
-                    f"{labels}: the same row in {roster.table.name}; remove one with grade --forget"
-                )
-        return matched
-
     def _note_once(self, note: str) -> None:
         if note not in self.notes:
             self.notes.append(note)
 
     def _manual_records(self, records: Sequence[Record]) -> Iterator[Record]:
         """Yield the manually awarded points of students without a submission, for the labs in `records`."""
-        labs = {lab_of(record) for record in records if "item" not in record}
+        labs = {lab_of(record) for record in records if not is_item(record)}
         return (record for record in self.without_submission if lab_of(record) in labs and has_grade(record))
-
-    def _match_manual(
-        self, manual: Sequence[Record], others: Iterable[Match], roster: Roster
-    ) -> dict[int, Record]:
-        """Map roster row indexes to the records of students who have manual points but no submission.
-
-        A row is used only if no other record could belong to it.
-        """
-        matches = match_class(manual, roster)
-        claims_by_row: Counter[int] = Counter()
-        for match in (*others, *matches.values()):
-            claims_by_row.update(match.rows)
-
-        matched = {}
-        for record in manual:
-            adjustment = f"the adjustment of {label(record)}"
-            match = matches[label(record)]
-            if match.row is None or match.doubt:
-                self.problems.append(f"{adjustment}: no submission, and {_describe_mismatch(match, roster)}")
-                continue
-            name = roster.name(roster.rows[match.row])
-            if claims_by_row[match.row] > 1:
-                self.problems.append(
-                    f"{adjustment}: {name} is graded under another name; use the student_id in summary.csv"
-                )
-            else:
-                matched[match.row] = record
-                self.notes.append(f"{name} has no submission, and gets only {adjustment}.")
-                self.notes += [f"! {name}: {flag}" for flag in record["flags"]]
-        return matched
-
-
-def match_class(records: Sequence[Record], roster: Roster) -> dict[str, Match]:
-    """Return each record's roster match, keyed by "student/assignment". Labs are matched separately."""
-    matches: dict[str, Match] = {}
-    for lab in sorted(set(map(lab_of, records))):
-        lab_records = [record for record in records if lab_of(record) == lab]
-        lab_matches = roster.match([(record["student"], _origin(record)) for record in lab_records])
-        matches |= zip(map(label, lab_records), lab_matches, strict=True)
-    return matches
 
 
 def parse_maximum(table: Table, text: str) -> float:
@@ -242,22 +172,3 @@ def parse_maximum(table: Table, text: str) -> float:
             "Set the points in the service, and download the file again."
         )
     return maximum
-
-
-def _origin(record: Record) -> Origin:
-    return Origin(**record.get("origin", {}))
-
-
-def _describe_mismatch(match: Match, roster: Roster) -> str:
-    reason = f" ({match.doubt})" if match.doubt else ""
-    return f"{counted(len(match.rows), 'row')} in {roster.table.name}{reason}"
-
-
-def _is_test_student(record: Record, roster: Roster) -> bool:
-    """Return True if the record belongs to Test Student, the dummy account of Canvas's Student View.
-
-    Both the submitter's name and the roster are checked, because a gradebook may omit that account.
-    """
-    origin = _origin(record)
-    has_test_name = origin.service == "canvas" and heading_key(origin.name) in CANVAS_TEST_STUDENT
-    return has_test_name or roster.is_test_student(record["student"], origin)

@@ -60,6 +60,16 @@ class File:
         return "/".join(self.parts)
 
     @property
+    def is_in_home(self) -> bool:
+        """True if the file was found in a student's home directory, or in an apparent copy of one."""
+        return self.changed is not None
+
+    @property
+    def is_home_guessed(self) -> bool:
+        """True if the file's folder only resembles a home directory."""
+        return bool(self.doubt)
+
+    @property
     def is_notebook(self) -> bool:
         """True for a notebook, or for an unreadable file that may be one.
 

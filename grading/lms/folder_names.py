@@ -6,7 +6,7 @@ import re
 from collections.abc import Collection
 
 from grading.classroom.names import words
-from grading.lms.contents import ARCHIVE_SUFFIX
+from grading.lms.archives import ARCHIVE_SUFFIX
 
 SECTION = re.compile(
     r"(?i)(?:section|tutorial|recitation|cohort)(?:[\W\d_].*|[a-z]\d*)?|(?:sec|tut)[\W_]*\d+"

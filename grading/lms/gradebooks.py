@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from grading.classroom.record import EXCUSED, Record, lab_of, subject_of
-from grading.classroom.report import NBGRADER, nbgrader_row
+from grading.classroom.table_rows import NBGRADER, nbgrader_row
 from grading.lms.canvas_gradebook import CANVAS_COLUMNS, SPLIT_NAME, CanvasGradebook
 from grading.lms.export import Export
 from grading.lms.moodle_worksheet import FORMULA_START, MOODLE_COMMENT, MoodleWorksheet

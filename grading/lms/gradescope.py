@@ -12,9 +12,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from grading.classroom.explanation import counterexample_of, for_student
+from grading.classroom.explanation import for_student
 from grading.classroom.record import CheckResult, Record, checks_of, final_score
-from grading.classroom.report import comments, policy_notes, replacing
+from grading.classroom.record_text import comments, policy_notes
+from grading.classroom.safe_output import replacing
+from grading.classroom.stored_counterexamples import counterexample_of
 
 
 def results(record: Record) -> dict[str, Any]:

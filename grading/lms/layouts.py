@@ -3,7 +3,7 @@
 The result for a file is an ``Upload``: the file together with its student. A *layout* is a naming scheme, and
 a download may mix several. Unless the instructor gives a ``--pattern``, they are tried in this order:
 
-1. Home directories, as in ``ada/distributed-systems/labs/...``. Only their files have a `changed` time.
+1. Home directories, as in ``ada/distributed-systems/labs/...``.
 2. Names that a *service* such as Canvas generated, as in ``ada_48215_9034421_lab.ipynb``.
 3. Names that people chose, as in ``ada/lab.ipynb`` or ``ada.ipynb``.
 """
@@ -13,12 +13,12 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 
-from grading.classroom.identity import Origin
 from grading.lms.files import File
 from grading.lms.named_folders import COPY_SUFFIX, LAYOUT, NamedFolders, Parts
+from grading.lms.namesakes import with_distinct_names, without_shared_ids
 from grading.lms.pattern import Pattern
 from grading.lms.services import AMBIGUOUS_CANVAS, CANVAS, GRADESCOPE_METADATA, MOODLE, Services
-from grading.lms.uploads import Upload, listed
+from grading.lms.uploads import Upload
 
 __all__ = [
     "AMBIGUOUS_CANVAS",
@@ -44,25 +44,23 @@ def attribute(
     `course_names` are the names of the labs and notebooks. `source` is the name of the download itself.
     """
     if pattern:
-        return pattern.text, _with_distinct_names(pattern.uploads(files))
+        return pattern.text, with_distinct_names(pattern.uploads(files))
 
     services = Services(files, source)
     files = [_without_guessed_time(file, services) for file in files]
-    in_homes = [file for file in files if file.changed]
-    outside_homes = [file for file in files if not file.changed]
+    in_homes = [file for file in files if file.is_in_home]
+    outside_homes = [file for file in files if not file.is_in_home]
 
     uploads = [Upload(file, student=file.parts[0], layout="home directories") for file in in_homes]
     uploads += _attribute_by_name(outside_homes, services, course_names, is_on_roster)
-    return _layout_names(uploads), _with_distinct_names(_without_shared_ids(uploads))
+    return _layout_names(uploads), with_distinct_names(without_shared_ids(uploads))
 
 
 def _without_guessed_time(file: File, services: Services) -> File:
     """Undo the guess that a file is in a copied home directory, if a service generated its path."""
-    is_time_guessed = bool(file.doubt)
-    if not is_time_guessed:
-        return file
-    _, service_uploads = services.read(file)
-    return replace(file, changed=None, doubt="") if service_uploads else file
+    if file.is_home_guessed and services.read(file).uploads:
+        return replace(file, changed=None, doubt="")
+    return file
 
 
 def _attribute_by_name(
@@ -76,15 +74,16 @@ def _attribute_by_name(
     unattributed = []
     layouts_by_folder: dict[Parts, set[str]] = {}  # the folders around a service's submissions
     for file in files:
-        generated_name_index, service_uploads = services.read(file)
-        if not service_uploads:
+        match = services.read(file)
+        if not match.uploads:
             unattributed.append(file)
             continue
-        uploads += service_uploads
-        for length in range(generated_name_index + 1):
-            layouts_by_folder.setdefault(file.parts[:length], set()).add(service_uploads[0].layout)
+        uploads += match.uploads
+        for length in range(match.depth + 1):
+            layouts_by_folder.setdefault(file.parts[:length], set()).add(match.uploads[0].layout)
 
-    for upload in NamedFolders(course_names, layouts_by_folder, is_on_roster).uploads(unattributed):
+    named_folders = NamedFolders(course_names, containers=set(layouts_by_folder), is_on_roster=is_on_roster)
+    for upload in named_folders.uploads(unattributed):
         file = upload.file
         is_in_brightspace = "Brightspace" in layouts_by_folder.get(file.parts[:-1], ())
         if is_in_brightspace and file.parts[-1] == "index.html":
@@ -97,54 +96,3 @@ def _attribute_by_name(
 def _layout_names(uploads: Sequence[Upload]) -> str:
     layouts = [upload.layout for upload in uploads if upload.layout and upload.file.is_notebook]
     return ", ".join(dict.fromkeys(layouts)) or LAYOUT
-
-
-def _without_shared_ids(uploads: Sequence[Upload]) -> list[Upload]:
-    """Discard any parsed user ID that occurs with several names. A real ID belongs to only one person.
-
-    For example, ``ada_1_2027_a`` and ``ben_1_2027_a`` both look like Canvas file names with the user ID 1.
-    """
-    names_by_id: dict[tuple[str, str], set[str]] = {}
-    for upload in uploads:
-        origin = upload.origin
-        if origin.id and origin.service in ("canvas", "brightspace"):
-            names_by_id.setdefault((origin.service, origin.id), set()).add(origin.name)
-
-    checked = []
-    for upload in uploads:
-        origin = upload.origin
-        names = sorted(names_by_id.get((origin.service, origin.id), ()))
-        if len(names) > 1:
-            doubt = f"{listed(names)} have the same number {origin.id}, so it was not used as an ID"
-            without_id = Origin(origin.name, marked_late=origin.marked_late, notes=doubt)
-            checked.append(replace(upload, origin=without_id))
-        else:
-            checked.append(upload)
-    return checked
-
-
-def _with_distinct_names(uploads: Sequence[Upload]) -> list[Upload]:
-    """Disambiguate students with the same name by appending their Moodle participant number or section."""
-    suffixes_by_name: dict[str, set[str]] = {}
-    for upload in uploads:
-        suffixes_by_name.setdefault(upload.student.casefold(), set()).add(_namesake_suffix(upload))
-
-    distinct = []
-    for upload in uploads:
-        suffix = _namesake_suffix(upload)
-        if upload.student and suffix and len(suffixes_by_name[upload.student.casefold()]) > 1:
-            origin = replace(upload.origin, name=upload.origin.name or upload.student)
-            distinct.append(replace(upload, student=f"{upload.student}_{suffix}", origin=origin))
-        else:
-            distinct.append(upload)
-    return distinct
-
-
-def _namesake_suffix(upload: Upload) -> str:
-    """Return the suffix that would tell this student from a namesake, or "" if an ID already does."""
-    origin = upload.origin
-    if origin.service == "moodle":
-        return origin.id
-    # `known_as` holds identifiers such as "name:Ada Lovelace" and "login:ada".
-    has_id = origin.email or any(not text.startswith("name:") for text in origin.known_as)
-    return "" if has_id else origin.section

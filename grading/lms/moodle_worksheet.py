@@ -17,7 +17,7 @@ from collections.abc import Sequence
 from datetime import datetime
 
 from grading.classroom.record import Record, has_grade, lab_of
-from grading.classroom.report import comments, policy_notes
+from grading.classroom.record_text import comments, policy_notes
 from grading.classroom.tables import Table, Verbatim, number
 from grading.lms.export import THOUSANDS_SEPARATOR, Export, parse_maximum
 from grading.lms.roster import Roster

@@ -19,6 +19,7 @@ from grading.classroom.identity import Origin
 from grading.lms.files import File
 from grading.lms.folder_kinds import FolderClassifier, FolderKind
 from grading.lms.folder_names import COPY_SUFFIX, SECTION, student_name_in
+from grading.lms.shared_folders import may_be_shared
 from grading.lms.submitted_folder import Parts, SubmittedFolder, folders_at, group_by_part
 from grading.lms.uploads import Upload, listed
 
@@ -32,12 +33,25 @@ TIMESTAMP = re.compile(r"20\d\d-\d\d-\d\d|20\d{6}[ T_-]\d{4}")
 TIMESTAMP_BYTES_MAX = 1000
 
 
+class _FolderLevel:
+    """The entries of one folder, by name. `depth` is the index of those names in the paths of `files`."""
+
+    def __init__(self, files: Sequence[File], depth: int, section: str) -> None:
+        self.depth = depth
+        self.section = section
+        self.folders = folders_at(files, depth)
+        self.loose_files = group_by_part([file for file in files if len(file.parts) == depth + 1], depth)
+        self.notebook_entries = {file.parts[depth] for file in files if file.is_notebook}
+        """The names of the entries that are a notebook or contain one."""
+        self.has_sections = any(SECTION.fullmatch(folder.stem) for folder in self.folders.values())
+
+
 @dataclass(frozen=True)
 class NamedFolders:
     """Attributes files to students by file and folder names.
 
     `course_names` are the names of the labs and notebooks. `containers` are the paths of folders that are
-    known to hold many students' submissions.
+    already known to be wrappers.
     """
 
     course_names: Collection[str]
@@ -50,18 +64,15 @@ class NamedFolders:
         The method calls itself for each wrapper and section. `files` are then those below that folder,
         `depth` is the number of folders entered so far, and `section` names the sections among them.
         """
-        with_notebooks = {file.parts[depth] for file in files if file.is_notebook}
-        yield from self._attribute_loose_files(files, depth, section, with_notebooks)
+        level = _FolderLevel(files, depth, section)
+        yield from self._attribute_loose_files(level)
 
-        folders = folders_at(files, depth)
         # A loose notebook whose name identifies nobody, such as lab.ipynb, is not a submission.
-        submissions = {name for name in with_notebooks if name in folders or self.name_in(name)}
-        is_among_sections = any(SECTION.fullmatch(folder.stem) for folder in folders.values())
-        for folder in folders.values():
-            is_only_submission = submissions == {folder.name}
-            kind = self._classifier.kind_of(folder, is_alone=is_only_submission)
+        submissions = {name for name in level.notebook_entries if name in level.folders or self.name_in(name)}
+        for folder in level.folders.values():
+            kind = self._classifier.kind_of(folder, is_alone=submissions == {folder.name})
             if kind is FolderKind.STUDENT:
-                yield from self._attribute_student_folder(folder, section, is_among_sections)
+                yield from self._attribute_student_folder(folder, level)
             elif kind is FolderKind.SECTION:
                 yield from self.uploads(folder.files, depth + 1, f"{section} {folder.stem}".strip())
             elif kind is FolderKind.WRAPPER:
@@ -77,23 +88,23 @@ class NamedFolders:
     def _classifier(self) -> FolderClassifier:
         return FolderClassifier(self.course_names, self.containers, self.is_on_roster)
 
-    def _attribute_loose_files(
-        self, files: Sequence[File], depth: int, section: str, with_notebooks: set[str]
-    ) -> Iterator[Upload]:
-        """Attribute the files that are not in a folder at this depth.
+    def _attribute_loose_files(self, level: _FolderLevel) -> Iterator[Upload]:
+        students_with_notebooks = {self.name_in(name) for name in level.notebook_entries}
+        for name, files in level.loose_files.items():
+            if name in level.notebook_entries:
+                student = self.name_in(name)
+            else:
+                student = self._owner_of_attachment(name, students_with_notebooks)
+            for file in files:
+                yield _upload(file, level.depth, student, level.section)
 
-        `with_notebooks` has the names at this depth that are notebooks or contain one. Another file, such as
-        ada.pdf, is attributed only if its student has a notebook here or is on the roster.
-        """
-        students = {self.name_in(name) for name in with_notebooks}
-        loose_files = [file for file in files if len(file.parts) == depth + 1]
-        for name, same_name in group_by_part(loose_files, depth).items():
-            without_suffix, _, _ = name.rpartition(".")
-            student = self.name_in(name if name in with_notebooks else without_suffix)
-            if student and student not in students and not self.is_on_roster(student):
-                student = ""
-            for file in same_name:
-                yield _upload(file, depth, student, section)
+    def _owner_of_attachment(self, name: str, students_with_notebooks: set[str]) -> str:
+        """Return "ada" for a file such as ada.pdf if she has a notebook or is on the roster, or else ""."""
+        without_suffix, _, _ = name.rpartition(".")
+        student = self.name_in(without_suffix)
+        if student and (student in students_with_notebooks or self.is_on_roster(student)):
+            return student
+        return ""
 
     def _leave_unattributed(self, folder: SubmittedFolder) -> Iterator[Upload]:
         """Yield uploads without a student, with a message that asks the instructor for the layout."""
@@ -102,19 +113,17 @@ class NamedFolders:
         for file in folder.files:
             yield Upload(file, layout=LAYOUT, problem=problem)
 
-    def _attribute_student_folder(
-        self, folder: SubmittedFolder, section: str, is_among_sections: bool
-    ) -> Iterator[Upload]:
+    def _attribute_student_folder(self, folder: SubmittedFolder, level: _FolderLevel) -> Iterator[Upload]:
         """Give all of a folder's files to one student, with a warning if they may be several people's."""
         student = self.name_in(folder.name) if folder.is_archive else folder.name
         doubt = ""
-        if self._classifier.may_be_shared(folder, student, is_among_sections):
+        if may_be_shared(self._classifier, folder, student, is_among_sections=level.has_sections):
             others = listed(self._classifier.possible_students(folder))
             doubt = f"{folder.name} was taken to be one student, but may be the folder of {others}; {ADVICE}"
 
         times = {} if folder.is_archive else _nbgrader_times(folder)
         for file in folder.files:
-            upload = _upload(file, folder.depth, student, section)
+            upload = _upload(file, folder.depth, student, level.section)
             upload = replace(upload, time=times.get(file.parts[:-1], ""))
             yield upload.doubted(doubt) if doubt else upload
 

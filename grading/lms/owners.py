@@ -4,8 +4,8 @@ On input, each ``Upload`` (a submitted file) names its submitter as the download
 output, there is an upload for each person behind that name, and its `student` is that person's folder, such
 as "ada" or "ben". Files whose owner is unknown are reported and left out.
 
-A *download* is the list of uploads from one archive or folder, usually from a learning management system
-(LMS). An ``Author`` holds one person's identifiers while their folder is chosen.
+A *batch* has the uploads from one *download*, an archive or folder of submissions.
+An ``Author`` holds one person's identifiers while their folder is chosen.
 """
 
 from __future__ import annotations
@@ -13,22 +13,34 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import NamedTuple
 
 from grading.classroom.identity import Origin
 from grading.content.course import CourseLab
-from grading.lms.authors import Author, ClassList, assign_folders
-from grading.lms.ledger import Fate, Ledger
+from grading.lms.author import Author
+from grading.lms.author_folders import assign_folders
+from grading.lms.authors import ClassList
+from grading.lms.batches import UploadBatch
+from grading.lms.ledger import Ledger
 from grading.lms.roster import Roster
 from grading.lms.student_folders import StudentFolders
-from grading.lms.upload_details import content, is_from_service
-from grading.lms.uploads import Upload, joined, listed
-from labkit.notebook.course.lab import CourseError
-
-UNOWNED = "its path does not identify a student; collect it separately with --student NAME"
+from grading.lms.unowned_uploads import drop_unowned
+from grading.lms.upload_details import content
+from grading.lms.uploads import Upload, joined
 
 
-_SubmitterKey = tuple[str, Origin]
-"""A submitter's name and identifiers, as returned by ``_submitter_key``."""
+class _Submitter(NamedTuple):
+    """A person or group, as the download names them. It is equal for all of their uploads."""
+
+    name: str
+    identifiers: Origin
+
+    @classmethod
+    def of(cls, upload: Upload) -> _Submitter:
+        without_file_details = replace(
+            upload.origin, return_as="", marked_late=False, notes="", upload_number=0
+        )
+        return cls(upload.student, without_file_details)
 
 
 @dataclass
@@ -47,61 +59,37 @@ class OwnerAssignment:
     rejected_notebooks: int = 0
     """The number of course notebooks so far whose author could not be given a folder."""
 
-    def assign(
-        self, downloads: list[list[Upload]], lab_ids: list[str], folders: StudentFolders
-    ) -> list[list[Upload]]:
-        """Reserve a folder for each author, and return the uploads with ``student`` set to its name.
+    def assign(self, batches: Sequence[UploadBatch], folders: StudentFolders) -> list[UploadBatch]:
+        """Reserve a folder for each author, and return the uploads with ``student`` set to its name."""
+        batches = [
+            UploadBatch(drop_unowned(uploads, self.student, self.ledger), lab) for uploads, lab in batches
+        ]
+        members = self._members_by_submitter(batches)
+        self._fill_in_folders([author for group in members.values() for author in group], folders)
+        return [UploadBatch(self._credit_members(uploads, members), lab) for uploads, lab in batches]
 
-        `lab_ids` has the lab that each download is for, or "" if that is unknown.
-        """
-        downloads = [self._drop_unowned(download) for download in downloads]
-        members = self._members_by_submitter(downloads, lab_ids)
-
-        everyone = [author for group in members.values() for author in group]
+    def _fill_in_folders(self, authors: Sequence[Author], folders: StudentFolders) -> None:
+        """Update the authors in place, so that each has a `folder`, or a `problem` that says why not."""
         if self.roster:
-            self.roster.identify(everyone, folders)
+            self.roster.identify(authors, folders)  # sets `row`, and proposes a folder name
         if self.student:
-            self._assign_named_folder(everyone, folders)
-        assign_folders(everyone, folders)
+            self._assign_named_folder(authors, folders)
+        assign_folders(authors, folders)  # for those who have none yet
 
-        return [self._credit_members(download, members) for download in downloads]
-
-    def _drop_unowned(self, download: Sequence[Upload]) -> list[Upload]:
-        """Return the uploads whose student is known, and report the others as not collected."""
-        self.ledger.enter((upload for upload in download if upload.is_metadata), Fate.IGNORED)
-        uploads = [upload for upload in download if not upload.is_metadata]
-        if self.student:
-            return _all_owned_by(self.student, uploads)
-        self._reject_unowned([upload for upload in uploads if not upload.student])
-        return [upload for upload in uploads if upload.student]
-
-    def _reject_unowned(self, uploads: Sequence[Upload]) -> None:
-        """Report uploads without a student, with one message for each reason and top-level file or folder."""
-        groups: dict[tuple[str, tuple[str, ...]], list[Upload]] = {}
-        for upload in uploads:
-            reason = upload.problem or UNOWNED
-            archive_or_file = upload.file.outer or upload.file
-            top_level = archive_or_file.parts[:1]
-            groups.setdefault((reason, top_level), []).append(upload)
-        for (reason, _), group in groups.items():
-            self.ledger.reject(group, reason)
-
-    def _members_by_submitter(
-        self, downloads: list[list[Upload]], lab_ids: list[str]
-    ) -> dict[_SubmitterKey, list[Author]]:
+    def _members_by_submitter(self, batches: Sequence[UploadBatch]) -> dict[_Submitter, list[Author]]:
         """Return the people behind each submitter: a group's members, or else just the submitter."""
-        members: dict[_SubmitterKey, list[Author]] = {}
-        for download, lab in zip(downloads, lab_ids, strict=True):
+        members: dict[_Submitter, list[Author]] = {}
+        for download, lab in batches:
             # Course notebooks come first, because a submitter's first upload determines their lab.
             for upload in sorted(download, key=lambda upload: not self._is_course_notebook(upload)):
-                key = _submitter_key(upload)
+                key = _Submitter.of(upload)
                 if key not in members:
                     author = self._author(upload, lab or content(upload).lab)
                     members[key] = self.roster.members(author) if self.roster else [author]
         return members
 
     def _author(self, upload: Upload, lab: str | None) -> Author:
-        student, origin = _submitter_key(upload)
+        student, origin = _Submitter.of(upload)
         if self.times and origin.service == "moodle" and self.times.has_namesakes(student):
             # Moodle's worksheet lists several students with this name. Append the participant number to keep
             # their folders distinct, even if only one of them has submitted so far.
@@ -126,13 +114,13 @@ class OwnerAssignment:
                 )
 
     def _credit_members(
-        self, download: Sequence[Upload], members: Mapping[_SubmitterKey, list[Author]]
+        self, download: Sequence[Upload], members: Mapping[_Submitter, list[Author]]
     ) -> list[Upload]:
         """Return a copy of each upload for each of its authors. Report those whose author got no folder."""
         assigned = []
         rejected: dict[str, list[Upload]] = {}
         for upload in download:
-            for author in members[_submitter_key(upload)]:
+            for author in members[_Submitter.of(upload)]:
                 if author.problem:
                     rejected.setdefault(author.problem, []).append(upload)
                 if author.folder:
@@ -145,23 +133,6 @@ class OwnerAssignment:
 
     def _is_course_notebook(self, upload: Upload) -> bool:
         return content(upload).lab in self.labs
-
-
-def _all_owned_by(student: str, uploads: Sequence[Upload]) -> list[Upload]:
-    """Give all uploads to `student`. Raises CourseError if an LMS says that they are several people's."""
-    submitters = {upload.student for upload in uploads if is_from_service(upload) and upload.student}
-    distinct_files = {id(upload.file) for upload in uploads}
-    is_group_work = len(distinct_files) < len(uploads)  # a group's file has an upload for each member
-    if len(submitters) > 1 and not is_group_work:
-        raise CourseError(
-            f"--student is for one student's files, but these are from {listed(sorted(submitters))}."
-        )
-    return [Upload(upload.file, student, name=upload.name) for upload in uploads]
-
-
-def _submitter_key(upload: Upload) -> _SubmitterKey:
-    """Return a key that is equal for all uploads of one submitter, by clearing the per-file metadata."""
-    return upload.student, replace(upload.origin, return_as="", marked_late=False, notes="", upload_number=0)
 
 
 def _credited_to(upload: Upload, author: Author) -> Upload:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from grading.classroom.names import folded, word_characters
 from grading.classroom.record import Record, authors_of
-from grading.classroom.report import replacing
+from grading.classroom.safe_output import replacing
 from grading.content.course import CourseLab
 from labkit.loading.cell_text import as_python
 from labkit.nodes.plain import counted

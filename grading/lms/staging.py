@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import tzinfo
+from typing import NamedTuple
 
 from grading.classroom.unread_files import wrong_format
 from grading.content.course import CourseLab
@@ -34,6 +35,14 @@ REJECTION_NOTES_MAX = 3
 """The number of notes about rejected files that a submission keeps. The ledger reports all of them."""
 
 
+class _SortedNotebooks(NamedTuple):
+    by_lab: dict[str, list[Upload]]
+    rejection_notes: list[str]
+    """A note for each notebook that is unreadable, or was uploaded for the wrong lab."""
+    unrelated: list[Upload]
+    """The unwanted notebooks that merely came with a copy of the course."""
+
+
 @dataclass(frozen=True)
 class Chooser:
     """Groups a student's files by lab. If `only` is a lab number, other labs are skipped."""
@@ -52,30 +61,33 @@ class Chooser:
         Every candidate file is either used or reported.
         """
         self.ledger.enter(own, Fate.ATTRIBUTED)  # "not needed", unless it is collected or rejected later
-        by_lab: dict[str, list[Upload]] = {}
-        unrelated = []  # unwanted notebooks that merely came with a copy of the course
-        rejection_notes = []
+        notebooks = self._sort_notebooks(own)
+        if not notebooks.by_lab:
+            return self._empty_submission(own, notebooks)
+
+        order = AttemptOrder(self.zone)
+        choices = []
+        for lab_id, candidates in self._started_labs(notebooks.by_lab).items():
+            choice = choose_submission(self.labs[lab_id], candidates, own, order, self.ledger)
+            choice.notes += notebooks.rejection_notes[:REJECTION_NOTES_MAX]
+            choice.manifests = [content(upload).manifest for upload in order.latest_first(own)]
+            choices.append(choice)
+        return choices
+
+    def _sort_notebooks(self, own: Sequence[Upload]) -> _SortedNotebooks:
+        """Group the wanted notebooks by lab, and enter the rejected ones in the ledger."""
+        notebooks = _SortedNotebooks(by_lab={}, rejection_notes=[], unrelated=[])
         for upload in own:
             if not upload.file.is_notebook:
                 continue
             lab_id = content(upload).lab
             if lab_id and self._is_wanted(lab_id):
-                by_lab.setdefault(lab_id, []).append(upload)
+                notebooks.by_lab.setdefault(lab_id, []).append(upload)
             elif reason := self._rejection_reason(upload):
-                rejection_notes.append(reject_with_note(self.ledger, [upload], reason))
+                notebooks.rejection_notes.append(reject_with_note(self.ledger, [upload], reason))
             else:
-                unrelated.append(upload)
-        if not by_lab:
-            return self._report_missing_notebook(own, unrelated, rejection_notes)
-
-        order = AttemptOrder(self.zone)
-        choices = []
-        for lab_id, candidates in self._started_labs(by_lab).items():
-            choice = choose_submission(self.labs[lab_id], candidates, own, order, self.ledger)
-            choice.notes += rejection_notes[:REJECTION_NOTES_MAX]
-            choice.manifests = [content(upload).manifest for upload in order.latest_first(own)]
-            choices.append(choice)
-        return choices
+                notebooks.unrelated.append(upload)
+        return notebooks
 
     def _is_wanted(self, lab_id: str) -> bool:
         return lab_id in self.labs and self.only in ("", lab_id)
@@ -90,33 +102,37 @@ class Chooser:
             return f"it is a notebook of lab {content(upload).lab}, not of lab {self.only}"
         return "it is not a notebook of this course"
 
-    def _report_missing_notebook(
-        self, uploads: Sequence[Upload], unrelated: Sequence[Upload], rejection_notes: list[str]
-    ) -> list[Choice]:
+    def _empty_submission(self, uploads: Sequence[Upload], notebooks: _SortedNotebooks) -> list[Choice]:
         """Report the files of a student who has no usable notebook.
 
-        `unrelated` are other labs' notebooks in a copy of the course.
         If the lab is known, return an empty submission, so that the tables show the student and the reason.
         """
         latest = max(uploads, key=AttemptOrder(self.zone).attempt_of)
-        if unrelated and not rejection_notes:
-            wanted = f"lab {self.only}" if self.only else "this course"
-            reason = f"it is not a notebook of {wanted}, and this student has none"
-            rejection_notes = [reject_with_note(self.ledger, unrelated[:1], reason)]
-        if unrelated and is_in_home(latest):
+        notes = notebooks.rejection_notes or self._reject_first(notebooks.unrelated)
+        if notebooks.unrelated and is_in_home(latest):
             return []  # a home directory with only other labs is not a submission
 
-        files = work_in_other_formats(uploads)
-        if not files and not rejection_notes:
-            files = list(uploads)  # there are only files such as a README, so name those
-        if files:
-            rejection_notes = rejection_notes[: REJECTION_NOTES_MAX - 1]  # leave room for the next note
-            rejection_notes.append(reject_with_note(self.ledger, files, wrong_format(len(files))))
+        if work := work_in_other_formats(uploads):
+            notes = [*notes[: REJECTION_NOTES_MAX - 1], self._reject_format(work)]
+        elif not notes:  # there are only files such as a README, so name those
+            notes = [self._reject_format(uploads)]
 
         if not self.only:
             return []
-        reasons = joined(rejection_notes[:REJECTION_NOTES_MAX])
-        return [Choice(self.labs[self.only], latest, used=[], uncollected=reasons)]
+        return [
+            Choice(self.labs[self.only], latest, used=[], uncollected=joined(notes[:REJECTION_NOTES_MAX]))
+        ]
+
+    def _reject_first(self, unrelated: Sequence[Upload]) -> list[str]:
+        """Reject one notebook, if there is any, to stand for all of them. Return the notes about that."""
+        if not unrelated:
+            return []
+        wanted = f"lab {self.only}" if self.only else "this course"
+        reason = f"it is not a notebook of {wanted}, and this student has none"
+        return [reject_with_note(self.ledger, unrelated[:1], reason)]
+
+    def _reject_format(self, uploads: Sequence[Upload]) -> str:
+        return reject_with_note(self.ledger, uploads, wrong_format(len(uploads)))
 
     def _started_labs(self, by_lab: dict[str, list[Upload]]) -> dict[str, list[Upload]]:
         """Drop unstarted labs, which are present when a student uploads the whole course folder."""

@@ -11,23 +11,19 @@ that the submission came from. A ``Person`` holds identifiers as (kind, value) p
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
-from grading.classroom import fingerprints
 from grading.classroom.identity import Directory, Origin, identifiers, read_origin
 from grading.classroom.matching import KINDS, SERVICE_KINDS, Person, conflict
-from grading.classroom.names import is_printable
 from grading.classroom.results import one_student
 from grading.lms.files import normal
+from grading.lms.safe_names import NAME_BYTES_MAX, legacy_safe_name, safe_name, short_hash
 
-NAME_BYTES_MAX = 150
-HASH_CHARS = 8
+__all__ = ["NAME_BYTES_MAX", "StudentFolders", "safe_name"]
+
 STUDENT_ID_KINDS = {"student", "id"}
 """The kinds of identifier that may be a student ID."""
-UNSAFE_CHARACTER = re.compile(r'[/\\:*?"<>|]|^[.\s-]|[.\s]$')
-"""Matches a character that is unsafe anywhere in a file name, at its start, or at its end."""
 
 
 class StudentFolders:
@@ -42,12 +38,10 @@ class StudentFolders:
 
         # Unlike the indexes above, the two below cover only the students from earlier runs.
         known = []
-        for student, origins in self.origins.items():
-            known += [(student, origin) for origin in origins.values()]
-        self._earlier_students = Directory(
-            (student, identifiers(student, origin)) for student, origin in known
-        )
-        self._students_from_services = {student for student, origin in known if origin.service}
+        for folder, origins in self.origins.items():
+            known += [(folder, origin) for origin in origins.values()]
+        self._earlier_students = Directory((folder, identifiers(folder, origin)) for folder, origin in known)
+        self._students_from_services = {folder for folder, origin in known if origin.service}
 
     def reserve(self, student: str, origin: Origin, assignment: str) -> None:
         """Register the existing or planned folder `student` as belonging to the person in `origin`."""
@@ -78,7 +72,14 @@ class StudentFolders:
     def of(self, student: str, origin: Origin, assignment: str) -> str:
         """Return the name of the student folder for a submission.
 
-        Raises ValueError if the submission has no ID and the submitter's name resembles a known student's.
+        `student` is the submitter's name in the download. For "ada", the first rule that applies decides:
+
+            the folder lovelace has the same ID                       lovelace
+            the folder ada is someone else's, and her ID is 77        ada_77
+            she is in section monday, and ada_monday exists           ada_monday
+            the folder ada exists                                     ada
+            she has no ID, and resembles a student from a service     raises ValueError
+            otherwise                                                 ada
         """
         name = self._folder_name(student)
         person = Person.submitting(student, origin)
@@ -138,7 +139,7 @@ class StudentFolders:
         name = safe_name(text)
         if name in self.origins:
             return name
-        legacy = _sanitized(text, str.isprintable)  # earlier releases replaced zero-width joiners
+        legacy = legacy_safe_name(text)
         # Compare normalized names, because macOS may store accented letters in decomposed form (NFD).
         spellings = normal(name), normal(legacy)
         return next((other for other in self.origins if normal(other) in spellings), name)
@@ -165,30 +166,8 @@ class StudentFolders:
         return len(sections) > 1 or bool(conflict(person, Person.submitting(folder, other)))
 
 
-def safe_name(text: str) -> str:
-    """Sanitize `text` for use as a file name. A name that was changed gets a hash suffix for uniqueness.
-
-    >>> safe_name("Zoë O'Neill"), safe_name("../x")
-    ("Zoë O'Neill", '_._x-f646b57e')
-    """
-    return _sanitized(text, is_printable)
-
-
-def _sanitized(text: str, is_allowed: Callable[[str], bool]) -> str:
-    name = "".join(character if is_allowed(character) else "_" for character in text)
-    name = UNSAFE_CHARACTER.sub("_", name)
-    name = name.encode()[:NAME_BYTES_MAX].decode(errors="ignore")
-    # ``grade`` would take a folder named "submitted" to hold the whole class.
-    is_usable = name == text and name not in ("", "submitted")
-    return name if is_usable else f"{name}-{_short_hash(text)}"
-
-
 def _distinguishing_suffix(person: Person, origin: Origin) -> str:
-    return origin.id or origin.email or origin.section or _short_hash(repr(person))
-
-
-def _short_hash(text: str) -> str:
-    return fingerprints.digest([text])[:HASH_CHARS]
+    return origin.id or origin.email or origin.section or short_hash(repr(person))
 
 
 def _ids(person: Person) -> set[tuple[str, str]]:

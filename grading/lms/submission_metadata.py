@@ -22,51 +22,45 @@ from grading.classroom.identity import Origin
 from grading.lms.choice import Choice
 from grading.lms.delivery import TIME, write_origin
 from grading.lms.roster import Roster
-from grading.lms.student_folders import StudentFolders
-from grading.lms.times import Listed, contradict, look_up
+from grading.lms.times import Listed, contradict
 from grading.lms.upload_details import is_from_service
 from grading.lms.uploads import Upload, joined
-
-
-def look_up_listings(
-    times_file: Roster, uploads: Sequence[Upload], folders: StudentFolders, assignment: str
-) -> tuple[dict[str, Listed], list[str]]:
-    """Return each student's listing, and the names in the times file that match nobody.
-
-    Students from earlier runs are matched too, so that their rows are not given to someone else.
-    `assignment` is the name of the lab's folder, such as "09_raft".
-    """
-    listings, unused = look_up(times_file, _origins_by_student(uploads, folders, assignment))
-    _share_times_in_groups(listings, uploads)
-    return listings, unused
 
 
 def write_metadata(
     folder: Path, choice: Choice, listing: Listed, times_file: Roster | None, zone: tzinfo | None
 ) -> None:
     """Write the timestamp and metadata files of the submission in `folder`, made of `choice`'s files."""
-    latest_upload = choice.latest
-    notebooks = choice.used
-    notebooks_and_programs = [*notebooks, *choice.programs]
-    uploads = notebooks_and_programs or [latest_upload]
-    last_saved = _last_saved(choice.graded() or uploads)
-    time = listing.time or last_saved or latest_upload.time
-    if time:
+    if time := _submission_time(choice, listing):
         (folder / TIME).write_text(time + "\n", encoding="utf-8", errors="replace")
 
+    origin = _combined_origin(choice)
+    time_notes = joined([listing.doubt, _time_doubt(choice.latest, listing, times_file, zone)])
+    origin = replace(origin, email=origin.email or listing.email, due=listing.due, time_notes=time_notes)
+    write_origin(folder, origin)
+
+
+def _submission_time(choice: Choice, listing: Listed) -> str:
+    last_saved = _last_saved(choice.graded() or _chosen_uploads(choice))
+    return listing.time or last_saved or choice.latest.time
+
+
+def _combined_origin(choice: Choice) -> Origin:
+    """Merge the metadata of the submission's files."""
+    uploads = _chosen_uploads(choice)
     # Take the identifiers from the first upload that came from a service such as Canvas, if any did.
-    origin = max([latest_upload, *uploads], key=is_from_service).origin
-    upload_notes = [upload.origin.notes for upload in uploads]
-    origin = replace(
-        origin,
-        email=origin.email or listing.email,
-        notes=joined(upload_notes + choice.notes),
-        time_notes=joined([listing.doubt, _time_doubt(latest_upload, listing, times_file, zone)]),
-        due=listing.due,
+    identified = max([choice.latest, *uploads], key=is_from_service)
+    return replace(
+        identified.origin,
+        notes=joined([upload.origin.notes for upload in uploads] + choice.notes),
         uncollected=choice.uncollected,
         upload_number=max(upload.origin.upload_number for upload in uploads),
     )
-    write_origin(folder, origin)
+
+
+def _chosen_uploads(choice: Choice) -> list[Upload]:
+    """Return the notebooks and programs. If none was usable, the student's latest upload stands in."""
+    return [*choice.used, *choice.programs] or [choice.latest]
 
 
 def _time_doubt(latest: Upload, listing: Listed, times_file: Roster | None, zone: tzinfo | None) -> str:
@@ -83,29 +77,3 @@ def _last_saved(uploads: Sequence[Upload]) -> str:
     """Return the time of the last save among files in a home directory, or "" if there are none."""
     times = [upload.file.changed for upload in uploads if upload.file.changed]
     return max(times).isoformat() if times else ""
-
-
-def _origins_by_student(
-    uploads: Sequence[Upload], folders: StudentFolders, assignment: str
-) -> dict[str, Origin]:
-    """Return every known student's identifiers. Prefer those from a service, then those in `uploads`."""
-    origins = {student: folders.origin(student, assignment) for student in folders.origins}
-    for upload in sorted(uploads, key=is_from_service):
-        if is_from_service(upload) or not origins[upload.student].service:
-            origins[upload.student] = upload.origin
-    return origins
-
-
-def _share_times_in_groups(listings: dict[str, Listed], uploads: Sequence[Upload]) -> None:
-    """Give a group member without a listed time the time of the member who submitted."""
-    listing_by_group = {}
-    for upload in uploads:
-        listing = listings.get(upload.student, Listed())
-        if upload.origin.group and listing.time:
-            listing_by_group[upload.origin.group] = listing
-
-    for upload in uploads:
-        listing = listings.get(upload.student, Listed())
-        group_listing = listing_by_group.get(upload.origin.group)
-        if group_listing and not listing.time:
-            listings[upload.student] = replace(group_listing, email="", due=listing.due or group_listing.due)

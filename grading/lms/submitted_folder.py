@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from grading.lms.contents import ARCHIVE_SUFFIX
+from grading.lms.archives import ARCHIVE_SUFFIX
 from grading.lms.files import File
 
 Parts = tuple[str, ...]

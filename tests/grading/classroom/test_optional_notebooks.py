@@ -11,7 +11,6 @@ from grading.classroom.grade import work_of
 from grading.classroom.submissions import Location, read_submission
 from grading.classroom.weights import Weights
 from grading.content.course import open_lab
-from grading.lms import download
 from grading.untrusted.judge import LabJudge
 from tests.testkit.instructor import write_files
 from tests.testkit.sample_class import cells_of, save, with_answers
@@ -84,7 +83,7 @@ def test_only_required_work_makes_a_home_directory_late(notebooks, tmp_path, mon
     monkeypatch.chdir(write_files(tmp_path, files))
     Path("home/ada/distributed-systems/.labkit").mkdir(parents=True)
     saved = {SLOPPY: LATE}
-    monkeypatch.setattr(download, "_changed", lambda path: saved.get(path.name, ON_TIME))
+    monkeypatch.setattr("grading.lms.home_files._changed", lambda path: saved.get(path.name, ON_TIME))
 
     def collect():
         save(notebooks, Path("home/ada/distributed-systems/labs/05_quorums"))

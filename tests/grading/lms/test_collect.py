@@ -161,7 +161,7 @@ def test_the_limits_are_enforced(instructor, full, monkeypatch):
 
 
 def test_too_many_files_are_refused_before_anything_is_written(instructor, download, monkeypatch):
-    monkeypatch.setattr("grading.lms.download.FILES_MAX", 2)
+    monkeypatch.setattr("grading.lms.folder_listing.FILES_MAX", 2)
     source = download({f"{name}.ipynb": instructor.notebook() for name in "abc"})
     assert "more than 2 files" in instructor.run("collect", source, status=2)
     assert not Path("submitted").exists()

@@ -69,8 +69,8 @@ def test_notebooks_are_recognized_by_content_and_inside_archives(c):
 
 
 def test_an_unusable_archive_is_named_and_affects_nobody_else(c, monkeypatch):
-    monkeypatch.setattr("grading.lms.contents.ARCHIVE_FILES_MAX", 5)
-    monkeypatch.setattr("grading.lms.contents.ARCHIVE_BYTES_MAX", 100_000)
+    monkeypatch.setattr("grading.lms.archives.ARCHIVE_FILES_MAX", 5)
+    monkeypatch.setattr("grading.lms.archives.ARCHIVE_BYTES_MAX", 100_000)
     good = zipped({"a.ipynb": c.full})
     archives = {
         "cut.zip": (good[:-30], "damaged"),
