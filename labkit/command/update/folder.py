@@ -24,7 +24,8 @@ from labkit.command.update.course_files import (
     must_keep_handout,
 )
 from labkit.command.update.folder_update import BACKUPS, DISK_FULL, FolderUpdate
-from labkit.command.update.notebooks import ReleasedNotebook, write_changes
+from labkit.command.update.notebook_plan import ReleasedNotebook
+from labkit.command.update.notebooks import write_changes
 from labkit.command.update.notices import Notice
 from labkit.command.update.record import read_record
 from labkit.command.update.unreleased import lab_of, repairs

@@ -8,41 +8,30 @@
 To detect edits, the folder's *record* stores the digest of every version of a file that an update may have
 written. A file that matches none of them was edited by the learner. These digests, computed by ``digest_of``,
 are in ``record.known``. ``record.delivered`` has only the digest of each file's latest delivered version.
-
-A *handout* is a version of the course that an instructor has prepared for a class. It may omit some labs.
 """
 
 from __future__ import annotations
 
 import errno
 from collections.abc import Iterator, Mapping
-from contextlib import suppress
+from contextlib import contextmanager
 from pathlib import Path
 
 from labkit.command.update import files
 from labkit.command.update.cells import cells_of, digest_of
-from labkit.command.update.course_files import (
-    SYSTEM_FILES,
-    is_handout,
-    must_keep_handout,
-)
-from labkit.command.update.moves import hidden_files, is_loaded_as_checks, moved_files
-from labkit.command.update.notebooks import ReleasedNotebook, update_notebook
-from labkit.command.update.notes import lab_of_notes
+from labkit.command.update.moves import hidden_files, moved_files
+from labkit.command.update.notebook_plan import ReleasedNotebook
+from labkit.command.update.notebooks import update_notebook
 from labkit.command.update.notices import Notice
+from labkit.command.update.obsolete import files_of_old_layout, obsolete_files, remove_file
 from labkit.command.update.record import WHOLE_FILE, UpdateRecord, early_digests, is_newer, read_record
-from labkit.command.update.unreleased import lab_of
 from labkit.nodes.plain import counted
-from labkit.notebook.course.folder import RECORD, lab_folders
+from labkit.notebook.course.folder import RECORD
 
 BACKUPS = Path(".labkit", "backups")
 NAMES_MAX = 3
 """The maximum number of file names to list in one error message."""
 DISK_FULL = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
-
-
-def _lab_ids(course: Path) -> set[str]:
-    return {lab_folder.name[:2] for lab_folder in lab_folders(course)}
 
 
 class FolderUpdate:
@@ -71,6 +60,7 @@ class FolderUpdate:
         """The file digests of early releases, for folders without a record."""
         self.moves = moved_files(sources)
         """The new name of each file that the course has moved, by its old name."""
+        self._failed_by_cause: dict[str, list[str]] = {}
 
     def run(self) -> Iterator[Notice]:
         """Perform the update, and yield the messages for the learner."""
@@ -84,30 +74,38 @@ class FolderUpdate:
         # Save the new digests first, so that after a crash, updated files are not mistaken for edited ones.
         self._record_release()
 
-        failed_by_cause: dict[str, list[str]] = {}
-        obsolete = self._obsolete()
-        for name in [*self.sources, *obsolete]:
-            try:
-                if name in self.sources:
-                    yield from self._deliver(name)
-                else:
-                    yield from self._retire(name)
-            except OSError as error:
-                if error.errno in DISK_FULL or self.is_new:
-                    raise
-                cause = error.strerror or str(error)
-                failed_by_cause.setdefault(cause, []).append(name)
+        obsolete = obsolete_files(self.course, self.folder, self.record.known.keys() - self.sources.keys())
 
-        for cause, names in failed_by_cause.items():
+        for name in self.sources:
+            with self._collecting_failure(name):
+                yield from self._deliver(name)
+        for name in obsolete:
+            with self._collecting_failure(name):
+                yield from self._retire(name)
+
+        for cause, names in self._failed_by_cause.items():
             yield _failure_notice(names, cause)
-        if not failed_by_cause:
+        if not self._failed_by_cause:
             yield from hidden_files(self.folder, self.moves.keys() & obsolete)
         self.record.save(self.folder)
+
+    @contextmanager
+    def _collecting_failure(self, name: str) -> Iterator[None]:
+        """Let the update continue if one file fails, unless the disk is full or the folder is new."""
+        try:
+            yield
+        except OSError as error:
+            if error.errno in DISK_FULL or self.is_new:
+                raise
+            cause = error.strerror or str(error)
+            self._failed_by_cause.setdefault(cause, []).append(name)
 
     def _record_release(self) -> None:
         """Add the version and the digests of the new release to the record, and save it."""
         self.record.version = self.version
-        self._record_moved_files()
+        # Only recorded files are ever removed, and an early release may have copied these without a record.
+        for name in files_of_old_layout(self.folder, self.moves, self.record.known):
+            self.record.add_known(name, digests={})
         for name, source in self.sources.items():
             if name in self.notebooks:
                 self.record.add_known(name, self.notebooks[name].digests)
@@ -115,30 +113,6 @@ class FolderUpdate:
                 self.record.add_known(name, {WHOLE_FILE: digest_of(source.read_bytes())})
         files.remove_leftovers(self.folder / RECORD)
         self.record.save(self.folder)
-
-    def _record_moved_files(self) -> None:
-        """Add the old names of moved files to a record that lacks them, so that they count as obsolete.
-
-        The course has moved files such as a lab's ``checks.py`` into subfolders. A lab without ``checks.py``
-        has the new layout already, so a file with an old name in it is the learner's own.
-        """
-        for old, new in self.moves.items():
-            if new not in self.record.known and (self.folder / old).with_name("checks.py").is_file():
-                self.record.add_known(old, {})
-
-    def _obsolete(self) -> list[str]:
-        """Return the files that an earlier update copied, but that the course no longer contains."""
-        if must_keep_handout(self.course, self.folder):
-            return []
-        absent = sorted(self.record.known.keys() - self.sources.keys())
-        absent = [name for name in absent if not SYSTEM_FILES.search(name)]
-        if not is_handout(self.course):
-            return absent
-
-        # The learner keeps the files and notes of labs that the handout omits.
-        released = _lab_ids(self.course) | {""}  # "" stands for the files that belong to no lab
-        unreleased = _lab_ids(self.folder) - released
-        return [name for name in absent if lab_of(name) in released and lab_of_notes(name) not in unreleased]
 
     def _deliver(self, name: str) -> Iterator[Notice]:
         """Create or update one file in the learner's folder."""
@@ -185,30 +159,9 @@ class FolderUpdate:
         if new_name and not (self.folder / new_name).is_file():
             return  # the new file could not be written, so the next update tries again
         if (self.folder / name).is_file():
-            yield from self._remove_file(name, new_name)
+            yield from remove_file(self.folder, name, new_name, self._is_edited)
         del self.record.known[name]
         self.record.delivered.pop(name, None)
-
-    def _remove_file(self, name: str, new_name: str | None) -> Iterator[Notice]:
-        """Delete a file, unless it is a notebook or was edited.
-
-        An edited file is renamed if it would otherwise shadow or duplicate the code that replaces it.
-        """
-        target = self.folder / name
-        would_interfere = bool(new_name) or is_loaded_as_checks(name)
-        if would_interfere and self._is_edited(name):
-            copy = files.copy_aside(target)
-            reason = f"has moved to {new_name}" if new_name else "is no longer part of the course"
-            yield Notice(
-                f"{name} {reason}. Yours is saved as {copy.name}; copy over any changes that you still need."
-            )
-            target.unlink()
-        elif name.endswith(".ipynb") or self._is_edited(name):
-            yield Notice(f"{name} is no longer part of the course. It was kept; delete it when you like.")
-        else:
-            target.unlink()
-            with suppress(OSError):  # rmdir fails unless the folder is now empty
-                target.parent.rmdir()
 
     def _is_edited(self, name: str) -> bool:
         """Whether a file differs from every released version, in more than its line endings."""

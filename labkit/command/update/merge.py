@@ -12,8 +12,6 @@ For example::
     the learner has:       intro     ANSWER
     the new release has:   intro v2  exercise v2  chart  summary
     the result is:         intro v2  ANSWER              summary
-
-An *index* counts cells in the learner's notebook, and a *position* counts cells in the new release.
 """
 
 from __future__ import annotations
@@ -24,11 +22,11 @@ from dataclasses import dataclass, field
 from operator import attrgetter
 from typing import Any
 
+from labkit.command.update.alignment import LearnersCell, NewlyReleasedCell, PairedCell, align
 from labkit.command.update.cells import DigestedCell, digest_of
 from labkit.command.update.history import Digests
-from labkit.command.update.matching import match_to_release
-from labkit.command.update.origins import CellOrigin, answers_in, find_origins, id_in_metadata
-from labkit.command.update.placement import place_added_cells
+from labkit.command.update.origins import CellOrigin, find_origins
+from labkit.command.update.released_ids import answers_in, id_in_metadata
 from labkit.notebook.course.cells import OUTCOME_SUFFIX, exercise_of, kind_of
 
 VALID_ID = re.compile(r"[a-zA-Z0-9_-]{1,64}")
@@ -72,81 +70,39 @@ def merge(
     `base` describes the common ancestor: it holds the digests of the cells that the learner received, by id.
     `history` contains the digests of other released versions of the cells.
     """
-    cells = list(old)
-    # An origin says which released cell a cell came from, and whether the learner edited or deleted it.
-    origins = find_origins(cells, new, base, history or {})
-    origin_by_position = match_to_release(origins, new)
-    position_by_index = _new_positions(origin_by_position)
-
-    merged = Merged()
-    removed_indexes = _record_removals(origins, position_by_index, base, merged)
-    indexes_to_insert_at = _plan_insertions(len(cells), position_by_index, removed_indexes, new)
-    answered = _answered_exercises(cells, removed_indexes)
+    learners_cells = list(old)
+    origins = find_origins(learners_cells, new, base, history or {})
+    entries, dropped = align(learners_cells, new, origins)
+    removed = [origin for origin in dropped if not origin.edited]
+    answered = _answered_exercises(learners_cells, removed)
     taken_ids = {cell.id for cell in new}
 
-    def insert_learners_cells(position: int) -> None:
-        for index in indexes_to_insert_at.get(position, ()):
-            raw = _as_learners_cell(cells[index], taken_ids)
-            taken_ids.add(raw["id"])
-            merged.cells.append(raw)
-            merged.learners_own.append(raw["id"])
-
-    for position, cell in enumerate(new):
-        insert_learners_cells(position)
-        origin = origin_by_position.get(position)
-        if origin is None:
-            if _is_wanted(cell.id, answered, merged):
+    merged = Merged(
+        removed=[origin.id for origin in removed],
+        orphaned=[origin.id for origin in dropped if origin.edited and origin.id in base],
+    )
+    for entry in entries:
+        match entry:
+            case PairedCell(learners, released, origin):
+                _append_common_cell(merged, learners, origin, released)
+            case LearnersCell(cell):
+                raw = _as_learners_cell(cell, taken_ids)
+                taken_ids.add(raw["id"])
+                merged.cells.append(raw)
+                merged.learners_own.append(raw["id"])
+            case NewlyReleasedCell(cell) if _is_wanted(cell.id, answered, merged):
                 merged.cells.append(cell.raw)
                 merged.added.append(cell.id)
-        elif origin.cell_index is not None:  # otherwise the learner has deleted the cell
-            _append_common_cell(merged, cells[origin.cell_index], origin, cell)
-    insert_learners_cells(len(new))
     return merged
 
 
-def _new_positions(origin_by_position: Mapping[int, CellOrigin]) -> dict[int, int]:
-    """Map the index of each cell that is in both notebooks to its position in the new release."""
-    return {
-        origin.cell_index: position
-        for position, origin in origin_by_position.items()
-        if origin.cell_index is not None
-    }
-
-
-def _record_removals(
-    origins: Iterable[CellOrigin],
-    matched_indexes: Container[int],
-    ancestor_ids: Container[str],
-    merged: Merged,
-) -> set[int]:
-    """Note in `merged` the released cells that the new release lacks. Return the indexes to remove."""
-    removed_indexes = set()
-    for origin in origins:
-        if origin.cell_index is None or origin.cell_index in matched_indexes:
-            continue
-        if not origin.edited:
-            merged.removed.append(origin.id)
-            removed_indexes.add(origin.cell_index)
-        elif origin.id in ancestor_ids:
-            merged.orphaned.append(origin.id)
-    return removed_indexes
-
-
-def _plan_insertions(
-    cell_count: int, position_by_index: dict[int, int], removed_indexes: set[int], new: Sequence[DigestedCell]
-) -> dict[int, list[int]]:
-    """Map positions in the new release to the indexes of the learner's own cells to insert there."""
-    released_positions = position_by_index | dict.fromkeys(removed_indexes, None)
-    added_indexes = set(range(cell_count)) - released_positions.keys()
-    return place_added_cells(added_indexes, released_positions, new)
-
-
-def _answered_exercises(cells: Sequence[DigestedCell], removed_indexes: Container[int]) -> set[str]:
+def _answered_exercises(cells: Sequence[DigestedCell], removed: Iterable[CellOrigin]) -> set[str]:
     """Return the exercises answered in any remaining cell. New starter code must not override those."""
+    removed_indexes = {origin.cell_index for origin in removed}
     answered: set[str] = set()
     for index, cell in enumerate(cells):
         if index not in removed_indexes:
-            answered.update(answers_in(cell))
+            answered.update(answers_in(cell.raw))
     return answered
 
 

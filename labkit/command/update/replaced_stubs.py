@@ -12,10 +12,13 @@ from pathlib import Path
 
 from labkit.command.update.cells import DigestedCell
 from labkit.command.update.merge import Merged
-from labkit.command.update.origins import answers_in
-from labkit.command.update.revisions import Revision, change_since, read_revisions, written_for
+from labkit.command.update.released_ids import answers_in
+from labkit.command.update.revisions import (
+    Revision,
+    read_revisions,
+    requirements_changed,
+)
 from labkit.notebook.course.cells import exercise_of, kind_of
-from labkit.notebook.course.changes import CHANGED
 from labkit.notebook.course.lab import Lab
 from labkit.notebook.program.project import project_of
 
@@ -54,8 +57,7 @@ def _answered_in_added_cells(merged: Merged) -> set[str]:
     exercises: set[str] = set()
     for raw in merged.cells:
         if raw["id"] in merged.learners_own:
-            cell = DigestedCell(id=raw["id"], digest="", raw=raw)  # only its text and type are needed
-            exercises.update(answers_in(cell))
+            exercises.update(answers_in(raw))
     return exercises
 
 
@@ -63,8 +65,7 @@ def _has_new_requirements(
     stub: DigestedCell, old_cells: Sequence[DigestedCell], revisions: Sequence[Revision]
 ) -> bool:
     """Whether `stub` changes the requirements of the stub that it replaces among `old_cells`."""
-    empty_cell = DigestedCell(id="", digest="", raw={"source": ""})
-    old_stub = next((cell for cell in old_cells if cell.id == stub.id), empty_cell)
-    old_digest = written_for(revisions, answer=old_stub.source, received=old_stub.digest)
-    change = change_since(revisions, old_digest, answer=old_stub.source, stub=stub.source)
-    return change is not None and change.kind == CHANGED
+    for old_stub in old_cells:
+        if old_stub.id == stub.id:
+            return requirements_changed(revisions, old_stub.source, old_stub.digest, stub.source)
+    return requirements_changed(revisions, old_stub="", old_digest="", new_stub=stub.source)

@@ -100,5 +100,15 @@ def change_since(revisions: Sequence[Revision], digest: str, answer: str, stub: 
     return Change(strongest_kind, notes)
 
 
+def requirements_changed(
+    revisions: Sequence[Revision], old_stub: str, old_digest: str, new_stub: str
+) -> bool:
+    """Whether an answer to `old_stub` may be wrong for `new_stub`. Pass "" for an unknown stub and digest."""
+    # Only an answer's signatures and docstrings are compared, so the old stub can stand for its answers.
+    digest = written_for(revisions, answer=old_stub, received=old_digest)
+    change = change_since(revisions, digest, answer=old_stub, stub=new_stub)
+    return change is not None and change.kind == CHANGED
+
+
 def _definition_digests(source: str) -> set[str]:
     return {digest_of(json.dumps(definition)) for definition in requirements_in(source)}

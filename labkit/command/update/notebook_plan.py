@@ -1,0 +1,136 @@
+"""Work out how a new release changes one of the learner's notebooks, without writing anything.
+
+A notebook's *stamp* is metadata with the version and the cell digests of the release that it is based on.
+A cell is *outdated* if the release has changed it, but the learner's edited version is kept.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from labkit.command.update.cells import DigestedCell, was_released_as
+from labkit.command.update.history import CellHistory, Digests, combined, read_history
+from labkit.command.update.merge import Merged, merge
+from labkit.command.update.notices import fresh_command
+from labkit.command.update.outdated import Outdated, find_outdated
+from labkit.command.update.record import is_newer
+from labkit.command.update.released_ids import has_lost_ids
+from labkit.command.update.stamp import Stamp, stamped
+from labkit.notebook.course.cells import kind_of
+from labkit.notebook.course.changes import changes_path
+
+
+@dataclass(frozen=True)
+class ReleasedNotebook:
+    """A notebook in the installed course."""
+
+    path: Path
+    version: str
+    cells: Sequence[DigestedCell]
+
+    @property
+    def digests(self) -> dict[str, str]:
+        """The digest of each cell, by id and in order."""
+        return {cell.id: cell.digest for cell in self.cells}
+
+    def fresh_copy(self) -> bytes:
+        """Return the unedited notebook's bytes, with the release stamp added to its metadata."""
+        return stamped(json.loads(self.path.read_bytes()), Stamp(self.version, self.digests))
+
+
+def plan_update(
+    target: Path,
+    old_cells: Sequence[DigestedCell],
+    stamp: Stamp,
+    release: ReleasedNotebook,
+    recorded: Digests,
+) -> NotebookPlan:
+    """Merge `release` into the cells of the learner's file `target`.
+
+    A cell counts as unedited if it matches any released version: one in the course's history file, or one
+    that earlier updates have `recorded` in the learner's folder.
+    """
+    history = read_history(release.path.parent).get(release.path.name, CellHistory())
+    received = stamp.cells or _assumed_base(old_cells, history)
+    released_versions = combined(history.digests, recorded)
+    merged = merge(old_cells, release.cells, received, released_versions)
+    outdated = find_outdated(release.path.parent, release.cells, merged, stamp)
+    return NotebookPlan(target, old_cells, stamp, release, merged, outdated)
+
+
+@dataclass(frozen=True)
+class NotebookPlan:
+    """The learner's file `target` as it is (`old_cells`, `stamp`), and as `release` would leave it."""
+
+    target: Path
+    old_cells: Sequence[DigestedCell]
+    stamp: Stamp
+    release: ReleasedNotebook
+    merged: Merged
+    outdated: Outdated
+
+    def is_needed(self) -> bool:
+        """Whether there is anything to write or to report."""
+        return bool(self.outdated.to_report) or self._has_legacy_changes_page() or self._has_changes()
+
+    def reason_not_to_write(self, *, downgrade: bool) -> str:
+        """Return the reason why the merged notebook is unsafe to write, or an empty string if it is safe."""
+        if is_newer(self.stamp.version, self.release.version) and not downgrade:
+            return (
+                f"{self.target.name} comes from labkit {self.stamp.version}, "
+                f"but the older {self.release.version} is installed, so it was not changed. "
+                "Upgrade labkit, or run labkit lab --downgrade."
+            )
+        is_mostly_unknown = 2 * len(self.merged.learners_own) > len(self.old_cells)
+        if has_lost_ids(self.old_cells) and is_mostly_unknown:
+            return (
+                f"{self.target.name} was not updated: it has no cell ids from the course, "
+                "and most of its text is unknown. "
+                f"To get a fresh copy and keep yours next to it, run: {fresh_command(self.target)}"
+            )
+        return ""
+
+    def _has_changes(self) -> bool:
+        """Whether the release changes this notebook.
+
+        An unaffected notebook must not be rewritten, because that would undo any reordering of its cells.
+        """
+        if self.merged.updated or self.merged.added or self.merged.removed or self.merged.orphaned:
+            return True
+        if self._has_changed_points():
+            return True
+        if self.stamp.cells:
+            # The order of the cells counts too.
+            return list(self.stamp.cells.items()) != list(self.release.digests.items())
+        return [cell.raw["source"] for cell in self.old_cells] != [raw["source"] for raw in self.merged.cells]
+
+    def _has_changed_points(self) -> bool:
+        """Whether the release changes the points in any cell's nbgrader metadata."""
+        points = {cell.id: cell.nbgrader.get("points") for cell in self.release.cells}
+        comparable = [cell for cell in self.old_cells if cell.id in points and cell.nbgrader]
+        return any(cell.nbgrader.get("points") != points[cell.id] for cell in comparable)
+
+    def _has_legacy_changes_page(self) -> bool:
+        """Whether NAME-changes.md is from an older labkit, which took rewordings for new requirements."""
+        # That labkit did not record in the stamp which starter code each outdated answer was written for.
+        return (
+            bool(self.outdated.answered_stubs)
+            and not self.stamp.answered_stubs
+            and changes_path(self.target).is_file()
+        )
+
+
+def _assumed_base(old_cells: Sequence[DigestedCell], history: CellHistory) -> dict[str, str]:
+    """Infer the merge base of a notebook without a stamp: the first release's ids, with empty digests.
+
+    If an unedited cell's text is not in the history, the notebook came from an unknown build. In that case,
+    return an empty base, so that missing cells are added instead of being treated as deleted by the learner.
+    """
+    for cell in old_cells:
+        is_unedited = cell.id in history.digests and was_released_as(cell, cell.source)
+        if is_unedited and cell.digest not in history.digests[cell.id] and kind_of(cell.id) != "ex":
+            return {}
+    return dict.fromkeys(history.first_ids, "")
