@@ -13,7 +13,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from labkit.command.check_run import run_targets
-from labkit.command.check_targets import Target, targets_of
+from labkit.command.check_targets import targets_of
+from labkit.command.file_targets import Target
 from labkit.debugger.steps import DebuggerError
 from labkit.judging.verdict import Check
 from labkit.nodes import breakpoints
@@ -56,7 +57,7 @@ def main(argv: Sequence[str]) -> int:
 def _execute(options: argparse.Namespace) -> int:
     # The lab's folder is not known yet. This step runs only code that the lab provides, not the student's.
     with located_in(Path.cwd()):
-        all_targets = targets_of(options.what, needs_work=not options.list)
+        all_targets = targets_of(options.what, for_listing=options.list)
         targets = _selected(all_targets, options.keyword)
 
     if options.list:

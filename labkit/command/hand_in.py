@@ -12,29 +12,25 @@ In a *project* lab, the student writes one whole program, in the notebook or in 
 from __future__ import annotations
 
 import os
-import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from labkit.command.hand_in_archive import not_written_error, print_contents, write_archive
 from labkit.command.hand_in_arguments import Argument, find_work, parse_arguments
 from labkit.command.hand_in_checks import HandInChecker, print_warnings
 from labkit.command.hand_in_notebooks import LabNotebooks
 from labkit.command.notebook_file import NotebookFile
-from labkit.command.update.files import write
+from labkit.command.unsaved_edits import refuse_unsaved_edits
 from labkit.command.work_folder import WorkFolder
 from labkit.loading.statements import parsed
 from labkit.nodes import breakpoints
 from labkit.nodes.plain import counted
-from labkit.notebook.course.cells import Cell, answered_in, lab_in
-from labkit.notebook.course.lab import CourseError, Lab, is_in_package, is_strict
+from labkit.notebook.course.cells import Cell, answered_in
+from labkit.notebook.course.lab import CourseError, Lab, is_strict
 from labkit.notebook.display.shell import notebook_file, notebook_shell
-from labkit.notebook.program.exercise import current_code, recorder
-from labkit.notebook.program.hand_in_file import ARCHIVE_BYTES_MAX, ArchivedFile, Results, packed
 from labkit.notebook.program.newer_syntax import OLDEST, RUNNING
 from labkit.notebook.program.project import project_of
-from labkit.notebook.program.warnings import Ran, unsaved
-from labkit.notebook.saving import without_widget_state
 
 NEWER_PYTHON_WARNING = (
     f"You use Python 3.{RUNNING}. Methods that are newer than 3.{OLDEST} may get no warning here, but fail "
@@ -79,38 +75,26 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
     calling_notebook = notebook_file(shell) if shell else None  # there is no shell on the command line
     arguments = parse_arguments(what)
     work = find_work(arguments, calling_notebook)
-    lab = work.lab
-    notebooks = LabNotebooks(lab, work.folder)
+    notebooks = LabNotebooks(work.lab, work.folder)
+
     submitted = _choose_files(work, notebooks, arguments.notebooks, calling_notebook)
+    warnings = list(notebooks.warnings)
+    if not arguments.notebooks and not calling_notebook:  # the student may have meant another folder
+        warnings += work.other_work()
 
-    archive = _write_archive(lab, submitted, to or work.folder, results={})
-    _print_contents(lab, submitted, archive)
-    document_warnings = notebooks.document(submitted).warnings()  # about the student's text and figures
-    notebooks.warnings.extend(dict.fromkeys(document_warnings))
-    print_warnings(notebooks.warnings)
+    archive = write_archive(work.lab, submitted, to or work.folder, results={})
+    print_contents(work.lab, submitted, archive)
+    warnings += dict.fromkeys(notebooks.document(submitted).warnings())  # about the text and figures
+    print_warnings(warnings)
 
-    is_blank = _is_blank(lab, submitted)
+    is_blank = _is_blank(work.lab, submitted)
     interrupt_hint = "" if is_blank else " The file is complete, so you can interrupt this."
     print(f"\nChecking the saved answers.{interrupt_hint}", flush=True)
-    checker = HandInChecker(notebooks, submitted, budget)
-    try:
-        checker.run()
-    finally:  # also record the results of an interrupted run
-        with suppress(CourseError):  # the file is valid without them
-            _write_archive(lab, submitted, archive, checker.results)
+    checker = _check_and_record(notebooks, submitted, archive, budget)
+    warnings += checker.warnings
 
-    total = sum(len(notebooks.graded(name)) for name in notebooks.questions)
-    if not total:
-        print("\nNothing in this lab is graded.")
-        return 0
-    print(f"\n{checker.passed} of {total} pass the public checks. The grader also runs hidden checks.")
-    if is_blank:
-        print(_no_work_message(work, archive))
-    else:
-        if RUNNING > OLDEST:  # the minor versions of this Python and of the oldest supported one
-            print(NEWER_PYTHON_WARNING)
-        print(_upload_message(archive, len(notebooks.warnings)))
-    return 1 if checker.passed < total else 0
+    advice = _no_work_message(work, archive) if is_blank else _upload_message(archive, len(warnings))
+    return _conclude(notebooks, checker.passed, advice)
 
 
 def _choose_files(
@@ -119,37 +103,36 @@ def _choose_files(
     """Return the notebooks to hand in. Raise CourseError if the work is missing, unusable or unsaved."""
     submitted = notebooks.choose(named, calling_notebook)
     if not submitted:
-        raise _not_written_error(work, "No hand-in file was written.", *notebooks.warnings)
-    if not named and not calling_notebook:  # the student may have meant the work in another folder
-        notebooks.warnings.extend(work.other_work())
+        raise not_written_error(work, "No hand-in file was written.", *notebooks.warnings)
     for notebook in submitted:
         if notebook.program and not notebook.program.cells:  # the project's files are unusable
-            raise _not_written_error(work, f"No hand-in file was written: {notebook.program.problem}")
-    _refuse_unsaved_edits(work.lab, submitted, calling_notebook, is_chosen_by_name=bool(named))
+            raise not_written_error(work, f"No hand-in file was written: {notebook.program.problem}")
+    refuse_unsaved_edits(work.lab, submitted, calling_notebook, is_chosen_by_name=bool(named))
     return submitted
 
 
-def _not_written_error(work: WorkFolder, *reasons: str) -> CourseError:
-    """Return an error that also points out an earlier ZIP, which the student might take for a new one."""
-    lines = list(reasons)
-    for path in work.folder.glob(_archive_name(work.lab)):
-        lines.append(f"{path.name} is from an earlier hand-in, written {_age(path)}.")
-    return CourseError("\n".join(lines))
+def _check_and_record(
+    notebooks: LabNotebooks, submitted: Sequence[NotebookFile], archive: Path, budget: str
+) -> HandInChecker:
+    """Run the checks, and write `archive` again with their results, even if they are interrupted."""
+    checker = HandInChecker(notebooks, submitted, budget)
+    try:
+        checker.run()
+    finally:
+        with suppress(CourseError):  # the file is valid without the results
+            write_archive(notebooks.lab, submitted, archive, checker.results)
+    return checker
 
 
-def _archive_name(lab: Lab) -> str:
-    return f"lab{lab.id}-hand-in.zip"
-
-
-def _print_contents(lab: Lab, submitted: Sequence[NotebookFile], archive: Path) -> None:
-    print(f"Wrote {archive}")
-    for notebook in submitted:
-        origin = "" if notebook.path.name == notebook.name else f", from {notebook.path.name}"
-        print(f"  {notebook.name}{origin}, saved {_age(notebook.path)}")
-        for name in _embedded_files(lab, notebook):
-            file = notebook.path.with_name(name)
-            version = f"saved {_age(file)}" if file.exists() else "as embedded earlier"
-            print(f"  {file.name}, {version}")
+def _conclude(notebooks: LabNotebooks, passed: int, advice: str) -> int:
+    """Print how many questions passed and what to do next. Return the exit status."""
+    total = sum(len(notebooks.graded(name)) for name in notebooks.questions)
+    if not total:
+        print("\nNothing in this lab is graded.")
+        return 0
+    print(f"\n{passed} of {total} pass the public checks. The grader also runs hidden checks.")
+    print(advice)
+    return 1 if passed < total else 0
 
 
 def _is_blank(lab: Lab, submitted: Sequence[NotebookFile]) -> bool:
@@ -179,90 +162,7 @@ def _no_work_message(work: WorkFolder, archive: Path) -> str:
 
 def _upload_message(archive: Path, warnings: int) -> str:
     see_above = f" Read the {counted(warnings, 'warning')} above first." if warnings else ""
-    return f"Upload {archive.name}; nothing has been submitted yet.{see_above}"
-
-
-def _embedded_files(lab: Lab, notebook: NotebookFile) -> list[str]:
-    """Return the names of a project's Python files that are handed in with this notebook."""
-    if not notebook.program:
-        return []
-    project = project_of(lab)
-    if not project:
-        return []
-    names = [module.name for module in notebook.program.modules]
-    has_main_file = bool(notebook.program.file_text)
-    if has_main_file:
-        names.insert(0, project.file)
-    return names
-
-
-def _refuse_unsaved_edits(
-    lab: Lab, submitted: Sequence[NotebookFile], calling_notebook: Path | None, is_chosen_by_name: bool
-) -> None:
-    """Raise CourseError if the kernel has run an edited answer that is not in the saved notebook yet."""
-    executed = recorder.executed()
-    lab_in_kernel = lab_in(ran.cell for ran in executed)
-    if lab_in_kernel != lab.id:
-        return
-    chosen_paths = [notebook.path for notebook in submitted]
-    if calling_notebook is not None and is_chosen_by_name and calling_notebook.resolve() not in chosen_paths:
-        return  # the student is handing in other files than this notebook
-
-    files = [calling_notebook] if calling_notebook else chosen_paths
-    if edit := unsaved(_cells_to_compare(lab, executed), files):
-        raise CourseError(
-            f"This notebook has unsaved changes to {edit}, so no hand-in file was written. "
-            "Save it with Ctrl+S (Cmd+S on a Mac), then run this cell again."
-        )
-
-
-def _cells_to_compare(lab: Lab, executed: Sequence[Ran]) -> Sequence[Ran]:
-    """Return the cells whose answers must also be in the saved notebook."""
-    project_code = current_code(lab)
-    if not project_code:
-        return executed
-    if project_code.file_text:  # the program is in a file, and not in cells
-        return []
-    # In a project lab, a generated last cell marks the required classes as answers. Treat that cell as
-    # executed, so that `unsaved` detects edits to those classes.
-    generated = [Ran(cell, when=None) for cell in project_code.cells[-1:]]
-    return [*executed, *generated]
-
-
-def _write_archive(
-    lab: Lab, submitted: Iterable[NotebookFile], to: Path, results: Mapping[str, Results]
-) -> Path:
-    """Write the ZIP to the file or folder `to`, and return its path."""
-    target = to.expanduser().absolute()
-    if target.is_dir():
-        target /= _archive_name(lab)
-    if target.suffix.lower() != ".zip":
-        raise CourseError(f"{target} is neither a folder nor a name that ends in .zip. Nothing was written.")
-    if is_in_package(target):
-        raise CourseError(f"{target} is inside the installed package. Name another folder with to= or --to.")
-
-    members = (
-        ArchivedFile(notebook.name, notebook.path.name, without_widget_state(notebook.data))
-        for notebook in submitted
-    )
-    data = packed(lab.id, members, results)
-    if len(data) > ARCHIVE_BYTES_MAX:
-        raise CourseError(
-            f"The file would have {len(data):,} bytes; the limit is {ARCHIVE_BYTES_MAX:,}. "
-            "Clear the outputs of the notebooks, remove large pasted pictures, save, and try again."
-        )
-    try:
-        write(target, data)
-    except OSError as error:
-        raise CourseError(
-            f"{target} cannot be written: {error.strerror}. Name another folder with to= or --to."
-        ) from error
-    return target
-
-
-def _age(path: Path) -> str:
-    seconds = max(0, int(time.time() - path.stat().st_mtime))
-    for unit, length in (("day", 86_400), ("hour", 3_600), ("minute", 60)):
-        if seconds >= length:
-            return f"{counted(seconds // length, unit)} ago"
-    return f"{counted(seconds, 'second')} ago"
+    message = f"Upload {archive.name}; nothing has been submitted yet.{see_above}"
+    if RUNNING > OLDEST:  # the minor versions of this Python and of the oldest supported one
+        return f"{NEWER_PYTHON_WARNING}\n{message}"
+    return message

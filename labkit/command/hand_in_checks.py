@@ -9,10 +9,11 @@ milestone of a *project*, a lab that asks for one whole program::
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import redirect_stdout
 from io import StringIO
 from textwrap import indent
+from typing import Any, NamedTuple
 
 from labkit.command.as_graded import as_graded, unavailable_imports
 from labkit.command.hand_in_notebooks import LabNotebooks
@@ -23,7 +24,30 @@ from labkit.nodes.plain import counted
 from labkit.notebook.course.given_edits import clone_warnings
 from labkit.notebook.display.report import Report, skipped_milestones
 from labkit.notebook.program import answers
+from labkit.notebook.program.hand_in_file import Results
 from labkit.notebook.program.warnings import LOCAL_MODULE
+
+
+class _CheckedQuestion(NamedTuple):
+    """The outcome of one question's checks."""
+
+    file: NotebookFile
+    question: str
+    report: Report
+    should_fail: bool
+    """Whether the question checks a system that is wrong on purpose."""
+
+    @property
+    def counts_as_pass(self) -> bool:
+        return self.report.has_failed if self.should_fail else self.report.passed
+
+    @property
+    def statuses(self) -> dict[str, str]:
+        return {verdict.check.name: verdict.status for verdict in self.report.verdicts}
+
+    @property
+    def line(self) -> str:
+        return f"✓ {self.question}" if self.counts_as_pass else _failure_line(self.report)
 
 
 class HandInChecker:
@@ -36,13 +60,25 @@ class HandInChecker:
         self._budget = budget
         self._edited_lab_warnings = list(clone_warnings(self._lab))
         """Warnings about edits to the code that the lab provides, if the student works in a Git clone."""
-        self.passed = 0
+        self._checked: list[_CheckedQuestion] = []
+        self.warnings: list[str] = []
+        """The warnings that have been printed so far."""
+
+    @property
+    def passed(self) -> int:
         """The number of questions that have passed so far."""
-        self.results: dict[str, dict[str, dict[str, str]]] = {file.name: {} for file in submitted}
-        """The status of each check so far, by notebook name, question and check name."""
+        return sum(checked.counts_as_pass for checked in self._checked)
+
+    @property
+    def results(self) -> Mapping[str, Results]:
+        """The results so far, such as ``{"09a.ipynb": {"9.1": {"one_leader": "passed"}}}``."""
+        return {file.name: self._results_of(file) for file in self._submitted}
+
+    def _results_of(self, file: NotebookFile) -> Results:
+        return {checked.question: checked.statuses for checked in self._checked if checked.file is file}
 
     def run(self) -> None:
-        """Check each required notebook. Its warnings are printed, and added to those of `notebooks`."""
+        """Check each required notebook, and print its results and warnings."""
         for file in self._submitted:
             print(self._heading(file.name), flush=True)
             if file.name in self._notebooks.settings.optional:
@@ -52,7 +88,7 @@ class HandInChecker:
             warnings += self._edited_lab_warnings
             warnings += notebook.portability_warnings()
             print_warnings(warnings)
-            self._notebooks.warnings.extend(dict.fromkeys(warnings))
+            self.warnings.extend(dict.fromkeys(warnings))
 
     def _heading(self, name: str) -> str:
         """Return the heading of a notebook's results, which says if questions are not graded."""
@@ -69,35 +105,16 @@ class HandInChecker:
         questions = self._notebooks.graded(file.name)
         should_fail = should_fail_by_question(file.cells)
         stored_answers = answers.kept(self._lab)["answers"]
-        submitted_answers = file.answers
         is_project = bool(file.program)
         warnings = _program_warnings(file)
-
-        def other_answer_passed(question: str) -> bool:
-            """Whether the answer that labkit stored when the question passed is not the submitted one."""
-            if question not in stored_answers or is_project:
-                return False
-            stored_source: str = stored_answers[question]["source"]
-            return stored_source.strip() != submitted_answers.get(question)
 
         for index, question in enumerate(questions):
             with redirect_stdout(StringIO()):  # discard the output of the student's code
                 report = notebook.report(question, self._budget)
-            statuses: dict[str, str] = {verdict.check.name: verdict.status for verdict in report.verdicts}
-            self.results[file.name][question] = statuses
-            warnings += report.warnings
-
-            # Some questions check a system that is wrong on purpose, and then a failure is the right result.
-            counts_as_pass = report.has_failed if should_fail.get(question) else report.passed
-            if counts_as_pass:
-                self.passed += 1
-                print(f"  ✓ {question}", flush=True)
-            else:
-                print(f"  {_failure_line(report)}", flush=True)
-                if other_answer_passed(question):
-                    warnings.append(
-                        f"A different answer to {question} passed earlier. Is {file.path.name} saved?"
-                    )
+            checked = _CheckedQuestion(file, question, report, should_fail.get(question, False))
+            self._checked.append(checked)
+            print(f"  {checked.line}", flush=True)
+            warnings += _question_warnings(checked, stored_answers)
 
             remaining = questions[index + 1 :]
             if report.never_returned and is_project and remaining:  # milestones share the hanging program
@@ -117,6 +134,19 @@ def _program_warnings(file: NotebookFile) -> list[str]:
     warnings = [LOCAL_MODULE.format(module) for module in unavailable_imports(file)]
     if file.program and file.program.problem:
         warnings.append(file.program.problem)
+    return warnings
+
+
+def _question_warnings(checked: _CheckedQuestion, stored_answers: Mapping[str, Any]) -> list[str]:
+    """Return the report's warnings, and one more if labkit has stored a different answer that passed."""
+    file = checked.file
+    question = checked.question
+    warnings = list(checked.report.warnings)
+    is_project = bool(file.program)
+    if checked.counts_as_pass or is_project or question not in stored_answers:
+        return warnings
+    if stored_answers[question]["source"].strip() != file.answers.get(question):
+        warnings.append(f"A different answer to {question} passed earlier. Is {file.path.name} saved?")
     return warnings
 
 

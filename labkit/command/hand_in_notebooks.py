@@ -3,63 +3,29 @@
 Students rename and duplicate notebooks, so files are identified by their content. For example, if
 ``NAME.ipynb`` has one answer and ``NAME-Copy1.ipynb`` has three, the second file is handed in, under the
 name of the first. The student gets a warning if the first file's answer is not in it.
-
-In a *project* lab, the student writes one whole program, in the notebook or in Python files beside it.
+The chosen ``NotebookFile`` then has the `name` ``NAME.ipynb`` and the `path` ``NAME-Copy1.ipynb``.
 """
 
 from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Sequence
 from pathlib import Path
 
 from labkit.command.notebook_file import NotebookFile
 from labkit.command.notebook_identity import NotebookIdentifier
+from labkit.command.notebook_reader import NotebookReader, OtherNotebook
 from labkit.command.update.history import CellHistory, read_history
 from labkit.notebook.course.cells import (
     Cell,
-    MergeConflict,
-    cells_in,
     exercise_of,
     kind_of,
-    lab_in,
-    read_notebook,
 )
 from labkit.notebook.course.document import Document
 from labkit.notebook.course.lab import CourseError, Lab, course_around, installed_course, load_lab
-from labkit.notebook.course.merge_conflicts import versions
 from labkit.notebook.course.settings import CourseSettings, is_settings_note, read_course_settings
-from labkit.notebook.program.project import project_of
-from labkit.notebook.program.project_file import is_embedded, saved_code, with_embedded
-
-
-class OtherNotebook(ValueError):
-    """Raised for a valid notebook that does not belong to the lab."""
-
-
-def _has_same_text(cells: Sequence[Cell], other: bytes, path: Path) -> bool:
-    try:
-        return [cell.source for cell in cells] == [cell.source for cell in cells_in(other, path)]
-    except ValueError:
-        return False
-
-
-def _cell_histories(lab: Lab) -> dict[str, CellHistory]:
-    """Return the ids and digests of the original cells of each of the lab's notebooks, by file name."""
-    histories = read_history(lab.folder)
-    if not histories and lab.is_standalone:
-        # The lab was copied out of the course, perhaps with ``cp *``, which skips the hidden history file.
-        histories = read_history(load_lab(lab.id, installed_course()).folder)
-    if not histories:
-        raise CourseError(f"{lab.folder} has no list of its notebooks. To restore it, {lab.remedy}.")
-    return histories
-
-
-def _questions_in(history: CellHistory, lab_questions: Container[str | None]) -> list[str]:
-    """Return those of the lab's questions that have a check cell in a notebook's history."""
-    checked = [exercise_of(cell_id) for cell_id in history.digests if kind_of(cell_id) == "check"]
-    return [str(question) for question in checked if question in lab_questions]
+from labkit.notebook.program.project_file import is_embedded
 
 
 class LabNotebooks:
@@ -72,28 +38,14 @@ class LabNotebooks:
         self.lab = lab
         self.folder = folder or lab.folder
         self.warnings: list[str] = []
-        self._unreadable: set[str] = set()
 
         histories = _cell_histories(lab)
         self._identifier = NotebookIdentifier(lab.id, histories)
+        self._reader = NotebookReader(lab, self._identifier, self._warn_once)
         lab_questions = lab.questions()
         self.questions = {name: _questions_in(histories[name], lab_questions) for name in sorted(histories)}
         """Maps each notebook's original file name to the ids of its checks, such as "9.1" or "9.E"."""
         self.settings = self._read_settings()
-
-    def _read_settings(self) -> CourseSettings:
-        course = course_around(self.lab.folder) if self.lab.is_standalone else None
-        try:
-            return read_course_settings(course or self.lab.root)
-        except CourseError as error:
-            self.warnings.append(f"{error} Until then, every notebook is treated as required.")
-            return CourseSettings()
-
-    def graded(self, name: str) -> list[str]:
-        """Return a notebook's questions, except those that the instructor made optional or gave 0 points."""
-        if name in self.settings.optional:
-            return []
-        return [question for question in self.questions[name] if self.settings.points.get(question) != 0]
 
     def choose(self, named: Sequence[Path], current: Path | None) -> list[NotebookFile]:
         """Choose one file for each of the lab's notebooks, and add any problems to `warnings`.
@@ -102,7 +54,7 @@ class LabNotebooks:
         has answers, then the file with the most answers.
         """
         named_files = self._read_named(named)
-        available = self._read_available(current)
+        available, unreadable_names = self._read_available(current)
 
         chosen = []
         for name in self.questions:
@@ -111,11 +63,17 @@ class LabNotebooks:
                 chosen.append(named_files[name])
             elif candidates:
                 chosen.append(self._choose_and_warn(candidates, current))
-            elif questions := self.graded(name):
-                self.warnings.append(self._missing_warning(name, ", ".join(questions)))
+            elif self.graded(name):
+                self.warnings.append(self._missing_warning(name, is_unreadable=name in unreadable_names))
         if not chosen and not self.warnings:
             self.warnings.append(f"{self.folder} has no notebook of lab {self.lab.id}.")
         return chosen
+
+    def graded(self, name: str) -> list[str]:
+        """Return a notebook's questions, except those that the instructor made optional or gave 0 points."""
+        if name in self.settings.optional:
+            return []
+        return [question for question in self.questions[name] if self.settings.points.get(question) != 0]
 
     def document(self, files: Iterable[NotebookFile]) -> Document:
         """Return the text and figures that the student added to `files`, for grading by hand."""
@@ -133,22 +91,33 @@ class LabNotebooks:
     def _read_named(self, named: Sequence[Path]) -> dict[str, NotebookFile]:
         """Read the files that the student named, and return them by their original names."""
         distinct_paths = dict.fromkeys(path.resolve() for path in named)
-        files = [self._read(path) for path in distinct_paths]
+        files = [self._reader.read(path) for path in distinct_paths]
         for name, count in Counter(file.name for file in files).items():
             if count > 1:
                 raise CourseError(f"You named several copies of {name}. Name only the one to hand in.")
         return {file.name: file for file in files}
 
-    def _read_available(self, current: Path | None) -> list[NotebookFile]:
-        """Read the `current` notebook and those in the folder."""
+    def _read_available(self, current: Path | None) -> tuple[list[NotebookFile], set[str]]:
+        """Read the `current` notebook and those in the folder. Also return the names of unreadable ones."""
         paths = sorted(self.folder.glob("[!.]*.ipynb"))
         if current:
             paths.insert(0, current)
         distinct_paths = dict.fromkeys(Path(os.path.realpath(path)) for path in paths)
-        return list(self._read_or_warn(distinct_paths))
 
-    def _missing_warning(self, name: str, questions: str) -> str:
-        if name in self._unreadable:
+        files = []
+        unreadable_names = set()
+        for path in distinct_paths:
+            try:
+                files.append(self._reader.read(path))
+            except (OSError, ValueError) as error:
+                if path.parent == self.folder.resolve() and not self._is_unrelated(error):
+                    unreadable_names.add(path.name)
+                    self.warnings.append(f"Not included: {error}")
+        return files, unreadable_names
+
+    def _missing_warning(self, name: str, *, is_unreadable: bool) -> str:
+        questions = ", ".join(self.graded(name))
+        if is_unreadable:
             return f"Until {name} can be read, {questions} cannot be handed in."
         return (
             f"{name} is missing, so {questions} will earn no points. "
@@ -174,68 +143,35 @@ class LabNotebooks:
                 )
         return best
 
-    def _read_or_warn(self, paths: Iterable[Path]) -> Iterator[NotebookFile]:
-        for path in paths:
-            try:
-                yield self._read(path)
-            except (OSError, ValueError) as error:
-                if path.parent == self.folder.resolve() and not self._is_unrelated(error):
-                    self._unreadable.add(path.name)
-                    self.warnings.append(f"Not included: {error}")
-
     def _is_unrelated(self, error: Exception) -> bool:
         """Whether a file was skipped as another lab's notebook, in a folder that is not only for this lab."""
         return isinstance(error, OtherNotebook) and self.folder != self.lab.folder
 
-    def _read_content(self, path: Path) -> tuple[bytes, list[Cell]]:
-        while True:  # retry if Jupyter saves the file while it is being read
-            data = path.read_bytes() if path.is_file() else b""
-            try:
-                cells = read_notebook(path)
-            except MergeConflict as conflict:
-                return self._resolve_git_conflict(path, data, conflict)
-            if data == path.read_bytes():
-                return data, cells
-
-    def _resolve_git_conflict(
-        self, path: Path, data: bytes, conflict: MergeConflict
-    ) -> tuple[bytes, list[Cell]]:
-        """Return the first of the two versions in a notebook with Git conflict markers, and add a warning.
-
-        This is safe only for a project whose program is in Python files. Otherwise, raise `conflict`.
-        """
-        project = project_of(self.lab)
-        if project is None or not saved_code(project, [], path.parent, self.lab.folder).file_text:
-            raise conflict
-
-        first, second = (text.encode() for text in versions(data.decode(errors="replace")))
+    def _read_settings(self) -> CourseSettings:
+        course = course_around(self.lab.folder) if self.lab.is_standalone else None
         try:
-            cells = cells_in(first, path)
-        except ValueError:
-            raise conflict from None
+            return read_course_settings(course or self.lab.root)
+        except CourseError as error:
+            self.warnings.append(f"{error} Until then, every notebook is treated as required.")
+            return CourseSettings()
 
-        warning = f"{conflict.problem} The program in {project.file} is not affected."
-        if not _has_same_text(cells, second, path):
-            warning += (
-                " The notebook's two versions differ in their text, and only the first, after <<<<<<<, is "
-                "used. That may be your partner's, so resolve the conflict before you hand in."
-            )
+    def _warn_once(self, warning: str) -> None:
         if warning not in self.warnings:
             self.warnings.append(warning)
-        return first, cells
 
-    def _read(self, path: Path) -> NotebookFile:
-        """Read and identify a notebook. In a project lab, embed the student's Python files in its data."""
-        data, cells = self._read_content(path)
-        cells = [self._identifier.with_released_id(cell) for cell in cells]
-        name = self._identifier.original_name(cells)
-        if lab_in(cells) != self.lab.id or name is None:
-            raise OtherNotebook(f"{path.name} is not a notebook of lab {self.lab.id}.")
 
-        project = project_of(self.lab)
-        if not project:
-            return NotebookFile(name, path, data, cells)
-        code = saved_code(project, cells, path.parent, self.lab.folder)
-        node_class_source = "\n".join(cell.source.strip() for cell in project.defining(cells))
-        data = with_embedded(project, data, code.file_text, code.modules)
-        return NotebookFile(name, path, data, cells, program=code, classes=node_class_source)
+def _cell_histories(lab: Lab) -> dict[str, CellHistory]:
+    """Return the ids and digests of the original cells of each of the lab's notebooks, by file name."""
+    histories = read_history(lab.folder)
+    if not histories and lab.is_standalone:
+        # The lab was copied out of the course, perhaps with ``cp *``, which skips the hidden history file.
+        histories = read_history(load_lab(lab.id, installed_course()).folder)
+    if not histories:
+        raise CourseError(f"{lab.folder} has no list of its notebooks. To restore it, {lab.remedy}.")
+    return histories
+
+
+def _questions_in(history: CellHistory, lab_questions: Container[str | None]) -> list[str]:
+    """Return those of the lab's questions that have a check cell in a notebook's history."""
+    checked = [exercise_of(cell_id) for cell_id in history.digests if kind_of(cell_id) == "check"]
+    return [str(question) for question in checked if question in lab_questions]

@@ -13,7 +13,8 @@ from pathlib import Path
 import pytest
 from nbval.plugin import IPyNbFile
 
-from labkit.command.nbval_notebook import CourseNotebook, slowdown
+from labkit.command.nbval_kernel import slowdown
+from labkit.command.nbval_notebook import CourseNotebook
 from labkit.notebook.course.cells import OWN, Cell, answered_in, exercise_of, kind_of, lab_in, read_notebook
 from labkit.notebook.course.lab import PACKED, CourseError, course_around
 from labkit.notebook.course.settings import read_course_settings

@@ -6,32 +6,30 @@ Its labs may need a newer *kit* (labkit) than the installed one, in which case n
 
 from __future__ import annotations
 
-import argparse
 import os
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from labkit.command.open_arguments import parse_options
+from labkit.command.open_folder import choose_folder, is_clone, is_copy_of_source, require_no_conflict
 from labkit.command.server import ENVIRONMENT, FIRST_PAGE, arguments
 from labkit.command.server import start as _open
 from labkit.command.update.folder import (
     BACKUPS,
     installed_version,
-    learners_files,
     renew,
     require_kit_for,
     update,
 )
 from labkit.command.update.notices import Notice
-from labkit.notebook.course.folder import has_record, is_course, lab_folders, uses_labkit
+from labkit.notebook.course.folder import is_course, lab_folders, uses_labkit
 from labkit.notebook.course.lab import (
     COURSE,
     PACKED,
     CourseError,
     Lab,
-    course_around,
     lab_around,
     lab_at,
-    renamed_course,
 )
 from labkit.notebook.course.lab_files import notebooks_of
 from labkit.notebook.course.minimum_kit import kit_problem
@@ -44,29 +42,57 @@ ROUTINE_NOTICES_MAX = 10
 
 def main(argv: Sequence[str]) -> int:
     """Run the command, and return its exit status."""
-    options, other_words = _parser().parse_known_args(argv)
-    named_folder, jupyter_options = _split_folder_argument(other_words)
-    lab = lab_at(Path(named_folder).resolve()) if named_folder else lab_around(Path.cwd())
+    options = parse_options(argv)
+    lab = lab_at(Path(options.folder).resolve()) if options.folder else lab_around(Path.cwd())
     if lab and lab.is_standalone and not options.fresh:  # one lab's folder, copied out of the course
-        return _open_standalone(lab, jupyter_options)
+        return _open_standalone(lab, options.for_jupyter)
 
-    folder = _choose_folder(named_folder, options.fresh)
+    folder = choose_folder(options.folder, options.fresh)
     source = course_source(options.source)
-    if not named_folder:
+    if not options.folder:
         folder = _apart_from_handout(folder, source)
 
-    has_labs_to_open = is_course(folder) and not options.fresh
-    if has_labs_to_open and (problem := kit_problem(source)):
-        print(f"{folder} is opened without an update. {problem}", flush=True)
-        return _open(folder / "labs", jupyter_options)
-    _prepare_folder(source, folder, options, has_labs_to_open=has_labs_to_open)
-
     if options.fresh:
-        print(renew(source, folder, options.fresh))
+        _reset_notebook(source, folder, options.fresh, downgrade=options.downgrade)
         return 0
-    if problem := kit_problem(folder):
+    _prepare_course(source, folder, downgrade=options.downgrade)
+    return _open(folder / "labs", options.for_jupyter)
+
+
+def _prepare_course(source: Path, folder: Path, *, downgrade: bool) -> None:
+    """Copy or update the course, or say why the existing labs are opened as they are."""
+    has_labs = is_course(folder)
+    if has_labs and (problem := kit_problem(source)):
+        print(f"{folder} is opened without an update. {problem}", flush=True)
+        return
+    require_kit_for(source)
+
+    if is_clone(folder):
+        pass  # it is updated with Git
+    elif has_labs and not is_copy_of_source(source, folder):
+        print(f"{folder} has labs from another course, so it is opened without an update.", flush=True)
+    else:
+        _copy_or_update(source, folder, downgrade=downgrade)
+
+    if problem := kit_problem(folder):  # the folder may have newer labs than the source
         print(problem, flush=True)
-    return _open(folder / "labs", jupyter_options)
+
+
+def _reset_notebook(source: Path, folder: Path, notebook: Path, *, downgrade: bool) -> None:
+    """Carry out ``--fresh``: update the course, then replace `notebook` with an unedited copy."""
+    require_kit_for(source)
+    if is_clone(folder):
+        raise CourseError(f"{folder} is a clone. To reset the notebook, run: git restore {notebook}")
+    _copy_or_update(source, folder, downgrade=downgrade)
+    print(renew(source, folder, notebook))
+
+
+def _copy_or_update(source: Path, folder: Path, *, downgrade: bool) -> None:
+    if is_copy_of_source(source, folder):
+        _update(source, folder, downgrade=downgrade)
+    else:
+        require_no_conflict(source, folder)
+        _update(source, folder, downgrade=False)
 
 
 def _apart_from_handout(folder: Path, source: Path) -> Path:
@@ -80,24 +106,6 @@ def _apart_from_handout(folder: Path, source: Path) -> Path:
     if Path.cwd().is_relative_to(source):
         return source.parent / COURSE
     return Path.cwd() / COURSE
-
-
-def _prepare_folder(
-    source: Path, folder: Path, options: argparse.Namespace, *, has_labs_to_open: bool
-) -> None:
-    """Copy or update the course in `folder`, unless that is a Git clone or holds another course."""
-    require_kit_for(source)
-    is_clone = (folder / "grading" / "__main__.py").exists()
-    if is_clone:  # it is updated with git
-        if options.fresh:
-            raise CourseError(f"{folder} is a clone. To reset the notebook, run: git restore {options.fresh}")
-    elif _is_copy_of_source(source, folder):
-        _update(source, folder, downgrade=options.downgrade)
-    elif has_labs_to_open:
-        print(f"{folder} has labs from another course, so it is opened without an update.", flush=True)
-    else:
-        _require_no_conflict(source, folder)
-        _update(source, folder, downgrade=False)
 
 
 def _open_standalone(lab: Lab, options: Sequence[str]) -> int:
@@ -125,103 +133,9 @@ def course_source(named: Path | None = None) -> Path:
 def checked_update(source: Path, folder: Path) -> Iterator[Notice]:
     """Copy or update the course in `folder`, unless that would mix it with unrelated files."""
     require_kit_for(source)
-    if not _is_copy_of_source(source, folder):
-        _require_no_conflict(source, folder)
+    if not is_copy_of_source(source, folder):
+        require_no_conflict(source, folder)
     return update(source, folder, installed_version())
-
-
-def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(
-        prog="labkit lab",
-        usage="labkit lab [FOLDER] [--from HANDOUT] [--fresh NOTEBOOK] [--downgrade] [JupyterLab options]",
-        description="Copy the course to FOLDER, or update it there, and open it in JupyterLab. Without "
-        f"FOLDER, use the course in, above or directly below the current directory, or create ./{COURSE}. "
-        "An update keeps your work and first backs up each notebook that it changes.",
-        allow_abbrev=False,
-    )
-    parser.add_argument(
-        "--from",
-        dest="source",
-        type=Path,
-        metavar="HANDOUT",
-        help="copy from an instructor's handout (default: LABKIT_SOURCE, or the installed course)",
-    )
-    parser.add_argument(
-        "--fresh",
-        type=Path,
-        metavar="NOTEBOOK",
-        help="replace this notebook with a fresh copy, keep yours next to it, and exit",
-    )
-    parser.add_argument(
-        "--downgrade", action="store_true", help="update the folder even if a newer labkit wrote it"
-    )
-    return parser
-
-
-def _split_folder_argument(words: Sequence[str]) -> tuple[str, list[str]]:
-    """Separate the FOLDER argument from JupyterLab's arguments, which may come before or after it."""
-    for index, word in enumerate(words):
-        if word.startswith("-"):
-            continue
-        is_for_jupyter = index > 0 and (_takes_value(words[index - 1]) or os.path.isfile(word))
-        if not is_for_jupyter:
-            return word, [*words[:index], *words[index + 1 :]]
-    return "", list(words)
-
-
-def _takes_value(option: str) -> bool:
-    """Return whether `option` takes the next argument as its value, as in ``--port 8899``."""
-    if not option.startswith("-") or "=" in option or option == "--":
-        return False
-    from jupyterlab.labapp import LabApp
-
-    flags: set[str] = set()
-    for spelling in LabApp().flags:
-        if isinstance(spelling, str):
-            flags.add(spelling)
-        else:  # a tuple of aliases
-            flags.update(spelling)
-    return option.lstrip("-") not in flags
-
-
-def _choose_folder(named: str, fresh: Path | None) -> Path:
-    """Choose the course folder: `named`, or else an existing copy, or else a new folder.
-
-    The search for an existing copy starts from the folder of `fresh` (the notebook passed to ``--fresh``),
-    and then from the current directory.
-    """
-    if named:
-        return Path(named).resolve()
-    places = [Path.cwd()]
-    if fresh:
-        places.insert(0, fresh.parent)
-    existing = course_around(*places) or renamed_course(Path.cwd())
-    if existing is None and fresh:
-        raise CourseError(f"{fresh.absolute()} is not in a course folder. Give the notebook's full path.")
-    return (existing or Path.cwd() / COURSE).resolve()
-
-
-def _is_copy_of_source(source: Path, folder: Path) -> bool:
-    """Return whether `folder` is a copy of the course in `source`, made by ``labkit lab`` or by hand."""
-    labs = lab_folders(folder)
-    source_names = {lab.name for lab in lab_folders(source)}
-    if has_record(folder):  # only labkit writes the update record
-        return True
-    return all(map(uses_labkit, labs)) and any(lab.name in source_names for lab in labs)
-
-
-def _require_no_conflict(source: Path, folder: Path) -> None:
-    """Raise CourseError if copying the course would mix it with unrelated files."""
-    labs = folder / "labs"
-    conflicts = []
-    if labs.is_dir():
-        conflicts += sorted(path for path in labs.iterdir() if not path.name.startswith("."))
-    conflicts += [folder / name for name in learners_files(source) if os.path.lexists(folder / name)]
-    if conflicts:
-        raise CourseError(
-            f"{folder} is not a copy of this course, and it already contains "
-            f"{conflicts[0].relative_to(folder)}. Nothing was changed. Name a new folder: labkit lab FOLDER"
-        )
 
 
 def _update(source: Path, folder: Path, *, downgrade: bool) -> None:

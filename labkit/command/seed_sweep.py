@@ -7,13 +7,11 @@ An *inconclusive* verdict, which is neither a pass nor a failure, does not end i
 
 from __future__ import annotations
 
-import shutil
-import sys
-import time
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 
+from labkit.command.progress_bar import ProgressBar
 from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.plain import counted
@@ -21,8 +19,6 @@ from labkit.notebook.checking import workers
 from labkit.notebook.checking.suite import Suite
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.ticker import Ticker
-
-BAR_COLUMNS = 30
 
 
 class SeedSweep:
@@ -34,20 +30,8 @@ class SeedSweep:
     def __init__(self, seeds: Sequence[str], processes: int) -> None:
         self._seeds = seeds
         self._processes = processes
-        self._not_passed: list[tuple[Verdict, str]] = []
+        self._seeded_verdicts: list[tuple[Verdict, str]] = []
         """The failed and inconclusive verdicts of all calls so far, each with its seed."""
-
-    def seed_of(self, report: Report) -> str:
-        """Return the seed of a report's first verdict if that did not pass, or else the default, "public".
-
-        The latest seed would not do: ``SavedNotebook.report`` calls this sweep for up to three versions of
-        the student's program, and may return the report of any of them.
-        """
-        first = report.verdicts[0]
-        for verdict, seed in self._not_passed:
-            if verdict.check.name == first.check.name and replace(verdict, check=first.check) == first:
-                return seed
-        return "public"
 
     def __call__(self, suite: Suite, _ticker: Ticker) -> Report:
         # A check on real processes has no seed.
@@ -56,33 +40,36 @@ class SeedSweep:
         if not tasks:
             return Report(suite.job.exercise, tuple(map(suite.run, suite.checks)))
 
-        passes: Counter[str] = Counter()
-        inconclusive: dict[str, Verdict] = {}
-        pass_warnings: dict[Cause, str] = {}  # problems that were noticed in runs that passed
-        with _ProgressBar(suite.job.exercise, len(tasks)) as bar:
+        tally = _SweepTally()
+        with ProgressBar(suite.job.exercise, len(tasks)) as bar:
             # The generator is not stored in a variable, so that it is closed as soon as the loop is left.
             for (verdict, _output), (check, seed) in zip(
                 workers.verdicts(suite, tasks, self._processes), tasks, strict=True
             ):
                 bar.advance(seed)
-                if verdict.status == "failed":
-                    self._not_passed.append((verdict, seed))
-                    earlier = counted(passes[check.name], "other seed")
-                    note = f"This check failed with seed {seed}, after it passed with {earlier}."
-                    return Report(suite.job.exercise, (verdict,), warnings=(note,))
                 if verdict.passed:
-                    passes[check.name] += 1
-                    pass_warnings |= verdict.causes
-                elif check.name not in inconclusive:
-                    self._not_passed.append((verdict, seed))
-                    inconclusive[check.name] = verdict
+                    tally.add_pass(check, verdict)
+                elif verdict.status == "failed":
+                    self._seeded_verdicts.append((verdict, seed))
+                    return Report(suite.job.exercise, (verdict,), warnings=(tally.failure_note(check, seed),))
+                elif check.name not in tally.inconclusive:
+                    self._seeded_verdicts.append((verdict, seed))
+                    tally.inconclusive[check.name] = verdict
 
-        verdicts = list(inconclusive.values())
-        for check in checks:
-            if check.name not in inconclusive:
-                verdicts.append(_passed(check, passes[check.name], pass_warnings))
         warnings = _skipped_warnings(len(suite.checks) - len(checks))
-        return Report(suite.job.exercise, tuple(verdicts), warnings)
+        return Report(suite.job.exercise, tally.verdicts(checks), warnings)
+
+    def seed_of(self, report: Report) -> str:
+        """Return the seed of a report's first verdict if that did not pass, or else the default, "public".
+
+        The latest seed would not do: ``SavedNotebook.report`` calls this sweep for up to three versions of
+        the student's program, and may return the report of any of them.
+        """
+        first = report.verdicts[0]
+        for verdict, seed in self._seeded_verdicts:
+            if _is_same_outcome(verdict, first):
+                return seed
+        return "public"
 
     def _tasks(self, checks: Sequence[Check]) -> list[workers.Task]:
         """Pair each check with each seed. A check with a fixed seed needs to run only once."""
@@ -95,52 +82,41 @@ class SeedSweep:
         return tasks
 
 
+@dataclass
+class _SweepTally:
+    """The results of a sweep in which no check has failed yet."""
+
+    passes: Counter[str] = field(default_factory=Counter)
+    """The number of seeds that passed, by check name."""
+    inconclusive: dict[str, Verdict] = field(default_factory=dict)
+    """The first inconclusive verdict, by check name."""
+    warnings: dict[Cause, str] = field(default_factory=dict)
+    """The problems that were noticed in runs that passed."""
+
+    def add_pass(self, check: Check, verdict: Verdict) -> None:
+        self.passes[check.name] += 1
+        self.warnings |= verdict.causes
+
+    def failure_note(self, check: Check, seed: str) -> str:
+        earlier = counted(self.passes[check.name], "other seed")
+        return f"This check failed with seed {seed}, after it passed with {earlier}."
+
+    def verdicts(self, checks: Sequence[Check]) -> tuple[Verdict, ...]:
+        """Return one verdict for each check, with the inconclusive ones first."""
+        passed = [self._passed(check) for check in checks if check.name not in self.inconclusive]
+        return (*self.inconclusive.values(), *passed)
+
+    def _passed(self, check: Check) -> Verdict:
+        evidence = counted(self.passes[check.name], "seed")
+        return Verdict(replace(check, not_shown=""), "passed", evidence=evidence, causes=self.warnings)
+
+
+def _is_same_outcome(recorded: Verdict, reported: Verdict) -> bool:
+    """Whether two verdicts are equal, with their checks compared only by name."""
+    return recorded.check.name == reported.check.name and replace(recorded, check=reported.check) == reported
+
+
 def _skipped_warnings(skipped: int) -> tuple[str, ...]:
     if not skipped:
         return ()
     return (f"--seeds leaves out {counted(skipped, 'check')} on real processes.",)
-
-
-def _passed(check: Check, seeds: int, pass_warnings: dict[Cause, str]) -> Verdict:
-    """Return one verdict for a check that passed with this many seeds."""
-    return Verdict(
-        replace(check, not_shown=""), "passed", evidence=counted(seeds, "seed"), causes=pass_warnings
-    )
-
-
-class _ProgressBar:
-    """A progress bar on stderr. Outside a terminal, it prints a line for each tenth of the work."""
-
-    def __init__(self, subject: str, total: int) -> None:
-        self._subject = subject
-        self._total = total
-        self._done = 0
-        self._started = time.monotonic()
-        self._is_terminal = sys.stderr.isatty()
-
-    def __enter__(self) -> _ProgressBar:
-        self._draw("starting")
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        if self._is_terminal:
-            print(file=sys.stderr)
-
-    def advance(self, seed: str) -> None:
-        """Count one finished check."""
-        tenths_before = self._tenths_done()
-        self._done += 1
-        if self._is_terminal or self._tenths_done() > tenths_before:
-            elapsed_s = time.monotonic() - self._started
-            remaining_s = elapsed_s * (self._total - self._done) / self._done
-            self._draw(f"seed {seed}, {remaining_s:.0f} s left")
-
-    def _tenths_done(self) -> int:
-        return 10 * self._done // self._total
-
-    def _draw(self, note: str) -> None:
-        bar = "#" * (BAR_COLUMNS * self._done // self._total)
-        line = f"{self._subject} [{bar:.<{BAR_COLUMNS}}] {self._done}/{self._total} {note}"
-        width = shutil.get_terminal_size().columns - 1  # a line that wraps cannot be overwritten
-        text = f"\r{line:<{width}.{width}}" if self._is_terminal else f"{line}\n"
-        print(text, end="", file=sys.stderr, flush=True)

@@ -3,6 +3,14 @@
 The work may be in a course folder, in a *standalone* copy of one lab's folder, or in *loose files*: only the
 student's notebook or program, which are then checked against the installed lab. In a *project* lab, the work
 is one program, in the notebook or in a Python file, instead of separate exercises.
+
+Unless the student names a path, these places are tried in order, here for lab 9:
+
+1. The lab's folder that contains the working directory, or the course around it: ``../09_raft/``.
+2. A course directly below the working directory: ``./course/labs/09_raft/``.
+3. A standalone copy directly below it: ``./raft/``.
+4. Loose files in the working directory itself: ``./my_notebook.ipynb``.
+5. The lab's folder in the Git clone that labkit runs from.
 """
 
 from __future__ import annotations
@@ -73,45 +81,44 @@ class WorkFolder(NamedTuple):
                 )
 
 
-def lab_of_notebook(path: Path) -> str:
-    """Return the number of a notebook's lab, or "" if unknown. Raise ValueError if it is not a notebook."""
-    try:
-        return lab_in(read_notebook(path)) or ""
-    except MergeConflict:
-        prefix = path.name[:2]  # a notebook's name starts with the number of its lab
-        return prefix if prefix.isdecimal() else ""
-
-
 def work_folder(lab_id: str, named: Sequence[Path] = ()) -> WorkFolder:
     """Find the student's folder for a lab. Raise NoWork if there is none.
 
     The search starts at the files and folders that the student `named`, and then at the working directory.
     The labs in the installed package never count, because they hold nobody's work.
     """
+    return _from_named_paths(lab_id, named) if named else _from_working_directory(lab_id)
+
+
+def _from_working_directory(lab_id: str) -> WorkFolder:
+    lab = _lab_near(lab_id, Path.cwd()) or _only_lab_below(lab_id)
+    return WorkFolder(lab, lab.folder) if lab else _loose_files(lab_id)
+
+
+def _from_named_paths(lab_id: str, named: Sequence[Path]) -> WorkFolder:
+    """Prefer a named folder that has work, then the folder of a nearby lab, then the first path's folder."""
     places = [path if path.is_dir() else path.parent for path in named]
-    default = _search(lab_id, places)
-    for path in named:
-        if path.is_dir():
-            named_folder = WorkFolder(default.lab, path.resolve())
-            if named_folder.has_work():
-                return named_folder
-    return default
-
-
-def _search(lab_id: str, places: Sequence[Path]) -> WorkFolder:
-    """Find the lab near one of the folders `places`, or else near the working directory."""
     for place in places:
         if is_in_package(place):
             raise CourseError(f"{place} is part of the installed package. Name your own copy of the lab.")
+    nearby_lab = _first_lab_near(lab_id, [*places, Path.cwd()])
+    lab = nearby_lab or load_lab(lab_id, installed_course())
 
-    if not places:
-        lab = _lab_near(lab_id, Path.cwd()) or _only_lab_below(lab_id)
-        return WorkFolder(lab, lab.folder) if lab else _loose_files(lab_id)
-    for place in (*places, Path.cwd()):
+    for folder in filter(Path.is_dir, named):
+        work = WorkFolder(lab, folder.resolve())
+        if work.has_work():
+            return work
+    if nearby_lab:
+        return WorkFolder(lab, lab.folder)
+    return WorkFolder(lab, places[0].resolve())
+
+
+def _first_lab_near(lab_id: str, places: Sequence[Path]) -> Lab | None:
+    for place in places:
         with suppress(CourseError):  # this course lacks the lab, but a named file can still be checked
             if lab := _lab_near(lab_id, place):
-                return WorkFolder(lab, lab.folder)
-    return WorkFolder(load_lab(lab_id, installed_course()), places[0].resolve())
+                return lab
+    return None
 
 
 def _lab_near(lab_id: str, place: Path) -> Lab | None:
@@ -157,3 +164,12 @@ def _loose_files(lab_id: str) -> WorkFolder:
         f"No work on lab {lab_id} was found in {Path.cwd()}. Change to your course folder or to your copy of "
         "the lab's folder, or name your notebook. If you have no course folder yet, run: labkit lab"
     )
+
+
+def lab_of_notebook(path: Path) -> str:
+    """Return the number of a notebook's lab, or "" if unknown. Raise ValueError if it is not a notebook."""
+    try:
+        return lab_in(read_notebook(path)) or ""
+    except MergeConflict:
+        prefix = path.name[:2]  # a notebook's name starts with the number of its lab
+        return prefix if prefix.isdecimal() else ""

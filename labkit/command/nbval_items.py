@@ -1,0 +1,82 @@
+"""The pytest items of a course notebook: one for each code cell, or one failure if it is unreadable.
+
+``CourseNotebook`` creates the cells' items, and owns the kernel that they share. A *check cell* tests an
+answer, by calling ``check("9.1")``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from nbval.plugin import IPyNbCell
+
+from labkit.command.nbval_kernel import slowdown
+from labkit.notebook.checking.check import USES_FAILING
+from labkit.notebook.course.cells import Cell
+
+
+class CourseCell(IPyNbCell):  # type: ignore[misc]  # nbval has no type annotations
+    """The pytest item that runs one code cell. Its `parent` is a ``CourseNotebook``."""
+
+    question = ""
+    """The id that the cell checks, such as "9.1", or "" if it is not a check cell."""
+    content: Cell
+    """The cell as labkit reads it. nbval keeps its own form, with the saved outputs, in `cell`."""
+    output_timeout: float
+
+    def setup(self) -> None:
+        self.output_timeout *= slowdown(self.config)
+        self.parent.prepare_kernel_for(self)
+        super().setup()
+
+    def reportinfo(self) -> tuple[Path, int, str]:
+        return self.path, 0, f"{self.name} in {self.parent.nodeid}"
+
+    def runtest(self) -> None:
+        with self.parent.executing(self):
+            super().runtest()
+
+
+class CourseCheck(CourseCell):
+    """The pytest item that runs one ``check(...)`` cell."""
+
+    def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException]) -> str:
+        """Return the check's report as the student would see it, or else nbval's failure message."""
+        outputs = self.test_outputs or []
+        texts = [output.data["text/plain"] for output in outputs if "text/plain" in output.get("data", ())]
+        return "\n".join(texts) or str(super().repr_failure(excinfo))
+
+    @property
+    def uses_failing(self) -> list[str]:
+        """For the grader's plugin: the earlier exercises that this check uses and that also fail."""
+        exercises = []
+        for output in self.test_outputs or []:
+            metadata = output.get("metadata", {})
+            exercises += [str(exercise) for exercise in metadata.get(USES_FAILING, ())]
+        return exercises
+
+
+class Unreadable(pytest.Item):
+    """A failing test item for an unreadable notebook. A collection error would abort the whole test run."""
+
+    def __init__(self, *, problem: str, **rest: Any) -> None:
+        super().__init__(**rest)
+        self.problem = problem
+
+    def runtest(self) -> None:
+        pytest.fail(self.problem, pytrace=False)
+
+    def reportinfo(self) -> tuple[Path, int, str]:
+        return self.path, 0, self.nodeid
+
+
+class UnreadableNotebook(pytest.File):
+    """A collector for a notebook that cannot be run. `problem` says why."""
+
+    problem: str
+
+    def collect(self) -> Iterator[pytest.Item]:
+        yield Unreadable.from_parent(self, name="the notebook", problem=self.problem)

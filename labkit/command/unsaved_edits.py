@@ -1,0 +1,49 @@
+"""Stop ``hand_in()`` if the student has edited and run an answer, but has not saved the notebook.
+
+The submission is built from the files on disk, so it would have the older answer. To detect this, the cells
+that the kernel has executed are compared with the saved ones.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from labkit.command.notebook_file import NotebookFile
+from labkit.notebook.course.cells import lab_in
+from labkit.notebook.course.lab import CourseError, Lab
+from labkit.notebook.program.exercise import current_code, recorder
+from labkit.notebook.program.warnings import Ran, unsaved
+
+
+def refuse_unsaved_edits(
+    lab: Lab, submitted: Sequence[NotebookFile], calling_notebook: Path | None, is_chosen_by_name: bool
+) -> None:
+    """Raise CourseError if the kernel has run an edited answer that is not in the saved notebook yet."""
+    executed = recorder.executed()
+    lab_in_kernel = lab_in(ran.cell for ran in executed)
+    if lab_in_kernel != lab.id:
+        return
+    chosen_paths = [notebook.path for notebook in submitted]
+    if calling_notebook is not None and is_chosen_by_name and calling_notebook.resolve() not in chosen_paths:
+        return  # the student is handing in other files than this notebook
+
+    files = [calling_notebook] if calling_notebook else chosen_paths
+    if edit := unsaved(_cells_to_compare(lab, executed), files):
+        raise CourseError(
+            f"This notebook has unsaved changes to {edit}, so no hand-in file was written. "
+            "Save it with Ctrl+S (Cmd+S on a Mac), then run this cell again."
+        )
+
+
+def _cells_to_compare(lab: Lab, executed: Sequence[Ran]) -> Sequence[Ran]:
+    """Return the cells whose answers must also be in the saved notebook."""
+    project_code = current_code(lab)
+    if not project_code:
+        return executed
+    if project_code.file_text:  # the program is in a file, and not in cells
+        return []
+    # In a project lab, a generated last cell marks the required classes as answers. Treat that cell as
+    # executed, so that `unsaved` detects edits to those classes.
+    generated = [Ran(cell, when=None) for cell in project_code.cells[-1:]]
+    return [*executed, *generated]
