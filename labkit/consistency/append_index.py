@@ -31,6 +31,11 @@ class Read(NamedTuple):
     own_count: int
     """The number of values that the reader had itself appended to the key before this read."""
 
+    @property
+    def ends_with_own_appends(self) -> bool:
+        """Whether `result` ends with the reader's earlier appends, so that `external` omits them."""
+        return len(self.external) + self.own_count == len(self.result)
+
     def __str__(self) -> str:
         return f"T{self.reader.id + 1} read {shortened(list(self.result))} in {self.key}"
 

@@ -19,8 +19,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from labkit.consistency.cycle_search import find_cycle
 from labkit.consistency.cycles import Dependency, EdgePath, anomaly_of
-from labkit.consistency.dependency_graph import event_graph, find_cycle, transaction_graph
+from labkit.consistency.dependency_graph import event_graph, transaction_graph
 from labkit.consistency.linearizability.check import BUDGET
 from labkit.consistency.linearizability.judgement import (
     Contradiction,
@@ -29,8 +30,9 @@ from labkit.consistency.linearizability.judgement import (
     shortened,
 )
 from labkit.consistency.reads_from import Anomaly, CannotJudge
+from labkit.consistency.step_budget import BudgetExceeded, StepBudget
 from labkit.consistency.transactions import Transactions
-from labkit.consistency.version_order import BudgetExceeded, StepBudget, unavoidable_cycle
+from labkit.consistency.version_order import unavoidable_cycle
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
 
@@ -169,9 +171,10 @@ def _cycle_of_unread_appends(
     transactions: Transactions, edges: list[Dependency], budget: StepBudget
 ) -> _ForbiddenCycle | None:
     """Return an example cycle if no order of the appends that nobody read satisfies snapshot isolation."""
-    cycle, keys = unavoidable_cycle(edges, transactions.unread_appends(), budget)
-    if not cycle:
+    found = unavoidable_cycle(edges, transactions.unread_appends(), budget)
+    if found is None:
         return None
+    cycle, keys = found
     key_names = ", ".join(map(str, keys))
     problem = f"every order of the unread appends to {key_names} gives a forbidden cycle"
     return _ForbiddenCycle(cycle, f"{problem}, for example {anomaly_of(cycle)}")

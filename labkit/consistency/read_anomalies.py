@@ -8,7 +8,8 @@ the Elle checker use. Suppose that T1 appends 1 and then 2 to an empty list:
 
 - duplicate element: a read returns [1, 1].
 - garbage read: a read returns [9], which nobody appended.
-- internal: a read contradicts the order of one transaction's steps, as [2, 1] does.
+- internal: a read contradicts the order of one transaction's steps, as [2, 1] does. It is also
+  internal if T1 itself then reads [1], or [1, 2, 3], which only read uncommitted allows.
 - G1a (aborted read): T2 reads [1, 2], but T1 aborted.
 - dirty update: T1 aborted, but a later append built on its values, and T2 reads [1, 2, 3].
 - G1b (intermediate read): T2 reads [1], which is only half of T1's work.
@@ -29,6 +30,21 @@ from labkit.consistency.linearizability.judgement import shortened
 from labkit.consistency.reads_from import Anomaly
 
 
+def anomalies(index: AppendIndex) -> Iterator[Anomaly]:
+    """Yield the anomalies that no serialization order can explain, named as in Adya and Elle."""
+    yield from impossible_reads(index)
+    yield from incompatible_orders(index)
+    for read in index.reads:
+        if not read.ends_with_own_appends:
+            yield _own_appends_anomaly(index, read)
+
+        # The longest read covers every value. In a shorter read, only the last value can reveal more.
+        is_longest = read is index.longest_read[read.key]
+        values = read.external if is_longest else read.external[-1:]
+        for value in values:
+            yield from _dirty_read_anomalies(index, read, value)
+
+
 def impossible_reads(index: AppendIndex) -> Iterator[Anomaly]:
     """Yield an anomaly for each read that every isolation level forbids, even read uncommitted."""
     for read in index.reads:
@@ -36,6 +52,14 @@ def impossible_reads(index: AppendIndex) -> Iterator[Anomaly]:
         # Checking the longest read covers its prefixes, except for their readers' own appends.
         if reader_appends_to_key or read is index.longest_read[read.key] or not index.is_prefix(read):
             yield from _element_anomalies(index, read)
+
+
+def incompatible_orders(index: AppendIndex) -> Iterator[Anomaly]:
+    """Yield an anomaly for each read that is not a prefix of the longest read of its key."""
+    for read in index.reads:
+        if not index.is_prefix(read):
+            longest = index.longest_read[read.key]
+            yield Anomaly(f"incompatible order: {read}, but {longest}", read.reader, longest.reader)
 
 
 def _element_anomalies(index: AppendIndex, read: Read) -> Iterator[Anomaly]:
@@ -69,30 +93,6 @@ def _element_anomalies(index: AppendIndex, read: Read) -> Iterator[Anomaly]:
 def _own_appends_anomaly(index: AppendIndex, read: Read) -> Anomaly:
     own_appends = index.appended[read.reader.id, read.key][: read.own_count]
     return Anomaly(f"internal: {read}, after it had itself appended {shortened(own_appends)}", read.reader)
-
-
-def incompatible_orders(index: AppendIndex) -> Iterator[Anomaly]:
-    """Yield an anomaly for each read that is not a prefix of the longest read of its key."""
-    for read in index.reads:
-        if not index.is_prefix(read):
-            longest = index.longest_read[read.key]
-            yield Anomaly(f"incompatible order: {read}, but {longest}", read.reader, longest.reader)
-
-
-def anomalies(index: AppendIndex) -> Iterator[Anomaly]:
-    """Yield the anomalies that no serialization order can explain, named as in Adya and Elle."""
-    yield from impossible_reads(index)
-    yield from incompatible_orders(index)
-    for read in index.reads:
-        ends_with_own_appends = len(read.external) + read.own_count <= len(read.result)
-        if not ends_with_own_appends:
-            yield _own_appends_anomaly(index, read)
-
-        # The longest read covers every value. In a shorter read, only the last value can reveal more.
-        is_longest = read is index.longest_read[read.key]
-        values = read.external if is_longest else read.external[-1:]
-        for value in values:
-            yield from _dirty_read_anomalies(index, read, value)
 
 
 def _dirty_read_anomalies(index: AppendIndex, read: Read, value: Any) -> Iterator[Anomaly]:

@@ -9,7 +9,11 @@ next operation at the end of the order. It backtracks when no session's next ope
 After write(1), the read is not legal yet. The search places write(2), and can then place the read.
 
 An *indeterminate* write, one without a response, is not part of a session. It may be placed at any point
-after its process's earlier operations, or never.
+after its process's earlier operations, or never. Trying all of these is expensive, so each node has two
+rounds of moves:
+
+1. `_likely_moves`: the sessions' next writes, and the indeterminate writes whose values were read.
+2. `_fallback_writes`: any indeterminate write that could help, once all likely moves have failed.
 
 For speed, `IndexedHistory` numbers the sessions, keys, states and *calls* (an operation's name, argument and
 result). Its ``tables[key].rows[state][call]`` is the key's next state, or `NOT_LEGAL`.
@@ -33,15 +37,11 @@ States = tuple[int, ...]
 SearchNode = tuple[Positions, States, frozenset[int], Trail]
 """A point in the search: (positions, states, used, trail).
 
-- used: the indexes of the indeterminate writes that are placed.
+- used: the operation ids of the indeterminate writes that are placed.
 - trail: all placed operations, as a linked list of (earlier trail, last operation).
 """
-Move = tuple[SearchNode, int, bool]
-"""A write to try at a node: (node, index, is_indeterminate).
-
-- (node, 2, False) places the next operation of session 2.
-- (node, 2, True) places indeterminate write 2.
-"""
+Move = tuple[SearchNode, Operation, int | None]
+"""A write to try at a node: (node, write, the session that it advances or None if it is indeterminate)."""
 
 
 class InterleavingSearch:
@@ -81,21 +81,15 @@ class InterleavingSearch:
                 return None
             if not self._moves:
                 node = self._to_revisit.pop()
-                self._moves += [(node, index, True) for index in self._indeterminate_candidates(node)]
+                self._moves += [(node, write, None) for write in self._fallback_writes(node)]
             elif self._try_move(self._moves.pop()):
                 return True
         return False
 
-    def _operation_of(self, move: Move) -> Operation:
-        (positions, _, _, _), index, is_indeterminate = move
-        if is_indeterminate:
-            return self._history.indeterminate[index].operation
-        return self._history.sessions[index][positions[index]]
-
     def _try_move(self, move: Move) -> bool:
         """Place the move's operation if that is allowed. Return True if the order is then complete."""
-        (positions, states, used, trail), index, is_indeterminate = move
-        op = self._operation_of(move)
+        node, op, session = move
+        positions, states, used, trail = node
         key, call = self._history.key_and_call[op.id]
         state = states[key]
         next_state = self._history.tables[key].rows[state][call]
@@ -106,10 +100,10 @@ class InterleavingSearch:
             return False
 
         states = (*states[:key], next_state, *states[key + 1 :])
-        if is_indeterminate:
-            used |= {index}
+        if session is None:
+            used |= {op.id}
         else:
-            positions = _advanced(positions, index)
+            positions = _advanced(positions, session)
         return self._visit(positions, states, used, (trail, op))
 
     def _has_pending_reads(self, key: int, state: int, positions: Positions) -> bool:
@@ -136,26 +130,27 @@ class InterleavingSearch:
             self.next_operations = [sessions[index][positions[index]] for index in unfinished]
 
         node = positions, states, used, trail
-        self._moves += self._moves_from(node, unfinished)
+        self._moves += self._likely_moves(node, unfinished)
         self._to_revisit.append(node)
         return not unfinished
 
-    def _moves_from(self, node: SearchNode, unfinished: list[int]) -> list[Move]:
+    def _likely_moves(self, node: SearchNode, unfinished: list[int]) -> list[Move]:
         """Return the writes to try first: each session's next one, and indeterminate writes that were read.
 
         The write that was invoked first comes last, so that it ends up on top of the stack.
         """
         positions, _, used, _ = node
-        moves = []
+        moves: list[Move] = []
         for session in unfinished:
             is_read, _, _ = self._history.encoded_sessions[session][positions[session]]
             if not is_read:
-                moves.append((node, session, False))
+                next_write = self._history.sessions[session][positions[session]]
+                moves.append((node, next_write, session))
         for index in self._history.observed_writes:
             write = self._history.indeterminate[index]
-            if index not in used and positions[write.session] >= write.position:
-                moves.append((node, index, True))
-        moves.sort(key=lambda move: -self._operation_of(move).invoked)
+            if write.operation.id not in used and positions[write.session] >= write.position:
+                moves.append((node, write.operation, None))
+        moves.sort(key=_invocation_position, reverse=True)
         return moves
 
     def _place_reads(self, positions: Positions, states: States, trail: Trail) -> tuple[Positions, Trail]:
@@ -172,23 +167,28 @@ class InterleavingSearch:
                 advanced[session] += 1
         return tuple(advanced), trail
 
-    def _indeterminate_candidates(self, node: SearchNode) -> list[int]:
-        """Return the indexes of the indeterminate writes to try at `node`.
+    def _fallback_writes(self, node: SearchNode) -> list[Operation]:
+        """Return the indeterminate writes to try at `node`.
 
         Skip writes that cannot help to make another operation legal. If several writes have the same key,
         function and value, return only the first.
         """
         history = self._history
         positions, states, used, _ = node
-        first_by_call: dict[tuple[int, int], int] = {}
-        for index, write in enumerate(history.indeterminate):
-            if index in used or positions[write.session] < write.position:
+        first_by_call: dict[tuple[int, int], Operation] = {}
+        for write in history.indeterminate:
+            if write.operation.id in used or positions[write.session] < write.position:
                 continue
             key, call = history.key_and_call[write.operation.id]
             if history.tables[key].matters(states[key], call):
-                first_by_call.setdefault((key, call), index)
+                first_by_call.setdefault((key, call), write.operation)
         return list(first_by_call.values())
 
 
 def _advanced(positions: Positions, session: int) -> Positions:
     return (*positions[:session], positions[session] + 1, *positions[session + 1 :])
+
+
+def _invocation_position(move: Move) -> int:
+    _, write, _ = move
+    return write.invoked

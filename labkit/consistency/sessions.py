@@ -21,9 +21,9 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from labkit.consistency.linearizability.judgement import Judgement, needs_complete_run
-from labkit.consistency.models import canonical
 from labkit.consistency.order import Order, describe_with_process
 from labkit.consistency.reads_from import READS, Anomaly, CannotJudge, ReadsFrom, reads_from
+from labkit.consistency.session_edges import Precedence, SessionEdges
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
 
@@ -33,8 +33,6 @@ GUARANTEES = {
     "MW": "monotonic writes",
     "WFR": "writes follow reads",
 }
-# An edge: (older write, newer write or None for the initial value, guarantee, operation that requires it).
-Precedence = tuple[Operation, Operation | None, str, Operation]
 
 
 @needs_complete_run
@@ -65,29 +63,36 @@ def check_sessions(
 
 def _write_order(relation: ReadsFrom, guarantees: tuple[str, ...]) -> Order:
     """Build the graph of writes that `guarantees` require. Raise `Anomaly` if an edge is impossible."""
-    # With a session for each write, the graph starts without program-order edges.
-    separate_writes = [[op] for op in relation.operations if op.f not in READS]
-    order = Order(ReadsFrom(sessions=separate_writes))
+    order = Order.without_edges([op for op in relation.operations if op.f not in READS])
     reasons: dict[tuple[str, int], str] = {}  # cached, because one operation may require many edges
 
-    for session in _full_sessions(relation):
-        for older, newer, guarantee, op in _edges(session, relation, monotonic_writes="MW" in guarantees):
-            if guarantee not in guarantees:
-                continue
-            if newer is None:
-                read_text = describe_with_process(op)
-                problem = f"{read_text} returned the initial value after {describe_with_process(older)}"
-                raise Anomaly(f"{GUARANTEES[guarantee]}: {problem}", older, op)
+    for older, newer, guarantee, op in _required_edges(relation, guarantees):
+        if newer is None:
+            read_text = describe_with_process(op)
+            problem = f"{read_text} returned the initial value after {describe_with_process(older)}"
+            raise Anomaly(f"{GUARANTEES[guarantee]}: {problem}", older, op)
 
-            if older is not newer:
-                if (guarantee, op.id) not in reasons:
-                    reasons[guarantee, op.id] = f"{GUARANTEES[guarantee]}, {describe_with_process(op)}"
-                order.add(older, newer, reasons[guarantee, op.id])
-            elif guarantee == "WFR":  # the write would have to follow itself
-                raise Anomaly(
-                    f"{describe_with_process(older)} was read by the same process before it was issued", older
-                )
+        if older is not newer:
+            if (guarantee, op.id) not in reasons:
+                reasons[guarantee, op.id] = f"{GUARANTEES[guarantee]}, {describe_with_process(op)}"
+            order.add(older, newer, reasons[guarantee, op.id])
+        elif guarantee == "WFR":  # the write would have to follow itself
+            raise Anomaly(
+                f"{describe_with_process(older)} was read by the same process before it was issued", older
+            )
     return order
+
+
+def _required_edges(relation: ReadsFrom, guarantees: tuple[str, ...]) -> Iterator[Precedence]:
+    """Yield (older write, newer write or None for the initial value, guarantee, operation that needs it)."""
+    for session in _full_sessions(relation):
+        tracker = SessionEdges(writes_are_ordered="MW" in guarantees)
+        for op in session:
+            edges = tracker.of_read(op, relation.writer[op.id]) if op.f in READS else tracker.of_write(op)
+            for edge in edges:
+                _, _, guarantee, _ = edge
+                if guarantee in guarantees:
+                    yield edge
 
 
 def _full_sessions(relation: ReadsFrom) -> Iterator[list[Operation]]:
@@ -104,40 +109,3 @@ def _full_sessions(relation: ReadsFrom) -> Iterator[list[Operation]]:
         else:
             process_session = session_of[previous.id]
             yield [*process_session[: process_session.index(previous) + 1], *session]
-
-
-def _edges(session: list[Operation], relation: ReadsFrom, *, monotonic_writes: bool) -> Iterator[Precedence]:
-    """Yield the edges that all four guarantees require between the writes that one session made or read.
-
-    With `monotonic_writes`, the session's writes are already ordered, so edges that follow by transitivity
-    are omitted.
-    """
-    writes_by_key: dict[Any, list[Operation]] = {}
-    last_write: Operation | None = None
-    observed_writes: list[Operation] = []
-    last_observed_by_key: dict[Any, Operation] = {}
-
-    for op in session:
-        key = canonical(op.key)
-        writes_to_key = writes_by_key.setdefault(key, [])
-        if op.f in READS:
-            observed = relation.writer[op.id]
-            for older in writes_to_key:
-                yield older, observed, "RYW", op
-            if key in last_observed_by_key:
-                yield last_observed_by_key[key], observed, "MR", op
-
-            if observed is not None:
-                last_observed_by_key[key] = observed
-                observed_writes.append(observed)
-        else:
-            if last_write is not None:
-                yield last_write, op, "MW", op
-            for older in observed_writes:
-                yield older, op, "WFR", op
-
-            if monotonic_writes:
-                observed_writes.clear()
-                writes_to_key.clear()
-            last_write = op
-            writes_to_key.append(op)

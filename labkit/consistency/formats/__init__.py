@@ -7,7 +7,7 @@ selects.
 """
 
 from labkit.consistency.formats.command import main
+from labkit.consistency.formats.event_fields import BadInput
 from labkit.consistency.formats.reading import read_history
-from labkit.consistency.formats.recording import BadInput
 
 __all__ = ["BadInput", "main", "read_history"]

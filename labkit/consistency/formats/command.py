@@ -13,12 +13,13 @@ from typing import Any, NoReturn, TextIO
 
 from labkit.consistency import isolation
 from labkit.consistency.formats.calls import CALLS
+from labkit.consistency.formats.event_fields import BadInput
 from labkit.consistency.formats.json_events import MAX_DEPTH
 from labkit.consistency.formats.judge import judge
 from labkit.consistency.formats.levels import LEVELS, Level
 from labkit.consistency.formats.lines import parse_json
 from labkit.consistency.formats.reading import ABSENT, FORMATS, read_events
-from labkit.consistency.formats.recording import MAX_EVENTS, BadInput
+from labkit.consistency.formats.recording import MAX_EVENTS
 from labkit.consistency.formats.result import ANSWERS, HistoryResult
 from labkit.consistency.formats.text import MAX_BYTES, MAX_LINE_BYTES
 from labkit.consistency.linearizability.check import BUDGET

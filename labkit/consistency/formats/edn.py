@@ -21,8 +21,8 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from numbers import Number
 from typing import Any
 
+from labkit.consistency.formats.event_fields import BadInput, Entry
 from labkit.consistency.formats.json_events import MAX_DEPTH, STRING, TOO_DEEP, unique_keys
-from labkit.consistency.formats.recording import BadInput, Entry
 
 # Patterns for splitting a file into events. An atomic group, (?>...), prevents slow backtracking.
 TAG = r"(?<![^\s,\[({])#[a-zA-Z][\w.\-/$]*"

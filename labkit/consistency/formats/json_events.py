@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, NoReturn
 
-from labkit.consistency.formats.recording import BadInput, Entry, short_json
+from labkit.consistency.formats.event_fields import BadInput, Entry, short_json
 
 MAX_DEPTH = 100
 # The atomic group (?>...) prevents backtracking. The shorter form (...)*+ is broken in Python 3.11.2.

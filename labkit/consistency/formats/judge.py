@@ -6,13 +6,14 @@ that in two ways, which may disagree. Unless the user chooses one:
 - If the file is several clients' logs joined together, the events are merged by timestamp.
 - Otherwise the order of the lines counts. If the timestamps would give another verdict on a level that
   depends on real time, the user is asked to choose.
-
-Below, `recording` holds the parsed events. `event_order` lists their indexes by time, or is None for the
-order of the lines.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from labkit.consistency.formats.event_fields import BadInput
 from labkit.consistency.formats.levels import Level
 from labkit.consistency.formats.ordering import (
     has_clients_in_blocks,
@@ -21,7 +22,7 @@ from labkit.consistency.formats.ordering import (
     is_in_time_order,
     time_order,
 )
-from labkit.consistency.formats.recording import BadInput, HistoryBuilder
+from labkit.consistency.formats.recording import HistoryBuilder
 from labkit.consistency.formats.result import ANSWERS, HistoryResult
 from labkit.consistency.formats.warnings import hints
 from labkit.consistency.linearizability import Judgement
@@ -47,56 +48,90 @@ def judge(recording: HistoryBuilder, model: Model | None, level: Level, order: s
 
     `order` selects how events are ordered: by "lines", by "time", or "auto" to infer the order from the file.
     """
-    event_order = _choose_event_order(recording, order)
-    history = recording.build(event_order)
-    judgement = _check(history, model, level)
-
-    notes = []
-    is_sorted_by_time = event_order is not None
-    if order == "auto" and is_sorted_by_time:
-        notes.append(MERGED_NOTE)
-
-    relies_on_real_time = level.name in REAL_TIME_LEVELS and judgement.verdict != "unknown"
-    if relies_on_real_time:
-        if event_order is not None:
-            judgement = _downgrade_if_ties_matter(judgement, recording, event_order, model, level)
-            if judgement.verdict == "ok" and has_ties(recording):
-                notes.append(EQUAL_TIMES_NOTE)
-        elif order == "auto":
-            notes += _verify_line_order(judgement, recording, model, level)
-
-    if judgement.verdict == "violation":
-        notes += hints(recording, history, model)
-    return HistoryResult(judgement, history, _line_numbers(recording, event_order), tuple(notes))
-
-
-def _choose_event_order(recording: HistoryBuilder, order: str) -> list[int] | None:
-    """Return the indexes of the events sorted by time, or None to keep the order of the lines."""
     if not recording.calls:
         raise BadInput("the file contains no client operations; check that the test recorded its history")
+    checker = _RecordingChecker(recording, model, level)
     if order == "time":
-        if None in recording.times:
-            line = recording.lines[recording.times.index(None)]
-            raise BadInput(f"line {line}: --order time needs a time")
-        return time_order(recording)
-    if order == "auto" and is_concatenated(recording):
-        return time_order(recording)
-    return None
+        _require_times(recording)
+        return checker.by_time()
+    if order != "auto":
+        return checker.by_lines()
+    if is_concatenated(recording):
+        return checker.by_time(MERGED_NOTE)
+    return checker.by_lines_if_times_agree()
 
 
-def _verify_line_order(
-    by_lines: Judgement, recording: HistoryBuilder, model: Model | None, level: Level
-) -> list[str]:
-    """Test the assumption that the lines are in real-time order, and return notes on any doubt.
+@dataclass(frozen=True)
+class _RecordingChecker:
+    """Checks the parsed events in `recording`. An `event_order` lists their indexes, sorted by time."""
 
-    Raise `BadInput` if ordering the events by their timestamps gives a different verdict.
-    """
-    if not is_in_time_order(recording):
-        by_time = _check(recording.build(time_order(recording)), model, level)
-        _require_agreement(by_lines, by_time)
-    elif _lacks_times(recording) and has_clients_in_blocks(recording):
-        return [MAYBE_CONCATENATED_NOTE]
-    return []
+    recording: HistoryBuilder
+    model: Model | None
+    level: Level
+
+    def by_lines(self) -> HistoryResult:
+        history = self.recording.build()
+        return self._result(self._check(history), history, notes=[])
+
+    def by_lines_if_times_agree(self) -> HistoryResult:
+        """Check in the order of the lines. Raise `BadInput` if the timestamps give a different verdict."""
+        recording = self.recording
+        history = recording.build()
+        judgement = self._check(history)
+        notes = []
+        if self._relies_on_real_time(judgement):
+            if not is_in_time_order(recording):
+                by_time = self._check(recording.build(time_order(recording)))
+                _require_agreement(judgement, by_time)
+            elif _lacks_times(recording) and has_clients_in_blocks(recording):
+                notes.append(MAYBE_CONCATENATED_NOTE)
+        return self._result(judgement, history, notes)
+
+    def by_time(self, *notes: str) -> HistoryResult:
+        """Check in the order of the timestamps. The result's notes start with `notes`."""
+        event_order = time_order(self.recording)
+        history = self.recording.build(event_order)
+        judgement = self._check(history)
+        if self._relies_on_real_time(judgement):
+            if judgement.verdict == "ok" and has_ties(self.recording):
+                notes = (*notes, EQUAL_TIMES_NOTE)
+            elif judgement.verdict == "violation" and self._violation_depends_on_ties(event_order):
+                judgement = Judgement("unknown", COARSE_TIMES_REASON)
+        return self._result(judgement, history, notes, event_order)
+
+    def _violation_depends_on_ties(self, event_order: list[int]) -> bool:
+        """Whether another order of the events with equal times might avoid the violation."""
+        overlapping = time_order(self.recording, ties_overlap=True)
+        if overlapping == event_order:
+            return False
+        return self._check(self.recording.build(overlapping)).verdict != "violation"
+
+    def _relies_on_real_time(self, judgement: Judgement) -> bool:
+        return self.level.name in REAL_TIME_LEVELS and judgement.verdict != "unknown"
+
+    def _check(self, history: History) -> Judgement:
+        if any(operation.outcome == "ok" for operation in history):
+            return self.level.check(history, self.model)
+        return Judgement(
+            "unknown", f"no operation succeeded ({len(history)} invoked), so there is nothing to check"
+        )
+
+    def _result(
+        self,
+        judgement: Judgement,
+        history: History,
+        notes: Sequence[str],
+        event_order: list[int] | None = None,
+    ) -> HistoryResult:
+        if judgement.verdict == "violation":
+            notes = [*notes, *hints(self.recording, history, self.model)]
+        return HistoryResult(judgement, history, _line_numbers(self.recording, event_order), tuple(notes))
+
+
+def _require_times(recording: HistoryBuilder) -> None:
+    if None in recording.times:
+        line = recording.lines[recording.times.index(None)]
+        raise BadInput(f"line {line}: --order time needs a time")
 
 
 def _line_numbers(recording: HistoryBuilder, event_order: list[int] | None) -> list[tuple[int, int | None]]:
@@ -111,27 +146,6 @@ def _line_numbers(recording: HistoryBuilder, event_order: list[int] | None) -> l
 def _lacks_times(recording: HistoryBuilder) -> bool:
     """Whether the timestamps are unusable: some are missing, or all are equal (as after rounding)."""
     return None in recording.times or len(set(recording.times)) == 1
-
-
-def _check(history: History, model: Model | None, level: Level) -> Judgement:
-    if any(operation.outcome == "ok" for operation in history):
-        return level.check(history, model)
-    return Judgement(
-        "unknown", f"no operation succeeded ({len(history)} invoked), so there is nothing to check"
-    )
-
-
-def _downgrade_if_ties_matter(
-    judgement: Judgement, recording: HistoryBuilder, event_order: list[int], model: Model | None, level: Level
-) -> Judgement:
-    """Downgrade a violation to "unknown" unless it holds for every order of the events with equal times."""
-    if judgement.verdict == "ok":
-        return judgement
-    overlapping = time_order(recording, ties_overlap=True)
-    if overlapping == event_order:
-        return judgement
-    is_certain = _check(recording.build(overlapping), model, level).verdict == "violation"
-    return judgement if is_certain else Judgement("unknown", COARSE_TIMES_REASON)
 
 
 def _require_agreement(by_lines: Judgement, by_time: Judgement) -> None:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from labkit.consistency import isolation
 from labkit.consistency.causal import check_causal, check_pram
-from labkit.consistency.formats.recording import BadInput
+from labkit.consistency.formats.event_fields import BadInput
 from labkit.consistency.linearizability import Judgement, check_linearizable
 from labkit.consistency.models import Model
 from labkit.consistency.sequential import check_sequential

@@ -56,26 +56,51 @@ def time_order(recording: HistoryBuilder, *, ties_overlap: bool = False) -> list
 
     With `ties_overlap`, an invocation precedes all responses with the same time, even the previous response
     of its own process. Nothing at all is then assumed about the order of events with equal times.
-    """
-    invocations = {call.start for call in recording.calls}
-    # Events are sorted by (time, rank). The rank orders events with equal times.
-    sort_keys: list[tuple[float, int]] = []
-    latest_by_process: dict[Any, tuple[float, int]] = {}
-    time = -inf
-    for index, (process, timestamp) in enumerate(zip(processes(recording), recording.times, strict=True)):
-        if timestamp is not None:
-            time = timestamp
-        rank_by_type = INVOCATION_RANK if index in invocations else RESPONSE_RANK
 
-        latest_time, latest_rank = latest_by_process.get(process, (-inf, -1))
-        if time > latest_time:
-            rank = rank_by_type
-        else:  # keep the event just after its process's previous one
-            time = latest_time
-            rank = latest_rank + 1
-        latest_by_process[process] = (time, rank)
-        sort_keys.append((time, rank_by_type if ties_overlap else rank))
-    return sorted(range(len(sort_keys)), key=sort_keys.__getitem__)
+    Here, one process runs two reads, and the second starts at the time when the first returns:
+
+    >>> recording = HistoryBuilder("register")
+    >>> for kind, time in [("invoke", 1), ("ok", 5), ("invoke", 5), ("ok", 9)]:
+    ...     recording.add({"process": 1, "type": kind, "f": "read", "value": 0, "time": time})
+    >>> time_order(recording), time_order(recording, ties_overlap=True)
+    ([0, 1, 2, 3], [0, 2, 1, 3])
+    """
+    owners = processes(recording)
+    times = _effective_times(owners, recording.times)
+    indexes = range(len(times))
+
+    # Among events with equal times, the one with the lower rank comes first.
+    invocations = {call.start for call in recording.calls}
+    ranks = [INVOCATION_RANK if index in invocations else RESPONSE_RANK for index in indexes]
+    if not ties_overlap:
+        ranks = _ranks_in_process_order(owners, times, ranks)
+    return sorted(indexes, key=lambda index: (times[index], ranks[index]))
+
+
+def _effective_times(owners: list[Any], timestamps: list[float | None]) -> list[float]:
+    """Fill in missing timestamps, and raise any that is earlier than its process's previous one."""
+    times = []
+    previous_time = -inf
+    latest_by_process: dict[Any, float] = {}
+    for process, timestamp in zip(owners, timestamps, strict=True):
+        stated_time = previous_time if timestamp is None else timestamp
+        time = max(latest_by_process.get(process, -inf), stated_time)
+        times.append(time)
+        latest_by_process[process] = time
+        previous_time = time
+    return times
+
+
+def _ranks_in_process_order(owners: list[Any], times: list[float], ranks: list[int]) -> list[int]:
+    """Return `ranks`, except that an event that ties with its process's previous one ranks just after it."""
+    adjusted = []
+    previous_by_process: dict[Any, tuple[float, int]] = {}
+    for process, time, rank in zip(owners, times, ranks, strict=True):
+        previous_time, previous_rank = previous_by_process.get(process, (-inf, -1))
+        new_rank = rank if time > previous_time else previous_rank + 1
+        adjusted.append(new_rank)
+        previous_by_process[process] = (time, new_rank)
+    return adjusted
 
 
 def has_ties(recording: HistoryBuilder) -> bool:

@@ -14,12 +14,13 @@ from typing import Any
 
 from labkit.consistency.formats.calls import CALLS, INITIAL
 from labkit.consistency.formats.edn import edn_events
+from labkit.consistency.formats.event_fields import BadInput, Entry, short_json
 from labkit.consistency.formats.independent import SAMPLE_SIZE, has_independent_keys
 from labkit.consistency.formats.jepsen_text import LOG, jepsen_events
 from labkit.consistency.formats.json_events import json_events
 from labkit.consistency.formats.lines import CLIENT_EVENT, PORCUPINE
 from labkit.consistency.formats.ordering import is_concatenated, time_order
-from labkit.consistency.formats.recording import BadInput, Entry, HistoryBuilder, short_json
+from labkit.consistency.formats.recording import HistoryBuilder
 from labkit.consistency.formats.spreadsheet import csv_events, find_header
 from labkit.consistency.formats.text import read_text
 from labkit.consistency.models import Model

@@ -10,52 +10,36 @@
 
 Events follow the conventions of the Jepsen test framework. ``f`` names the operation, and its `Signature`
 says which arguments and results are valid. A response has the type "ok", "fail" (no effect) or "info"
-(outcome unknown). Two signatures get special treatment: `WRITE`, which takes any value and has no result, and
-`CAS` (compare-and-set), whose response repeats its arguments.
+(outcome unknown).
 """
 
 from __future__ import annotations
 
-import json
 from collections.abc import Sequence
-from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from labkit.consistency.formats.calls import CALLS, CAS, WRITE, Signature, is_number
-from labkit.consistency.formats.independent import is_pair
-from labkit.consistency.models import canonical
-from labkit.consistency.transaction_steps import mismatch
-from labkit.nodes.history import History, Operation, Outcome
-
-Entry = dict[str, Any]
-"""One event, as parsed from the file and not yet validated."""
+from labkit.consistency.formats.calls import CALLS, Signature
+from labkit.consistency.formats.event_fields import (
+    MAX_TIME,
+    BadInput,
+    Entry,
+    keyword,
+    parse_time,
+    process_key,
+    short_json,
+)
+from labkit.consistency.formats.parsed_call import (
+    Call,
+    invoked_call,
+    matching_call,
+    record_response,
+    split_key,
+)
+from labkit.nodes.history import History, Operation
 
 NEMESIS = ("nemesis", ":nemesis")  # the process name of Jepsen's fault injector, whose events are skipped
 MAX_EVENTS = 2_000_000
-MAX_TIME = 10**300  # keeps times within the range of a float
 TYPES = ("invoke", "ok", "fail", "info")
-EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
-
-
-class BadInput(ValueError):
-    """Raised if the input is not a valid history. The message gives the reason and any line number."""
-
-
-@dataclass(slots=True)
-class Call:
-    """An operation that is being parsed. `start` and `end` index its invocation and response events."""
-
-    process: Any
-    f: str
-    key: Any
-    value: Any
-    start: int
-    end: int | None = None
-    outcome: Outcome = "info"
-    result: Any = None
-    echo: Any = None
-    """The value in the response to a write. `warnings.hints` uses it to spot recording mistakes."""
 
 
 class HistoryBuilder:
@@ -85,7 +69,7 @@ class HistoryBuilder:
         """Record one event. Raises `BadInput` if it is malformed or inconsistent with earlier events."""
         process, kind, f, signature = self._identify(event)
         # This method runs for every event, so the usual kinds of process and time skip their conversion.
-        process_id = process if type(process) is int or type(process) is str else _process_id(process)
+        process_id = process if type(process) is int or type(process) is str else process_key(process)
         pending = self._pending.get(process_id)
         if process_id in NEMESIS and _is_fault(kind, signature, pending):
             return
@@ -93,17 +77,17 @@ class HistoryBuilder:
             raise self._unknown_event_error(kind, f)
 
         if self.independent_keys and kind in ("invoke", "ok"):
-            event = _split_key(event, signature, pending)
+            event = split_key(event, signature, pending)
         if kind == "invoke":
             self._pending[process_id] = self._add_call(process, f, signature, event, pending)
         else:
-            call = _matching_call(pending, process, kind, f, event)
-            _record_response(call, kind, signature, event, index=len(self.lines))
+            call = matching_call(pending, process, kind, f, event)
+            record_response(call, kind, signature, event, index=len(self.lines))
             del self._pending[process_id]
 
         time = event.get("time")
         is_usable_as_is = time is None or (type(time) is int and abs(time) < MAX_TIME)
-        self.times.append(time if is_usable_as_is else self._parse_time(time))
+        self.times.append(time if is_usable_as_is else parse_time(time, self._ticks_per_us))
         self.lines.append(line)
 
     def _identify(self, event: Entry) -> tuple[Any, Any, Any, Signature | None]:
@@ -119,48 +103,9 @@ class HistoryBuilder:
 
         if kind in TYPES and type(f) is str and f in self._signatures:  # the usual case: already normalised
             return process, kind, f, self._signatures[f]
-        f = _keyword(f)
+        f = keyword(f)
         signature = self._signatures.get(f) if type(f) is str else None
-        return process, _keyword(kind), f, signature
-
-    def build(self, order: Sequence[int] | None = None) -> History:
-        """Return the history with its events in `order`, a list of their indexes (default: file order)."""
-        # For each event, its position in the history, counted from 1.
-        positions = list(range(1, len(self.lines) + 1))
-        for position, index in enumerate(order or (), start=1):
-            positions[index] = position
-        ticks = self._ticks_per_us
-        times = [None if time is None else int(time // ticks) for time in self.times]
-
-        operations = []
-        for op_id, call in enumerate(self.calls_in(order)):
-            invoked = positions[call.start]
-            returned = None if call.end is None or call.outcome == "info" else positions[call.end]
-            invoked_us = times[call.start]
-            returned_us = None if call.end is None else times[call.end]
-            operation = Operation(
-                op_id,
-                str(call.process),
-                call.process,
-                call.f,
-                call.key,
-                call.value,
-                call.result,
-                call.outcome,
-                invoked,
-                returned,
-                invoked_us,
-                returned_us,
-            )
-            operations.append(operation)
-        return History(operations, _position=len(positions))
-
-    def calls_in(self, order: Sequence[int] | None) -> list[Call]:
-        """Return the calls, indexed by their operation id in ``build(order)``."""
-        if order is None:
-            return self.calls
-        by_start = {call.start: call for call in self.calls}
-        return [by_start[index] for index in order if index in by_start]
+        return process, keyword(kind), f, signature
 
     def _unknown_event_error(self, kind: Any, f: Any) -> BadInput:
         if kind not in TYPES:
@@ -169,21 +114,6 @@ class HistoryBuilder:
         advice = f"; try --model {' or '.join(other_models)}" if other_models else ""
         supported = ", ".join(self._signatures)
         return BadInput(f"f is {short_json(f)}, but the {self._model} model has only {supported}{advice}")
-
-    def _parse_time(self, time: Any) -> float:
-        """Convert a number or an ISO 8601 string to the file's time unit."""
-        if is_number(time):
-            if abs(time) >= MAX_TIME:
-                raise BadInput(f"the time {short_json(time)} is too large")
-            return float(time)
-        try:
-            moment = datetime.fromisoformat(time)
-        except (TypeError, ValueError):
-            raise BadInput(
-                f"time is {short_json(time)}, but it must be a number or an ISO 8601 time"
-            ) from None
-        since_epoch = moment.replace(tzinfo=moment.tzinfo or UTC) - EPOCH
-        return since_epoch // timedelta(microseconds=1) * self._ticks_per_us
 
     def _add_call(
         self, process: Any, f: str, signature: Signature, event: Entry, pending: Call | None
@@ -197,137 +127,45 @@ class HistoryBuilder:
         if len(self.lines) >= MAX_EVENTS:
             raise BadInput(f"more than {MAX_EVENTS:,} events; check a shorter history")
 
-        key = event.get("key")
-        value = None
-        if signature.takes is not None:
-            value = _required_field(event, "value")
-            if not signature.takes(value):
-                raise BadInput(f"the value is {short_json(value)}, but {f} takes {signature.expected}")
-        elif key is None and is_pair(event.get("value")) and event["value"][1] is None:
-            pair = event["value"]
-            raise BadInput(
-                f"{f} is invoked with {short_json(pair)}, which looks like Jepsen's independent keys, but "
-                "other values do not; if every value is a [key, value] pair, pass --independent-keys"
-            )
-
-        self.calls.append(Call(process, f, key, value, len(self.lines)))
+        self.calls.append(invoked_call(process, f, signature, event, index=len(self.lines)))
         return self.calls[-1]
+
+    def build(self, order: Sequence[int] | None = None) -> History:
+        """Return the history with its events in `order`, a list of their indexes (default: file order)."""
+        # For each event, its position in the history, counted from 1.
+        positions = list(range(1, len(self.lines) + 1))
+        for position, index in enumerate(order or (), start=1):
+            positions[index] = position
+        ticks = self._ticks_per_us
+        times = [None if time is None else int(time // ticks) for time in self.times]
+
+        operations = []
+        for op_id, call in enumerate(self.calls_in(order)):
+            operation = Operation(
+                id=op_id,
+                client=str(call.process),
+                process=call.process,
+                f=call.f,
+                key=call.key,
+                value=call.value,
+                result=call.result,
+                outcome=call.outcome,
+                invoked=positions[call.start],
+                returned=None if call.end is None or call.outcome == "info" else positions[call.end],
+                invoked_us=times[call.start],
+                returned_us=None if call.end is None else times[call.end],
+            )
+            operations.append(operation)
+        return History(operations, _position=len(positions))
+
+    def calls_in(self, order: Sequence[int] | None) -> list[Call]:
+        """Return the calls, indexed by their operation id in ``build(order)``."""
+        if order is None:
+            return self.calls
+        by_start = {call.start: call for call in self.calls}
+        return [by_start[index] for index in order if index in by_start]
 
 
 def _is_fault(kind: Any, signature: Signature | None, pending: Call | None) -> bool:
     """Whether an event of the process "nemesis" is a fault, rather than the work of a client of that name."""
     return signature is None or (kind == "info" and pending is None)
-
-
-def _process_id(process: Any) -> Any:
-    """Return a dictionary key for the process, such that true and 1 are different processes."""
-    if isinstance(process, list | dict):
-        raise BadInput(
-            f"process is {short_json(process)}, but it must be a string, number, true, false or null"
-        )
-    return canonical(process)
-
-
-def _keyword(name: Any) -> Any:
-    """Normalise a keyword, so that both ":ok" and "OK" become "ok"."""
-    return name.removeprefix(":").lower() if isinstance(name, str) else name
-
-
-def _split_key(event: Entry, signature: Signature, call: Call | None) -> Entry:
-    """Return the event with its ``[key, value]`` pair split into the fields "key" and "value".
-
-    For a response, `call` is the pending operation. If `call` has no key yet, it gets the key of the
-    response.
-    """
-    value = event.get("value")
-    if not is_pair(value):
-        is_invocation = call is None
-        if is_invocation:
-            needs_value = signature.takes is not None
-        else:
-            needs_value = signature.returns is not None or signature is CAS
-        if needs_value:
-            raise BadInput(f"the value is {short_json(value)}, but independent keys need a [key, value] pair")
-        return event
-
-    key, value = event["value"]
-    if call is not None and call.key is None:
-        call.key = key
-    return {**event, "key": key, "value": value}
-
-
-def _matching_call(call: Call | None, process: Any, kind: str, f: str, event: Entry) -> Call:
-    """Return `call` after checking that the response matches it."""
-    if call is None:
-        raise BadInput(f"process {short_json(process)} completes {f} with {kind}, but never invoked it")
-    if call.f != f:
-        raise BadInput(f"process {short_json(process)} completes {f}, but invoked {call.f}")
-    key = event.get("key")
-    if key is not None and key is not call.key and canonical(key) != canonical(call.key):
-        raise BadInput(f"{f} was invoked on key {short_json(call.key)}, but completes on {short_json(key)}")
-    return call
-
-
-def _record_response(call: Call, outcome: Outcome, signature: Signature, event: Entry, index: int) -> None:
-    """Record the response `event`, which is the file's event number `index`, in `call`."""
-    call.end = index
-    call.outcome = outcome
-    if outcome != "ok":
-        return
-    if signature is not WRITE:
-        call.result = _result(call, signature, event)
-        return
-
-    call.echo = event.get("value")
-    if call.value is None and not _is_acknowledgement(call.echo):
-        call.value = call.echo  # the client learned the value only with the response
-
-
-def _is_acknowledgement(value: Any) -> bool:
-    """Whether a write's response is a mere status, such as true or "ok", rather than the written value."""
-    return isinstance(value, bool) or _keyword(value) == "ok"
-
-
-def _required_field(event: Entry, name: str) -> Any:
-    if name not in event:
-        raise BadInput(f"the event has no {name!r}")
-    return event[name]
-
-
-def _result(call: Call, signature: Signature, event: Entry) -> Any:
-    """Return the operation's result: the value read, or whether a cas succeeded."""
-    if signature is CAS:
-        return _cas_result(call, _required_field(event, "value"))
-    if signature.returns is None:
-        return None
-    value = _required_field(event, "value")
-    if not signature.returns(value):
-        raise BadInput(f"{call.f} returned {short_json(value)}, but it must return {signature.expected}")
-    if call.f == "txn" and (problem := mismatch(call.value, value)):
-        raise BadInput(problem)
-    return value
-
-
-def _cas_result(call: Call, value: Any) -> bool:
-    """Return whether a compare-and-set succeeded.
-
-    The response to cas [1, 2] is [1, 2] or [1, 2, true] on success, and [1, 2, false] otherwise.
-    """
-    arguments = list(call.value)
-    for response, succeeded in (
-        (arguments, True),
-        ([*arguments, True], True),
-        ([*arguments, False], False),
-    ):
-        if canonical(value) == canonical(response):
-            return succeeded
-    raise BadInput(
-        f"cas of {short_json(arguments)} returned {short_json(value)}, but it must return "
-        f"{short_json(arguments)}, or {short_json([*arguments, False])} if the comparison failed"
-    )
-
-
-def short_json(value: Any) -> str:
-    """Format a value as JSON, truncated if it is long."""
-    text = json.dumps(value)
-    return text if len(text) <= 60 else f"{text[:40]}..."

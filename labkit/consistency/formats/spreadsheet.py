@@ -20,8 +20,8 @@ from contextlib import suppress
 from typing import Any
 
 from labkit.consistency.formats import edn
+from labkit.consistency.formats.event_fields import BadInput, Entry
 from labkit.consistency.formats.json_events import decode
-from labkit.consistency.formats.recording import BadInput, Entry
 from labkit.consistency.formats.text import MAX_LINE_BYTES
 
 REQUIRED_COLUMNS = ("process", "type", "f", "value")

@@ -9,7 +9,8 @@ from collections.abc import Iterator
 from io import BytesIO
 from pathlib import Path
 
-from labkit.consistency.formats.recording import MAX_EVENTS, BadInput
+from labkit.consistency.formats.event_fields import BadInput
+from labkit.consistency.formats.recording import MAX_EVENTS
 
 MAX_BYTES = 500_000_000
 MAX_LINE_BYTES = 16_000_000

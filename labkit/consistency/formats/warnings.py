@@ -7,8 +7,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from labkit.consistency.formats.calls import is_number
+from labkit.consistency.formats.event_fields import short_json
 from labkit.consistency.formats.independent import is_pair
-from labkit.consistency.formats.recording import HistoryBuilder, short_json
+from labkit.consistency.formats.recording import HistoryBuilder
 from labkit.consistency.models import Model, Register, canonical, same
 from labkit.nodes.history import History
 

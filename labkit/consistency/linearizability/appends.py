@@ -7,7 +7,7 @@ append("b") and append("c") took effect in that order, with no other write in be
 1. Split each read into *tokens*, the individual values that were written.
 2. Group the reads by their *root*, the put or initial value that they start with. The longest read of a group
    gives the chain, and every other read of the group must be a prefix of it.
-3. Let `chains.check_chains` decide whether the chains can be ordered consistently with real time.
+3. Let `zones.check_chains` decide whether the chains can be ordered consistently with real time.
 
 Steps 1 and 2 take one pass over the values read. A log's tokens are its entries. A string can be split
 unambiguously if no written string is a prefix of another, because at most one then matches at each position.
@@ -20,15 +20,8 @@ from collections.abc import Sequence
 from itertools import accumulate, pairwise
 from typing import Any
 
-from labkit.consistency.linearizability.chains import (
-    BEFORE_ALL,
-    READS,
-    WRITES,
-    ChainConflict,
-    NotApplicable,
-    Value,
-    check_chains,
-)
+from labkit.consistency.linearizability.chains import READS, WRITES, NotApplicable
+from labkit.consistency.linearizability.zones import BEFORE_ALL, ChainConflict, Value, check_chains
 from labkit.consistency.models import canonical
 from labkit.nodes.history import Operation
 

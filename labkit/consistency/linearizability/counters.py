@@ -34,7 +34,8 @@ from heapq import heappop, heappush
 from itertools import accumulate
 from typing import Any
 
-from labkit.consistency.linearizability.chains import NEVER, ChainConflict, NotApplicable
+from labkit.consistency.linearizability.chains import NotApplicable
+from labkit.consistency.linearizability.zones import NEVER, ChainConflict
 from labkit.nodes.history import Operation
 
 Candidate = tuple[int, int, Operation]

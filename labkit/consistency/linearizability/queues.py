@@ -31,7 +31,8 @@ from dataclasses import dataclass
 from itertools import accumulate
 from typing import Any
 
-from labkit.consistency.linearizability.chains import NEVER, ChainConflict, NotApplicable
+from labkit.consistency.linearizability.chains import NotApplicable
+from labkit.consistency.linearizability.zones import NEVER, ChainConflict
 from labkit.consistency.models import canonical
 from labkit.nodes.history import Operation
 

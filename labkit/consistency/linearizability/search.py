@@ -9,7 +9,14 @@ Until then, it tries the *open* operations, those that were invoked but have not
                        |-- read() = 1 --|
 
 Both writes are open at the first return. The search places write(1) and write(2), and finds that the read is
-then illegal. It backtracks, and succeeds with write(2), write(1), read.
+then illegal. It backtracks, and succeeds with write(2), write(1), read:
+
+    order so far          next return   open and placed   state
+    (empty)               write(1)      none              initial
+    write(1)              write(2)      none              1
+    write(1), write(2)    read          none              2         a dead end
+    write(2)              write(1)      write(2)          2
+    write(2), write(1)    read          none              1         the read is legal
 
 An *indeterminate* write, one without a response, may take effect once or never. Trying every subset of these
 writes is expensive, so the search uses one only when it stops making progress without it.
@@ -20,14 +27,15 @@ visited configurations ("Testing for linearizability", 2017).
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from heapq import heappop, heappush
 from typing import Any
 
-from labkit.consistency.linearizability.steps import INITIAL_STATE, NOT_LEGAL, TransitionTable
+from labkit.consistency.linearizability.steps import INITIAL_STATE, TransitionTable
 from labkit.consistency.linearizability.trail import Trail, trail_to_list
 from labkit.consistency.linearizability.window import Window
+from labkit.consistency.linearizability.write_candidates import WriteCandidates
 from labkit.nodes.history import Operation
 
 STALL_NODES = 50  # the number of search nodes without progress before an indeterminate write is tried
@@ -47,7 +55,10 @@ SearchNode = tuple[int, int, int, frozenset[int], Trail]
 Configuration = tuple[int, int, int]
 """The part of a node that is its cache key: (next_return, placed, state)."""
 Move = tuple[SearchNode, int, bool]
-"""A write to try at a node: (node, the write's index, is_indeterminate)."""
+"""A write to try at a node: (node, index, is_indeterminate).
+
+(node, 2, False) places ``window.completed[2]``, and (node, 2, True) places ``window.indeterminate[2]``.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +82,7 @@ class OrderSearch:
 
     `window` indexes the operations. It lists the completed ones in order of return, and says which are open
     at each return. It gives each its bit in the mask, and its *call*: an id for its name, argument and
-    result. `steps` is the specification as a table: ``rows[state][call]`` is the next state, or `NOT_LEGAL`.
+    result. `transitions` is the specification: ``rows[state][call]`` is the next state, or `NOT_LEGAL`.
 
     The search is exact unless one of two approximations is chosen:
 
@@ -80,25 +91,29 @@ class OrderSearch:
     """
 
     def __init__(
-        self, steps: TransitionTable, window: Window, *, visit_once: bool = False, reuse_writes: bool = False
+        self,
+        transitions: TransitionTable,
+        window: Window,
+        *,
+        visit_once: bool = False,
+        reuse_writes: bool = False,
     ) -> None:
-        self.steps = steps
+        self.transitions = transitions
         self.window = window
+        self.candidates = WriteCandidates(transitions, window)
         self.visit_once = visit_once
         self.reuse_writes = reuse_writes
 
         # The work that is left. Each entry of the heap `to_revisit` is a node whose indeterminate writes
-        # are still to be tried: (-next_return, number of used writes, `nodes` when it was pushed, node).
+        # are still to be tried: (-next_return, number of used writes, `nodes_visited` at that time, node).
         self.moves: list[Move] = []  # a stack
         self.to_revisit: list[tuple[int, int, int, SearchNode]] = []
 
-        # Caches.
         self.visits: dict[Configuration, list[frozenset[int]]] = {}  # the `used` set of each visit
-        self.observable_by_state: dict[int, list[int]] = {}  # see `_indeterminate_candidates`
 
         # Progress.
-        self.nodes = 0
-        self.stall_limit = STALL_NODES  # the search has stalled once `nodes` exceeds this
+        self.nodes_visited = 0
+        self.stall_limit = STALL_NODES  # the search has stalled once `nodes_visited` exceeds this
         self.furthest_return = -1
         self.furthest_trail: Trail = None
 
@@ -113,17 +128,23 @@ class OrderSearch:
         while linearization is None:
             if not self.moves and not self.to_revisit:
                 return self._failure()
-            if self.nodes >= budget:
-                return SearchOutcome(legal=None, nodes=self.nodes)
+            if self.nodes_visited >= budget:
+                return SearchOutcome(legal=None, nodes=self.nodes_visited)
 
-            is_stalled = not self.moves or self.nodes > self.stall_limit
+            is_stalled = not self.moves or self.nodes_visited > self.stall_limit
             if is_stalled and self.to_revisit:
-                self.stall_limit = self.nodes + STALL_NODES
-                _, _, _, node = heappop(self.to_revisit)
-                self.moves += [(node, index, True) for index in self._indeterminate_candidates(node)]
+                self._push_indeterminate_moves()
             else:
                 linearization = self._make_move(self.moves.pop())
-        return SearchOutcome(legal=True, nodes=self.nodes, order=linearization)
+        return SearchOutcome(legal=True, nodes=self.nodes_visited, order=linearization)
+
+    def _push_indeterminate_moves(self) -> None:
+        """End a stall by trying the indeterminate writes of the most promising node."""
+        self.stall_limit = self.nodes_visited + STALL_NODES
+        _, _, _, node = heappop(self.to_revisit)
+        next_return, _, state, used, _ = node
+        writes = self.candidates.indeterminate(next_return, state, used)
+        self.moves += [(node, index, True) for index in writes]
 
     def _make_move(self, move: Move) -> list[Operation] | None:
         """Place the move's write and visit the resulting node. Return the linearization if it is complete."""
@@ -139,7 +160,7 @@ class OrderSearch:
             call = self.window.calls[index]
             placed |= self.window.bits[index]
 
-        next_state = self.steps.rows[state][call]
+        next_state = self.transitions.rows[state][call]
         return self._visit(next_return, placed, next_state, used, (trail, write))
 
     def _visit(
@@ -152,13 +173,13 @@ class OrderSearch:
         completed = self.window.completed
         bits = self.window.bits
         calls = self.window.calls
-        transitions = self.steps.rows[state]
+        state_after = self.transitions.rows[state]
 
         reads = self.window.open_reads[next_return]
         while True:
             # Place every legal read at once. A read changes no state, so delaying it cannot help.
             for read in reads:
-                if not placed & bits[read] and transitions[calls[read]] == state:
+                if not placed & bits[read] and state_after[calls[read]] == state:
                     placed |= bits[read]
                     trail = (trail, completed[read])
 
@@ -182,64 +203,20 @@ class OrderSearch:
         if visits and (self.visit_once or any(used_earlier <= used for used_earlier in visits)):
             return
         visits.append(used)
-        self.nodes += 1 + len(visits) // COMPARISONS_PER_NODE
+        self.nodes_visited += 1 + len(visits) // COMPARISONS_PER_NODE
 
         if next_return > self.furthest_return:
             self.furthest_return = next_return
             self.furthest_trail = trail
-            self.stall_limit = self.nodes + STALL_NODES
+            self.stall_limit = self.nodes_visited + STALL_NODES
 
         self.moves += [
-            (node, index, False) for index in self._completed_candidates(next_return, placed, state)
+            (node, index, False) for index in self.candidates.completed(next_return, placed, state)
         ]
         has_unused_writes = self.window.indeterminate_invoked[next_return] > len(used)
         if has_unused_writes:
             # Revisit the furthest node first, then the one that used the fewest writes, then the oldest.
-            heappush(self.to_revisit, (-next_return, len(used), self.nodes, node))
-
-    def _completed_candidates(self, next_return: int, placed: int, state: int) -> list[int]:
-        """Return the indexes of the open writes to try next, with the best last, for the top of the stack.
-
-        Prefer a write after which the operation that returns next is legal. Ties go to the earliest return.
-        """
-        bits = self.window.bits
-        calls = self.window.calls
-        rows = self.steps.rows
-
-        # Of several writes with the same call, try only the one that returns first. They can be swapped in
-        # any linearization that has them the other way around.
-        first_by_call: dict[int, int] = {}
-        for write in self.window.open_writes[next_return]:
-            if not placed & bits[write]:
-                first_by_call.setdefault(calls[write], write)
-
-        state_after = {write: rows[state][call] for call, write in first_by_call.items()}
-        # The writes are in order of return, and the sort is stable: reversing puts the earliest last.
-        legal = [write for write in reversed(state_after) if state_after[write] != NOT_LEGAL]
-        returning_call = calls[next_return]
-        return sorted(legal, key=lambda write: rows[state_after[write]][returning_call] != NOT_LEGAL)
-
-    def _indeterminate_candidates(self, node: SearchNode) -> Iterator[int]:
-        """Yield the indexes of the indeterminate writes to try at `node`.
-
-        A write qualifies if it has been invoked, is unused, and has an effect that some operation could
-        observe. Of several writes with the same call, only the oldest is tried.
-        """
-        next_return, _, state, used, _ = node
-        if state not in self.observable_by_state:
-            calls = enumerate(self.window.indeterminate_calls)
-            self.observable_by_state[state] = [
-                index for index, call in calls if self.steps.matters(state, call)
-            ]
-
-        tried_calls = set()
-        for index in self.observable_by_state[state]:
-            if index >= self.window.indeterminate_invoked[next_return]:
-                return  # this write and all later ones have not been invoked yet
-            call = self.window.indeterminate_calls[index]
-            if index not in used and call not in tried_calls:
-                tried_calls.add(call)
-                yield index
+            heappush(self.to_revisit, (-next_return, len(used), self.nodes_visited, node))
 
     def _failure(self) -> SearchOutcome:
         """Blame the first operation whose return the search never passed.
@@ -251,8 +228,8 @@ class OrderSearch:
         states = dict.fromkeys(state for next_return, _, state in self.visits if next_return == furthest)
         return SearchOutcome(
             legal=False,
-            nodes=self.nodes,
+            nodes=self.nodes_visited,
             order=trail_to_list(self.furthest_trail),
             stuck=self.window.completed[furthest],
-            states=[self.steps.states[state] for state in states],
+            states=[self.transitions.states[state] for state in states],
         )

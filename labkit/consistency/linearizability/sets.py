@@ -28,7 +28,7 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any
 
-from labkit.consistency.linearizability.chains import NEVER, ChainConflict
+from labkit.consistency.linearizability.zones import NEVER, ChainConflict
 from labkit.consistency.models import GrowSet, canonical
 from labkit.nodes.history import Operation
 
