@@ -6,14 +6,11 @@
     c2        [ get x → 1 ]
 
 An operation's ``f`` is its name, such as "put". Its outcome is "ok", "fail" or "info" (unknown, drawn open on
-the right). Faults are shaded. A consistency checker's result, the *judgement*, adds one of two things:
-
-- A violation: its *core*, the operations that contradict each other, is outlined in red. The *stuck*
-  operation is the one that the checker could not order.
-- A valid order: each bar gets a numbered linearization point.
+the right). Faults are shaded. A checker's result adds *marks*: it outlines the *core* of a violation and the
+*stuck* operation that could not be ordered, or it numbers the linearization *points* of a valid order.
 
 A *process* is a sequence of one client's operations that do not overlap; a client may have several. A
-*position* is a coordinate on the horizontal axis, which ``Places`` computes.
+*position* is a coordinate on the horizontal axis, `places`.
 
 This module decides what to show. bars.py draws it as SVG, and js/history.js draws the interactive view.
 """
@@ -25,9 +22,10 @@ from typing import Any
 
 from labkit.figures.bars import Bars
 from labkit.figures.display import Figure, nothing_yet
-from labkit.figures.places import Places
-from labkit.figures.reading import scene_of
-from labkit.figures.scene import NETWORK
+from labkit.figures.fault_intervals import faults_of, history_in
+from labkit.figures.history_marks import HistoryMarks
+from labkit.figures.operation_text import full_label, interval_ms, interval_of, value_label
+from labkit.figures.places import axis_for
 from labkit.figures.theme import NODE_COLOURS
 from labkit.nodes.formatting import cut
 from labkit.nodes.history import Annotation, History, Operation
@@ -62,7 +60,7 @@ def history_figure(
       never faded.
     - `names` maps clients to row labels, and gives each client a single row.
     """
-    history = _history(source)
+    history = history_in(source)
     if not isinstance(history, History):
         raise TypeError(
             f"{type(source).__name__} has no history to draw. Pass a run, a cluster or a History."
@@ -93,7 +91,7 @@ class HistoryFigure(Figure):
     ) -> None:
         self.operations = sorted(operations, key=lambda operation: operation.invoked)
         self.title = title or str(getattr(judgement, "reason", "Client history"))
-        self.places = Places(self.operations, to_scale=to_scale)  # the horizontal axis
+        self.places = axis_for(self.operations, to_scale=to_scale)  # the horizontal axis
         self.faults = list(faults)
         self.notes = dict(highlight or {})  # by operation id
         self.kinds = sorted({operation.f for operation in self.operations})  # sorted, for consistent colours
@@ -102,40 +100,17 @@ class HistoryFigure(Figure):
         self.by_process = len({operation.process for operation in self.operations}) <= ROWS_MAX
         self.rows = self._ordered_rows()
 
-        # The checkers' results differ in type, so each of their attributes is optional.
-        violation = getattr(judgement, "violation", None)
-        contradicting = getattr(violation, "core", ())
-        writes_they_observed = getattr(violation, "possible", ())
-        core = [*contradicting, *writes_they_observed]
-        stuck = getattr(violation, "stuck", None)
-        self.core = {operation.id for operation in core}
-        self.stuck = getattr(stuck, "id", None)
-        self._captioned_ids = self._ids_to_caption(core)
-
-        valid_order = getattr(judgement, "witness", None) or ()
-        self.points = self._linearization_points(valid_order)
+        self._marks = HistoryMarks(judgement, self.places)
+        self.core = self._marks.core_ids
+        self.stuck = self._marks.stuck_id
+        self.points = self._marks.points
+        self._captioned_ids = self._marks.ids_to_caption(self.row_name)
 
     def _ordered_rows(self) -> list[str]:
         """Return the rows' labels: those in ``names`` in the caller's order, then the others, sorted."""
         rows = {self.row_name(operation) for operation in self.operations}
         named = [name for name in dict.fromkeys(self.names.values()) if name in rows]
         return named + sorted(rows.difference(named))
-
-    def _ids_to_caption(self, core: Sequence[Operation]) -> set[int]:
-        """Choose one operation of the violation in each row: the stuck one, or else the latest."""
-        best_last = sorted(core, key=lambda op: (op.id == self.stuck, op.invoked))
-        id_by_row = {self.row_name(op): op.id for op in best_last}  # the last of each row wins
-        return set(id_by_row.values())
-
-    def _linearization_points(self, order: Sequence[Operation]) -> dict[int, tuple[int, float]]:
-        """Map each operation's id to its 1-based rank in `order`, and the position where it takes effect."""
-        points = {}
-        event_index = 0.0  # fractional: 3.4 lies between the history's events 3 and 4
-        for rank, operation in enumerate(order, start=1):
-            # Just after both the previous point and the operation's invocation.
-            event_index = max(event_index + 0.01, operation.invoked + 0.4)
-            points[operation.id] = (rank, self.places.of_event_number(round(event_index, 2)))
-        return points
 
     def row_name(self, operation: Operation) -> str:
         """Return the label of the row that holds the operation's bar."""
@@ -157,31 +132,18 @@ class HistoryFigure(Figure):
         """List the operations in invocation order. A long history is shortened as in the image."""
         shown = self._shown()
         lines = [
-            f"  {self._line_prefix(op)} {self._interval_text(op):<24} {self._description(op)}" for op in shown
+            f"  {self._marks.line_prefix(op)} {interval_of(op):<24} {self._description(op)}" for op in shown
         ]
         if len(shown) < len(self.operations):
             lines.append(f"  ... {len(self.operations) - len(shown)} more")
-        faults = [f"  fault: {fault.text} {_interval(fault.start_us, fault.end_us)}" for fault in self.faults]
+        faults = [
+            f"  fault: {fault.text} {interval_ms(fault.start_us, fault.end_us)}" for fault in self.faults
+        ]
         return "\n".join([self.title, f"({self.summary()})", *faults, *lines])
 
     def _description(self, operation: Operation) -> str:
         note = self.notes.get(operation.id)
         return f"{operation} [{note}]" if note else str(operation)
-
-    def _line_prefix(self, operation: Operation) -> str:
-        if operation.id == self.stuck:
-            return "✗"
-        if operation.id in self.core:
-            return "!"
-        if operation.id in self.points:
-            rank, _ = self.points[operation.id]
-            return f"{rank:>3}."
-        return " "
-
-    def _interval_text(self, operation: Operation) -> str:
-        if operation.invoked_us is None:  # no timestamps, so show the numbers of its two events
-            return f"{operation.invoked}-{operation.returned or ''}"
-        return _interval(operation.invoked_us, operation.returned_us)
 
     def _shown(self) -> list[Operation]:
         """Select up to BARS_MAX operations to display.
@@ -195,6 +157,9 @@ class HistoryFigure(Figure):
         marked = [index for index, op in enumerate(self.operations) if op.id in marked_ids]
         first = max(0, marked[0] - BARS_BEFORE) if marked else 0
         return self.operations[first : first + BARS_MAX]
+
+    def svg(self) -> str:
+        return Bars(self, self._shown()).svg()
 
     def data(self) -> dict[str, Any]:
         row_indexes = {name: index for index, name in enumerate(self.rows)}
@@ -222,7 +187,7 @@ class HistoryFigure(Figure):
             op.outcome,
             self.label(op),
             self._description(op),
-            self._interval_text(op),
+            interval_of(op),
             self.role(op),
             self.points.get(op.id),
             self.gist(op),
@@ -244,26 +209,11 @@ class HistoryFigure(Figure):
 
     def label(self, operation: Operation) -> str:
         """Return the bar's label: the call and its result, or a marker for a failed or unknown outcome."""
-        arguments = [str(part) for part in (operation.key, operation.value) if part is not None]
-        if operation.outcome != "ok":
-            return " ".join([operation.f, *arguments, self._outcome_text(operation)])
-        call = f"{operation.f} {' '.join(arguments)}"
-        is_write = operation.result is None and operation.value is not None
-        return call if is_write else f"{call} → {operation.result}"
+        return full_label(operation, to_scale=self.places.to_scale)
 
     def gist(self, operation: Operation) -> str:
         """Return a short label for a narrow bar: only the value written or read."""
-        # If the axis is to scale, omit the "?" for a missing result. The bar's outline shows the outcome.
-        no_result = "" if self.places.to_scale else "?"
-        if operation.value is not None:
-            return str(operation.value)
-        return str(operation.result) if operation.outcome == "ok" else no_result
-
-    def _outcome_text(self, operation: Operation) -> str:
-        is_unknown = operation.outcome == "info"
-        if self.places.to_scale:
-            return "(unknown)" if is_unknown else "(failed)"
-        return "?" if is_unknown else "✗"
+        return value_label(operation, to_scale=self.places.to_scale)
 
     def role(self, operation: Operation) -> str:
         """Return "stuck" if the operation cannot be ordered, "core" if it is in the violation, else ""."""
@@ -275,43 +225,3 @@ class HistoryFigure(Figure):
         """Return the start and end positions of a fault's shaded band."""
         end = self.places.last if fault.end_us is None else self.places.of_time(fault.end_us)
         return self.places.of_time(fault.start_us), end
-
-    def svg(self) -> str:
-        return Bars(self, self._shown()).svg()
-
-
-def faults_of(source: Any) -> list[Annotation]:
-    """Return the fault intervals: the history's annotations, plus crashes and pauses from the trace.
-
-    Faults with the same start and end are merged into one annotation.
-    """
-    annotations = getattr(_history(source), "annotations", [])
-    # If there are annotations, they already describe the network's faults.
-    traced = _faults_in_trace(source, with_network=not annotations)
-
-    texts_by_interval: dict[tuple[int, int | None], list[str]] = {}
-    for fault in [*annotations, *traced]:
-        texts_by_interval.setdefault((fault.start_us, fault.end_us), []).append(fault.text)
-    merged = [Annotation(*interval, ", ".join(texts)) for interval, texts in texts_by_interval.items()]
-    return sorted(merged, key=lambda fault: fault.start_us)
-
-
-def _faults_in_trace(source: Any, *, with_network: bool) -> list[Annotation]:
-    if getattr(source, "trace", None) is None:
-        return []
-    faults = []
-    for span in scene_of(source).spans:
-        is_node_fault = span.node != NETWORK
-        has_duration = span.start != span.end
-        if is_node_fault or (with_network and has_duration):
-            faults.append(Annotation(round(span.start * 1000), round(span.end * 1000), span.text))
-    return faults
-
-
-def _history(source: Any) -> Any:
-    return source if isinstance(source, History) else getattr(source, "history", None)
-
-
-def _interval(start_us: int, end_us: int | None) -> str:
-    end = "" if end_us is None else f"{end_us / 1000:.1f}"
-    return f"{start_us / 1000:.1f}-{end} ms"

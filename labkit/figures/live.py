@@ -3,40 +3,46 @@
 Each is an anywidget: ``_esm`` is its JavaScript, ``_css`` its styles, and the traits tagged ``sync`` are
 shared with the browser.
 
-JupyterLab shows an error for a saved widget whose kernel is gone. There, a cell therefore outputs a
-*placeholder* instead of the widget::
-
-    <div data-lk-widget="MODEL_ID"><img ...></div>
-
-A live widget finds the placeholder with its id and renders into it (js/lifecycle.js). Otherwise, the static
-HTML inside remains. Throughout this module, `still` is that static HTML, and `beside` has the output's other
-formats, such as ``{"text/plain": ...}``.
+In JupyterLab, a cell outputs a *placeholder* with static HTML, into which the live widget renders. A saved
+notebook then still shows a picture when its kernel is gone.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from functools import cache
-from string import Template
 from typing import Any, ClassVar, Protocol
 
 import anywidget
 import traitlets
 
-from labkit.figures.assets import DIAGRAM_SCRIPTS, NO_MATH, TOUR_SCRIPTS, TOUR_STYLES, module, stylesheet
-from labkit.figures.lifecycle import open_in_cell, request_metadata
-from labkit.figures.theme import clean
-
-VIEW = "application/vnd.jupyter.widget-view+json"
-ANNOUNCE_PLACEHOLDER = '<script type="module">document.dispatchEvent(new Event("lk-place"));</script>'
-"""The script that tells the live widgets to look for a new placeholder."""
-NO_CONTROLS = Template(
-    "<style>@keyframes lk-wait { from, to { visibility: hidden } }</style>"
-    '<p style="animation: lk-wait 2s"><small>Run this cell to use its controls. If no buttons appear, run '
-    "<code>pip install anywidget</code> in the Jupyter server's environment, and restart the server. "
-    "$from_code</small></p>"
+from labkit.figures.assets import DIAGRAM_SCRIPTS, TOUR_SCRIPTS, TOUR_STYLES, module, stylesheet
+from labkit.figures.lifecycle import open_in_cell
+from labkit.figures.placeholders import (
+    ANNOUNCE_PLACEHOLDER,
+    NO_CONTROLS,
+    VIEW,
+    in_jupyterlab,
+    placed,
+    placeholder_html,
 )
-"""The note in a placeholder. It is hidden at first, since the widget usually replaces it."""
+
+__all__ = [
+    "VIEW",
+    "DebuggerView",
+    "Linked",
+    "PanelView",
+    "PracticeView",
+    "QuestionView",
+    "TourView",
+    "View",
+    "answer_commands",
+    "debugger_view",
+    "linked",
+    "panel_view",
+    "place_in_html",
+    "placed",
+]
 
 
 class Drawable(Protocol):
@@ -80,13 +86,16 @@ class Linked(anywidget.AnyWidget):
         self.place = self.model_id
 
     def bundle(self, still: str, beside: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
-        """Return the widget's MIME bundle and metadata. The arguments are the fallbacks of ``placed``."""
+        """Return the widget's MIME bundle and metadata.
+
+        `still` is the static HTML, and `beside` has other formats, such as ``{"text/plain": ...}``.
+        """
         self.saved = {}
         return placed(self._repr_mimebundle_(), still + self.note(), beside)
 
     def save_as(self, still: str, beside: dict[str, Any]) -> None:
         """Replace the fallbacks that JupyterLab saves and exports. The live view does not change."""
-        self.saved = beside | {"text/html": _placeholder(self.place, still + self.note())}
+        self.saved = beside | {"text/html": placeholder_html(self.place, still + self.note())}
 
     def note(self) -> str:
         """Return the HTML that says what to do if the widget does not appear."""
@@ -113,56 +122,6 @@ class View(Linked):
         return placed(super()._repr_mimebundle_(**options), still, beside)
 
 
-def linked(figure: Drawable) -> View:
-    """Return a widget for `figure`. Frontends without widget support show a static image and text."""
-    view = _view_class(figure.scripts)(data=figure.data())
-    view.picture = figure
-    return view
-
-
-@cache
-def _view_class(scripts: tuple[str, ...]) -> type[View]:
-    """Return a subclass of ``View`` that loads these scripts."""
-    return type("View", (View,), {"_esm": source(scripts)})
-
-
-def placed(bundle: Any, still: str, beside: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Return a widget's MIME bundle and metadata, with the fallback formats in `beside` added.
-
-    In JupyterLab, the bundle holds a placeholder instead of the widget. The argument `still` is the static
-    HTML that the placeholder shows until the widget renders into it.
-    """
-    data, metadata = bundle if isinstance(bundle, tuple) else (bundle or {}, {})
-    if VIEW in data and _in_jupyterlab():
-        placeholder = _placeholder(data[VIEW]["model_id"], still)
-        # The placeholder overrides any HTML in `beside`.
-        return {**beside, "text/html": placeholder}, metadata
-    return {**data, **beside}, metadata
-
-
-def place_in_html(make: Callable[[], Linked]) -> str:
-    """Create a widget and return a placeholder for it, without a picture. Outside JupyterLab, return ""."""
-    if not _in_jupyterlab():
-        return ""
-    widget = make()
-    open_in_cell(widget)
-    return f'<div data-lk-widget="{widget.place}">{widget.note()}</div>\n{ANNOUNCE_PLACEHOLDER}'
-
-
-def _placeholder(model_id: str, still: str) -> str:
-    return (
-        f'<div class="lk-figure {NO_MATH}" data-lk-widget="{model_id}">{still}</div>\n{ANNOUNCE_PLACEHOLDER}'
-    )
-
-
-def _in_jupyterlab() -> bool:
-    """Return True in JupyterLab, where outputs and widgets share one page.
-
-    JupyterLab is recognized by the metadata of its execute requests.
-    """
-    return "deletedCells" in request_metadata()
-
-
 class PanelView(Linked):
     """The cluster panel's widget. It receives ``state`` on each refresh and sends clicks to the kernel."""
 
@@ -183,13 +142,6 @@ class TourView(PanelView):
     from_code = "To play the tour from code, run <code>await tour.play(); tour</code> in a new cell."
 
 
-def panel_view(panel: _WidgetModel, kind: type[PanelView] = PanelView) -> PanelView:
-    """Return a widget for `panel`. A click is applied immediately and shown at the next refresh."""
-    view = kind(state=panel.look())
-    view.on_msg(lambda _view, command, _buffers: panel.apply(command))
-    return view
-
-
 class DebuggerView(Linked):
     """The debugger's widget. The kernel responds to each browser command with a new ``state``."""
 
@@ -197,23 +149,6 @@ class DebuggerView(Linked):
     _css = stylesheet() + stylesheet("debugger") + stylesheet("replicas")
     state = traitlets.Dict().tag(sync=True)
     from_code = "From code, step with <code>debug(...).back()</code> and <code>forward()</code>."
-
-
-def debugger_view(view: _WidgetModel) -> DebuggerView:
-    """Return the widget for a ``labkit.debugger.view.ViewState``."""
-    widget = DebuggerView(state=view.look())
-    _answer_commands(widget, view)
-    return widget
-
-
-def _answer_commands(widget: DebuggerView | PracticeView, model: _WidgetModel) -> None:
-    """Apply each of the widget's commands to `model`, and send the new state back."""
-
-    def answer(_widget: object, command: dict[str, Any], _buffers: object) -> None:
-        model.apply(command)
-        widget.state = model.look()
-
-    widget.on_msg(answer)
 
 
 class QuestionView(Linked):
@@ -226,29 +161,6 @@ class QuestionView(Linked):
     from_code = "You can also add <code>answer=...</code> to the call."
 
 
-def question_view(asked: Any) -> dict[str, Any]:
-    """Return the MIME bundle of a question that asks the student to predict an outcome.
-
-    `asked` has the ``question``, its ``options``, any earlier guess as ``before``, and ``keep(guess)``, which
-    saves a new one. The browser sends ``{"option": index}`` or ``{"text": typed_text}``.
-    """
-    saved_guess = "" if asked.before is None else str(asked.before)
-    view = QuestionView(
-        question=asked.question, options=[str(option) for option in asked.options], guess=saved_guess
-    )
-
-    def save_guess(_view: Any, content: dict[str, Any], _buffers: Any) -> None:
-        guess = asked.options[content["option"]] if "option" in content else content["text"]
-        asked.keep(guess)
-        view.guess = str(guess)
-
-    view.on_msg(save_guess)
-    guess_line = f"your guess: {saved_guess}" if saved_guess else "Run this cell to see your guess."
-    lines = [f"<b>{clean(asked.question)}</b>", clean(", ".join(view.options)), clean(guess_line)]
-    bundle, _metadata = view.bundle("<br>".join(lines), {"text/plain": repr(asked)})
-    return bundle
-
-
 class PracticeView(Linked):
     """A practice question's form. The kernel answers each click with a new ``state``."""
 
@@ -257,9 +169,50 @@ class PracticeView(Linked):
     state = traitlets.Dict().tag(sync=True)
 
 
-def practice_form(session: _WidgetModel, static: dict[str, str]) -> dict[str, Any]:
-    """Return the MIME bundle of a ``Practice`` session, with `static` as its fallback."""
-    widget = PracticeView(state=session.look())
-    _answer_commands(widget, session)
-    bundle, _metadata = widget.bundle(static["text/html"], static)
-    return bundle
+# -- creating widgets -------------------------------------------------------------------------
+
+
+def linked(figure: Drawable) -> View:
+    """Return a widget for `figure`. Frontends without widget support show a static image and text."""
+    view = _view_class(figure.scripts)(data=figure.data())
+    view.picture = figure
+    return view
+
+
+@cache
+def _view_class(scripts: tuple[str, ...]) -> type[View]:
+    """Return a subclass of ``View`` that loads these scripts."""
+    return type("View", (View,), {"_esm": source(scripts)})
+
+
+def panel_view(panel: _WidgetModel, kind: type[PanelView] = PanelView) -> PanelView:
+    """Return a widget for `panel`. A click is applied immediately and shown at the next refresh."""
+    view = kind(state=panel.look())
+    view.on_msg(lambda _view, command, _buffers: panel.apply(command))
+    return view
+
+
+def debugger_view(view: _WidgetModel) -> DebuggerView:
+    """Return the widget for a ``labkit.debugger.view.ViewState``."""
+    widget = DebuggerView(state=view.look())
+    answer_commands(widget, view)
+    return widget
+
+
+def answer_commands(widget: DebuggerView | PracticeView, model: _WidgetModel) -> None:
+    """Apply each of the widget's commands to `model`, and send the new state back."""
+
+    def answer(_widget: object, command: dict[str, Any], _buffers: object) -> None:
+        model.apply(command)
+        widget.state = model.look()
+
+    widget.on_msg(answer)
+
+
+def place_in_html(make: Callable[[], Linked]) -> str:
+    """Create a widget and return a placeholder for it, without a picture. Outside JupyterLab, return ""."""
+    if not in_jupyterlab():
+        return ""
+    widget = make()
+    open_in_cell(widget)
+    return f'<div data-lk-widget="{widget.place}">{widget.note()}</div>\n{ANNOUNCE_PLACEHOLDER}'

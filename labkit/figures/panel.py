@@ -1,14 +1,12 @@
 """The cluster panel: a live view of a running cluster, with mouse and keyboard controls to inject faults.
 
-This is the kernel's side of ``labkit.panel(cluster)``. At each tick, the base class ``Refreshing`` calls
+This is the kernel's side of ``labkit.panel(cluster)``. At each tick, a ``RefreshLoop`` calls
 ``step`` and sends the result to the widget. The widget sends each click to ``apply``::
 
     panel.apply({"do": "node", "given": ["crash", "n1"]})
     panel.actions  # ["cluster.crash('n1')  # at 120 ms"], for the user to copy into a cell
 
-`cluster` is a real ``Cluster``, or a ``Simulation``, which runs in slow motion. This package may import
-neither, so ``hasattr`` finds the methods that only one of them has. Both have ``observe``, ``crash``,
-``restart``, ``pause``, ``resume``, ``cut``, ``heal``, ``set_link``, ``network``, ``trace`` and ``history``.
+`cluster` is a real ``Cluster``, a recording of one, or a ``Simulation``, which runs in slow motion.
 
 The panel runs on the notebook's event loop, without threads, so a cell that waits must use ``await``.
 """
@@ -18,12 +16,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from importlib import import_module
-from typing import Any
+from typing import Any, Self
 
 from labkit.figures.client_form import ClientForm
+from labkit.figures.node_summary import node_summary
 from labkit.figures.panel_commands import Commands
-from labkit.figures.panel_nodes import node_summary, state_tables
-from labkit.figures.panel_refresh import Refreshing
+from labkit.figures.panel_nodes import state_tables
+from labkit.figures.panel_refresh import RefreshLoop
+from labkit.figures.panel_source import NEWS_MAX, PanelSource
 from labkit.figures.panel_state import FLIGHTS_MAX, PanelState, RecentActivity
 from labkit.figures.presets import preset_labels
 from labkit.figures.replicas import Element, replica_of
@@ -32,16 +32,12 @@ from labkit.figures.theme import node_colours
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import ProgramError
 from labkit.nodes.system import Call
-from labkit.nodes.trace import Event
 from labkit.state.replicas import Replica
 
 __all__ = ["NEWS_MAX", "ClusterFigure", "Panel", "panel"]
 
-NEWS_MAX = 100
-"""The number of recent events that a refresh asks a real cluster for."""
 
-
-class Panel(Refreshing):
+class Panel:
     """The panel's state and commands. The panel displays as a widget, with a static image as a fallback.
 
     It draws the servers and clients in `shown`, by default all servers. `example` fills in the form for
@@ -59,7 +55,8 @@ class Panel(Refreshing):
         example: Call | None = None,
         guard: Callable[[], AbstractContextManager[object]] = nullcontext,
     ) -> None:
-        super().__init__(tick_s)
+        self.tick_s = tick_s
+        self._refresher = RefreshLoop(self, self._new_widget)
         self.speed = speed
         self.playing = True
         self._shown = shown
@@ -75,9 +72,9 @@ class Panel(Refreshing):
         servers = tuple(getattr(system, "node_ids", self.members))
         self.nodes = tuple(self._shown) or servers  # the members that are drawn
         self.clients = tuple(name for name in self.members if name not in servers)
-        self.is_simulation = hasattr(cluster, "run") and hasattr(cluster, "now_us")
+        self._source = PanelSource(cluster)
+        self.is_simulation = self._source.is_simulation
 
-        self._read = 0  # how far the trace has been read
         self._activity = RecentActivity(self.members)
         self.known_violation: Violation | None = None  # the latest result of ``poll_violation``
         self._program_error = ""
@@ -105,7 +102,7 @@ class Panel(Refreshing):
     # -- inspection ---------------------------------------------------------------------------
 
     def look(self) -> dict[str, Any]:
-        """Read the new events, and return the ``PanelState`` that the widget draws."""
+        """Consume the new events, and return the ``PanelState`` that the widget draws."""
         self._read_trace()
         return self._next_state(self._replicas())
 
@@ -120,8 +117,10 @@ class Panel(Refreshing):
 
     def _next_state(self, replicas: dict[str, Replica]) -> dict[str, Any]:
         """Build a ``PanelState``. This consumes the pending messages, so that none is animated twice."""
-        pid_of = getattr(self.cluster, "pid_of", lambda _name: None)
-        nodes = [node_summary(name, replica) | {"pid": pid_of(name)} for name, replica in replicas.items()]
+        nodes = [
+            node_summary(name, replica) | {"pid": self._source.pid_of(name)}
+            for name, replica in replicas.items()
+        ]
         size, places = ring_layout(len(nodes))
         messages_to_animate = self._activity.take_flights()
         violation = self.poll_violation()
@@ -161,42 +160,21 @@ class Panel(Refreshing):
     @property
     def is_over(self) -> bool:
         """True if a real cluster has been closed. Its state is then final, and commands are ignored."""
-        return bool(getattr(self.cluster, "is_closed", False))
-
-    def _observations(self) -> dict[str, dict[str, Any]]:
-        """Return the attributes of each node that is not down."""
-        up = [name for name in self.nodes if self.status[name] != "down"]
-        if hasattr(self.cluster, "observations"):  # query in parallel: a node may be slow to respond
-            return dict(self.cluster.observations(*up))
-        return {name: self.cluster.observe(name) for name in up}
+        return self._source.is_over
 
     def _replicas(self) -> dict[str, Replica]:
         """Return a copy of each drawn node's attributes and stored values."""
-        observed = self._observations()
+        observed = self._source.observations([name for name in self.nodes if self.status[name] != "down"])
         return {node_id: self._replica(node_id, observed.get(node_id) or {}) for node_id in self.nodes}
 
     def _replica(self, node_id: str, observed: dict[str, Any]) -> Replica:
-        has_not_booted = (
-            self.is_simulation and self.status[node_id] == "up" and not self.cluster.is_up(node_id)
-        )
-        if has_not_booted:
+        if self.status[node_id] == "up" and not self._source.has_booted(node_id):
             return Replica({})
         return replica_of(self.cluster, node_id, observed, self.status[node_id])
 
     def _read_trace(self) -> None:
-        for event in self._take_new_events():
+        for event in self._source.take_new_events():
             self._activity.add(event)
-
-    def _take_new_events(self) -> list[Event]:
-        """Return the events since the last call. For a busy cluster, return only the most recent ones."""
-        is_real_cluster = hasattr(self.cluster, "since")
-        if is_real_cluster:
-            events, self._read = self.cluster.since(self._read, NEWS_MAX)
-            return list(events)
-        trace = self.cluster.trace
-        first = self._read
-        self._read = len(trace)
-        return [trace[index] for index in range(first, self._read)]
 
     # -- commands -----------------------------------------------------------------------------
 
@@ -207,7 +185,7 @@ class Panel(Refreshing):
         """
         name = command.get("do", "")
         arguments = command.get("given", ())
-        self._keep_refreshing()
+        self._refresher.heartbeat()
         if name == "alive" or self.is_over:  # "alive" is only the widget's heartbeat
             return
         if name == "play":
@@ -243,10 +221,24 @@ class Panel(Refreshing):
 
     # -- display ------------------------------------------------------------------------------
 
+    def start(self) -> Self:
+        """Start the refresh loop and return self. Raises RuntimeError if no event loop is running."""
+        self._refresher.start()
+        return self
+
+    def refresh_soon(self) -> None:
+        """Refresh at the next tick, even if the cluster is busy."""
+        self._refresher.refresh_soon()
+
     def stop(self) -> ClusterFigure:
         """Stop refreshing, and return a static snapshot that remains in the saved notebook."""
-        self._stop_refreshing()
+        self._refresher.stop()
         return ClusterFigure(self.look())
+
+    @property
+    def _widget(self) -> Any:
+        """The widget, or None if the panel has never been started."""
+        return self._refresher.widget
 
     def _new_widget(self) -> Any:
         from labkit.figures.live import panel_view

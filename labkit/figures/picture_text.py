@@ -6,7 +6,8 @@ The texts compete for space, and are placed in this order:
 2. The labels of a counterexample's steps, such as "role = leader".
 3. The labels of messages, such as "Vote(3)".
 
-A ``LabelLayout`` keeps track of the occupied space. A label that would cover anything is left out.
+A ``LabelLayout`` keeps track of the occupied space. A label that would cover anything is left out. Every
+area is a ``Segment``, a line with a thickness. The diagram's events are in ``scene.moments``.
 """
 
 from __future__ import annotations
@@ -19,8 +20,9 @@ from labkit.figures.label_layout import Label, LabelLayout, Segment
 from labkit.figures.labels import (
     ARROW_RADIUS,
     LINE_HEIGHT,
+    MARKER_RADIUS,
     RIGHT,
-    SIGN_RADIUS,
+    NoteLayout,
     candidates_along_arrow,
     candidates_around,
     clear_of,
@@ -28,10 +30,9 @@ from labkit.figures.labels import (
     message_labels,
     notes_of,
     outward_direction,
-    place_note,
-    step_labels,
 )
 from labkit.figures.picture_geometry import WIDTH, DiagramGeometry
+from labkit.figures.step_labels import step_labels
 from labkit.figures.svg import (
     HALO,
     line,
@@ -52,14 +53,25 @@ class DiagramText(NamedTuple):
     labels: list[str]
 
 
+class _PlacedNote(NamedTuple):
+    """A note's area, and the centre of its event."""
+
+    text: str
+    area: Segment
+    event_x: float
+    event_y: float
+
+
 def draw_text(geometry: DiagramGeometry) -> DiagramText:
     """Draw the notes and labels for which there is room."""
     layout = LabelLayout(_obstacles(geometry), left=geometry.left - 6, right=WIDTH - 2)
-    notes = _place_and_draw_notes(layout, geometry)
+    notes = _place_notes(layout, geometry)
     if len(geometry.scene.arrows) <= LABELLED_ARROWS_MAX:
         _place_step_labels(layout, geometry)
         _place_message_labels(layout, geometry)
-    return DiagramText(notes, [_draw_label(label) for label in layout.labels])
+
+    note_elements = [element for note in notes for element in _draw_note(note)]
+    return DiagramText(note_elements, [_draw_label(label) for label in layout.labels])
 
 
 def _obstacles(geometry: DiagramGeometry) -> Iterator[Segment]:
@@ -69,41 +81,35 @@ def _obstacles(geometry: DiagramGeometry) -> Iterator[Segment]:
         yield Segment(*ends, ARROW_RADIUS)
         if arrow.fate == "lost":  # it ends in a cross
             yield _marker_area(ends.x2, ends.y2)
-    for moment in geometry.scene.moments:
-        yield _marker_area(*geometry.centre(moment))
-        for marker in geometry.markers(moment):
+    for event in geometry.scene.moments:
+        yield _marker_area(*geometry.centre(event))
+        for marker in geometry.markers(event):
             yield _marker_area(marker.x, marker.y)
 
 
 def _marker_area(x: float, y: float) -> Segment:
-    return Segment(x, y, x, y, SIGN_RADIUS)
+    return Segment(x, y, x, y, MARKER_RADIUS)
 
 
-def _place_and_draw_notes(layout: LabelLayout, geometry: DiagramGeometry) -> list[str]:
-    """Reserve space for the notes in `layout`, and draw each with a line to its event."""
-    only_notes = LabelLayout([], layout.left, layout.right)
-    parts = []
+def _place_notes(layout: LabelLayout, geometry: DiagramGeometry) -> list[_PlacedNote]:
+    """Reserve space for the notes in `layout`, and return those that fit."""
+    note_layout = NoteLayout(layout)
+    notes = []
     for index, outward, text in notes_of(geometry.scene):
         x, y = geometry.centre(geometry.scene.moments[index])
-        area = place_note(layout, only_notes, text, x, y, outward)
-        if area is None:
-            continue
-        is_on_right = area.x1 > x
-        near_x = area.x1 if is_on_right else area.x2
-        anchor = "start" if is_on_right else "end"
-        parts.append(line(x, y, near_x, area.y1, INK, width=0.8))
-        parts.append(text_at(near_x, area.y1 + BASELINE, text, anchor, font_weight="bold", **HALO))
-    return parts
+        if area := note_layout.place_note(text, x, y, outward):
+            notes.append(_PlacedNote(text, area, event_x=x, event_y=y))
+    return notes
 
 
 def _place_step_labels(layout: LabelLayout, geometry: DiagramGeometry) -> None:
     """Try the long and the short version of each label around its step, and take the best fit."""
-    moments = geometry.scene.moments
+    events = geometry.scene.moments
     for label in step_labels(geometry.scene):
-        moment = moments[label.moment_index]
-        x, y = geometry.centre(moment)
-        of_same_node = (other for other in moments if other.node == moment.node)
-        other_step_xs = [geometry.x(other.at) for other in of_same_node if other is not moment]
+        event = events[label.moment_index]
+        x, y = geometry.centre(event)
+        of_same_node = (other for other in events if other.node == event.node)
+        other_step_xs = [geometry.x(other.at) for other in of_same_node if other is not event]
         candidates = []
         for lines in label.versions:
             for block in candidates_around(lines, x, y, label.preferred_side):
@@ -130,11 +136,24 @@ def _place_message_labels(layout: LabelLayout, geometry: DiagramGeometry) -> Non
             layout.add_first([label_beside(f"sends {message_type}", geometry.x(time), y, RIGHT)])
 
 
+def _draw_note(note: _PlacedNote) -> list[str]:
+    """Draw a note, with a line to its event."""
+    area = note.area
+    is_on_right = area.x1 > note.event_x
+    near_x = area.x1 if is_on_right else area.x2
+    anchor = "start" if is_on_right else "end"
+    return [
+        line(note.event_x, note.event_y, near_x, area.y1, INK, width=0.8),
+        text_at(near_x, area.y1 + BASELINE, note.text, anchor, font_weight="bold", **HALO),
+    ]
+
+
 def _draw_label(label: Label) -> str:
     x1, y1, x2, y2, _ = label.area
     if y1 == y2:
         return text_at(x1, y1 + BASELINE, label.text, **HALO)
-    x, y = (x1 + x2) / 2, (y1 + y2) / 2
+    x = (x1 + x2) / 2
+    y = (y1 + y2) / 2
     angle = math.degrees(math.atan2(y2 - y1, max(x2 - x1, 0.01)))
     rotation = f"rotate({angle:.1f} {x:.1f} {y:.1f})"
     return text_at(x, y + BASELINE, label.text, "middle", transform=rotation, **HALO)

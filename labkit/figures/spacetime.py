@@ -13,11 +13,12 @@ from typing import Any
 from labkit.figures.assets import DIAGRAM_SCRIPTS, themed_image
 from labkit.figures.axis import Axis
 from labkit.figures.display import Figure, nothing_yet
-from labkit.figures.labels import notes_of, step_labels
+from labkit.figures.labels import notes_of
 from labkit.figures.lanes import as_text
 from labkit.figures.picture import ScenePicture
 from labkit.figures.reading import Notes, scene_of
 from labkit.figures.scene import Arrow, MarkerCode, Scene, SceneEvent, Span
+from labkit.figures.step_labels import step_labels
 from labkit.figures.theme import message_lines, node_colours
 from labkit.nodes.trace import Trace
 

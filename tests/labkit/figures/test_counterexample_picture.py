@@ -10,8 +10,8 @@ from xml.etree import ElementTree
 import pytest
 
 from labkit.figures import history_figure, spacetime
-from labkit.figures.labels import step_labels
 from labkit.figures.spacetime import counterexample_picture
+from labkit.figures.step_labels import step_labels
 from labkit.figures.theme import VIOLATION
 from labkit.nodes.counterexample import Counterexample, FormattedStep, ScheduleStep
 from labkit.nodes.facts import STORM

@@ -6,7 +6,7 @@ import pickle
 import pytest
 
 from labkit.cluster import load_recording
-from labkit.figures.history import faults_of
+from labkit.figures.fault_intervals import faults_of
 from labkit.figures.reading import scene_of
 from labkit.nodes.system import System
 from labkit.nodes.trace import Trace

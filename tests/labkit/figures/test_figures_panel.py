@@ -145,15 +145,15 @@ def test_a_panel_idles_until_it_has_a_viewer_again() -> None:
 
     async def watch() -> None:
         live = Panel(cluster(), tick_s=0.001).start()
-        assert live._task is not None
-        await live._task  # there is no viewer
+        assert live._refresher.task is not None
+        await live._refresher.task  # there is no viewer
         rested_ms = live.cluster.now_ms
         live.apply({"do": "alive"})
         while live.cluster.now_ms == rested_ms:
             await asyncio.sleep(0.001)
         live.stop()
         live.apply({"do": "alive"})
-        assert live._task is None
+        assert live._refresher.task is None
 
     asyncio.run(watch())
 
@@ -166,7 +166,7 @@ def test_a_panel_of_real_processes_reads_only_new_events() -> None:
         live.look()
         busy.crash("n1")
         wait(busy, heard(busy, "n2", 60))
-        events, place = busy.since(live._read, 5)
+        events, place = busy.since(live._source.position, 5)
         assert [event.node for event in events if event.kind == "crash"] == ["n1"]
         assert len(events) <= 6
         assert busy.since(place, 5)[1] >= place
