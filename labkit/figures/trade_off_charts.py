@@ -107,9 +107,10 @@ def sweep(records: Any, x: str, y: str, *, by: str = "", theory: Any = (), title
 
     band = base.mark_area(opacity=0.2).encode(y=f"min({y}):Q", y2=f"max({y}):Q")
     line = base.mark_line(point=True).encode(y=alt.Y(f"median({y}):Q", title=y))
-    expected = chart_of(rows_of(theory)).mark_line(strokeDash=[2, 3], color=INK).encode(x=x_axis, y=f"{y}:Q")
+    theory_rows = rows_of(theory)
+    expected = chart_of(theory_rows).mark_line(strokeDash=[2, 3], color=INK).encode(x=x_axis, y=f"{y}:Q")
     layers = [band, line]
-    if theory:
+    if theory_rows:
         layers.append(expected)
     return finished(alt.layer(*layers), rows, title)
 
