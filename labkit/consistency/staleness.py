@@ -120,9 +120,11 @@ def _check_bounds(measurement: Staleness, versions: int | None, ms: float | None
             f"{describe_with_process(measurement.read)} has no timestamps; record the history with time_us"
         )
     if measurement.ms > ms:
+        timed_writes = [write for write in measurement.newer if write.returned_us is not None]
+        by_completion = sorted(timed_writes, key=lambda write: write.returned_us or 0)
         raise Anomaly(
             f"{describe_with_process(measurement.read)} was stale by {measurement.ms:g} ms; "
             f"the bound is {ms:g} ms",
-            *measurement.newer[:1],
+            *by_completion[:1],
             measurement.read,
         )
