@@ -56,7 +56,7 @@ class InterleavingSearch:
         self.nodes = 0
         self.next_operations: list[Operation] = []
         self._history = IndexedHistory(operations, model)
-        self._longest_length = 0
+        self._most_completed = 0  # indeterminate writes do not count as progress
         self._longest_trail: Trail = None
 
         # For each combination of positions and states, the sets of used writes with which it was reached.
@@ -124,8 +124,8 @@ class InterleavingSearch:
         visits.append(used)
         self.nodes += 1
 
-        if not unfinished or sum(positions) >= self._longest_length:
-            self._longest_length = sum(positions) + len(used)
+        if not unfinished or sum(positions) >= self._most_completed:
+            self._most_completed = sum(positions)
             self._longest_trail = trail
             self.next_operations = [sessions[index][positions[index]] for index in unfinished]
 
