@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import count
-from typing import Any
+from typing import Any, NamedTuple
 
 from grading.questions import (
     clocks,
@@ -34,7 +34,7 @@ from grading.questions import (
     streams,
 )
 from grading.questions.drafting import Draft, Draw
-from grading.questions.kind import Kind
+from grading.questions.kind import Kind, QuestionCase
 from labkit.notebook.study.question_format import Question
 
 _TOPICS = (
@@ -82,42 +82,54 @@ def variants(kind: str, seed: int | str, case: str) -> Iterator[Question]:
     if case not in cases:
         raise ValueError(f"{kind} has no case named {case!r}. Its cases are: {'; '.join(cases)}.")
 
-    def is_in_case(question: Question) -> bool:
-        """Whether it passes the case's test, and each typical mistake costs the specified points."""
-        return cases[case].fits(question) and template.losses(question) == cases[case].losses
+    variants_of = _reasoning_variants if template.reasoning else _renamed_variants
+    yield from variants_of(template, f"{kind} {seed}", cases[case])
 
-    # A reasoning question is about a fixed protocol change, which the case names. Any seed gives a variant.
-    if template.reasoning:
-        for attempt in count():
-            question, _ = _sample_until_accepted(template, Draw(f"{kind} {seed} {attempt}", case))
-            yield question
 
-    # For any other kind, first find a scenario that belongs to the case.
-    for attempt in count():
-        draw = Draw(f"{kind} {seed} {attempt}", case)
-        question, random_state = _sample_until_accepted(template, draw)
-        if is_in_case(question):
-            break
-
-    # Then rewind the random generator to repeat that scenario. `draw.variant` seeds its names and values.
+def _reasoning_variants(kind: Kind, seed: str, case: QuestionCase) -> Iterator[Question]:
+    """Yield questions on the protocol change that the case names. Any seed gives a variant."""
     for number in count():
-        draw.variant = f"{kind} {seed} {number}"
-        draw.source.setstate(random_state)
-        draft = template.sample(draw)
+        question, _ = _sample_until_accepted(kind, Draw(f"{seed} {number}", case.name))
+        yield question
+
+
+def _renamed_variants(kind: Kind, seed: str, case: QuestionCase) -> Iterator[Question]:
+    """Find one scenario of the case, and replay its random choices with other names and values."""
+    scenario = _find_scenario(kind, seed, case)
+    for number in count():
+        draft = kind.sample(scenario.rewind(variant=f"{seed} {number}"))
         if draft is None:
             continue
-        question = _question(template, draft)
+        question = _question(kind, draft)
         # Other values can coincide by chance, and make a wrong method give the right answer.
-        if is_in_case(question):
+        if case.includes(question):
             yield question
 
 
-def _sample_until_accepted(kind: Kind, draw: Draw) -> tuple[Question, tuple[Any, ...]]:
+class _SavedDraw(NamedTuple):
+    """A source of random choices, and its state just before it produced some scenario."""
+
+    draw: Draw
+    random_state: tuple[Any, ...]
+
+    def rewind(self, variant: str) -> Draw:
+        """Prepare to produce that scenario again. `variant` seeds its names and values."""
+        self.draw.variant = variant
+        self.draw.source.setstate(self.random_state)
+        return self.draw
+
+
+def _find_scenario(kind: Kind, seed: str, case: QuestionCase) -> _SavedDraw:
+    samples = (_sample_until_accepted(kind, Draw(f"{seed} {attempt}", case.name)) for attempt in count())
+    return next(saved for question, saved in samples if case.includes(question))
+
+
+def _sample_until_accepted(kind: Kind, draw: Draw) -> tuple[Question, _SavedDraw]:
     """Sample until the generator accepts an instance. Also return the random state that replays it."""
     while True:
         state = draw.source.getstate()
         if draft := kind.sample(draw):
-            return _question(kind, draft), state
+            return _question(kind, draft), _SavedDraw(draw, state)
 
 
 def _question(kind: Kind, draft: Draft) -> Question:

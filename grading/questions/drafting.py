@@ -15,12 +15,13 @@ from __future__ import annotations
 
 import hashlib
 import random
-from collections.abc import Container, Iterable
+from collections.abc import Container, Iterable, Sequence
 from typing import Any, NamedTuple, TypeVar
 
 from labkit.notebook.study.question_format import Block, Part, Table
 
 T = TypeVar("T")
+U = TypeVar("U")
 
 
 class Draw:
@@ -41,11 +42,20 @@ class Draw:
         """The seed of the `variant_*` methods, set by `catalog.variants`. If empty, they change nothing."""
 
         self.answer_selector = self.between(0, 3599)
-        """Lets a generator choose the sort of answer first, as in ``answer_selector % 3``.
+        """Determines the targets. 3600 has many divisors, so its remainders are uniformly distributed."""
+
+    def target(self, options: Sequence[T]) -> T:
+        """Choose the sort of answer beforehand. Unlike `pick`, this gives the same option on every call.
 
         The generator then rejects scenarios until one has that answer, so that common answers do not crowd
-        out rare ones. 3600 has many divisors, which makes such remainders uniformly distributed.
+        out rare ones. Two targets are independent if their numbers of options have no common divisor.
         """
+        return options[self.answer_selector % len(options)]
+
+    def targets(self, first: Sequence[T], second: Sequence[U]) -> tuple[T, U]:
+        """Choose two independent targets, whatever their numbers of options."""
+        quotient, remainder = divmod(self.answer_selector, len(first))
+        return first[remainder], second[quotient % len(second)]
 
     def between(self, low: int, high: int) -> int:
         """Return a random integer from `low` to `high`, inclusive."""

@@ -11,12 +11,12 @@ from functools import partial
 
 from grading.questions.drafting import Draft, Draw, choice, free_text
 from grading.questions.kind import Kind, QuestionCase
+from grading.questions.placeholders import random_renaming
 from grading.schedules import bank
 from grading.schedules.checking import solutions
 from labkit.notebook.study.practice_schedule import Schedule
 from labkit.notebook.study.question_format import Part
 
-VALUES = ("ant", "bee", "cat", "dog", "eel", "fox", "hen", "owl", "pig", "ram", "yak")
 VERDICT = "Is the changed protocol safe: do both properties hold in every schedule? Ignore liveness."
 JUSTIFICATION = (
     "If it is unsafe, name a property and give a schedule that violates it. Start from the initial "
@@ -29,7 +29,7 @@ JUSTIFICATION = (
 def failing_schedule(protocol: str, draw: Draw) -> Draft:
     """Generate a question on a protocol such as "exam/paxos", with random node ids and values."""
     change_name = draw.case_name or draw.pick(bank.load(protocol).changes)
-    renaming = _renaming(protocol, draw)
+    renaming = random_renaming(protocol, draw)
     change = bank.load(protocol, renaming).changes[change_name]
 
     # Replay the model checker's counterexamples with the new names.
@@ -48,31 +48,6 @@ def failing_schedule(protocol: str, draw: Draw) -> Draft:
     verdict = choice(VERDICT, ["safe", "unsafe"], answer, steps=[change.idea])
     data = {"change": change_name, "nodes": change.model.nodes, "code": change.model.code}
     return Draft(change.model.statement(), [verdict, justification], data)
-
-
-def _renaming(protocol: str, draw: Draw) -> dict[str, str]:
-    """Map the placeholders in a protocol's file to random replacements, so that exam versions differ.
-
-    The placeholders are the values "jam" and "tea", the numbers 100 to 299, and node ids. A result might be
-    {"jam": "cat", "tea": "owl", "100": "4", "103": "7", "C1": "C3", "C2": "C8"}. Values, the numbers of one
-    hundred and the ids of one letter each keep their order, because the protocol may compare them.
-    """
-    placeholders = sorted(set(bank.RENAMED.findall(bank.source(protocol))))
-    renaming = dict(zip(("jam", "tea"), sorted(draw.sample(VALUES, 2)), strict=True))
-
-    # The numbers 1xx and 2xx stand for a small random base plus xx.
-    bases = dict(zip("12", sorted(draw.sample(range(1, 10), 2)), strict=True))
-    for number in filter(str.isdigit, placeholders):
-        renaming[number] = str(bases[number[0]] + int(number[1:]))
-
-    # A node id such as A1 keeps its letter, and gets another digit.
-    letters = sorted({word[0] for word in placeholders if word[0].isupper()})
-    for letter in letters:
-        node_ids = [word for word in placeholders if word.startswith(letter)]
-        digits = sorted(draw.sample(range(1, 10), len(node_ids)))
-        for node_id, digit in zip(node_ids, digits, strict=True):
-            renaming[node_id] = f"{letter}{digit}"
-    return renaming
 
 
 def _proof_part(change: bank.ProtocolChange) -> Part:

@@ -1,6 +1,6 @@
 """Define a *kind* of question: a template from which many questions are generated.
 
-Each topic module, such as ``raft.py``, lists its kinds. Besides a generator, a kind has *misconceptions*:
+A module such as ``raft_election.py`` defines one kind. Besides a generator, a kind has *misconceptions*:
 typical wrong beliefs, such as "the longer log is more up-to-date". The points that they would cost a student
 measure how hard a generated question is, so that all versions of an exam can be equally hard.
 """
@@ -17,29 +17,34 @@ from labkit.notebook.study.question_format import Part, Question
 MIN_OPTIONS_FOR_PARTIAL_CREDIT = 4
 """With fewer options, at least half of all guesses would be within one mistake of the answer."""
 
-WrongSolver = Callable[[Question], Mapping[str, Any]]
-"""Answers a question as a student with one misconception would, as {letter of a part: answer}.
-
-The parts that it omits are answered correctly.
-"""
+AnswersByPart = Mapping[str, Any]
+"""A student's answers by the letter of the part. The parts that it omits are answered correctly."""
+WrongSolver = Callable[[Question], AnswersByPart]
+"""Answers a question as a student with one misconception would."""
 
 
 @dataclass(frozen=True)
 class QuestionCase:
-    """A named situation that a question can present. All versions of an exam use the same one.
-
-    A question belongs to the case if it matches both `losses` and `fits`.
-    """
+    """A named situation that a question can present. All versions of an exam use the same one."""
 
     name: str
-    losses: tuple[float, ...] = ()
-    """The points that each misconception must cost. With (2, 0), the first costs 2 and the second nothing."""
+    points_lost_by: Mapping[WrongSolver, float] = field(default_factory=dict, hash=False)
+    """The points that each misconception must cost, for a question to belong to this case."""
     fits: Callable[[Question], bool] = lambda _: True
     """A further test, for a situation that the losses alone do not identify."""
     hard: bool = False
     """A kind's first question in an exam uses a hard case, if one is unused."""
     harmless: bool = False
     """Whether the case is a change that leaves a protocol safe."""
+
+    @property
+    def losses(self) -> tuple[float, ...]:
+        return tuple(self.points_lost_by.values())
+
+    def includes(self, question: Question) -> bool:
+        """Whether a question passes `fits`, and each misconception costs the specified points."""
+        actual_losses = (points_lost(question, solve(question)) for solve in self.points_lost_by)
+        return self.fits(question) and tuple(actual_losses) == self.losses
 
 
 @dataclass(frozen=True)
@@ -79,7 +84,7 @@ class Kind:
         return tuple(points_lost(question, solve(question)) for solve in self.misconceptions.values())
 
 
-def points_lost(question: Question, answers: Mapping[str, Any]) -> float:
+def points_lost(question: Question, answers: AnswersByPart) -> float:
     """Return the points lost by answers such as {"b": 7}, if the other parts are answered correctly."""
     losses = []
     for letter, answer in answers.items():

@@ -5,16 +5,15 @@ returns a question with parts (a), (b), ... and their worked answers. If the sce
 question, it returns None and is called again.
 
 `draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
-values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
-generator uses its remainders to decide beforehand which sort of answer it wants.
+values for the same scenario. A `draw.target` stays the same when a scenario is rejected.
 """
 
 from __future__ import annotations
 
-from typing import Any, TypedDict
+from typing import TypedDict
 
 from grading.questions.drafting import Draft, Draw, choice, listing, subset, table
-from grading.questions.kind import Kind, QuestionCase
+from grading.questions.kind import AnswersByPart, Kind, QuestionCase
 from labkit.notebook.study.question_format import Part, Question
 
 ACCEPTORS = ["A1", "A2", "A3", "A4", "A5"]
@@ -87,7 +86,7 @@ def paxos_proposer(draw: Draw) -> Draft | None:
     delayed = draw.pick(record for record in ballots if record["value"])
     accepting = [name for name in ACCEPTORS if states[name]["promised"] <= delayed["ballot"]]
     sees_newest_value = _proposal(states, quorum, own_value) == _proposal(states, ACCEPTORS, own_value)
-    wants_newest_value = draw.answer_selector % 3 == 0
+    wants_newest_value = draw.target([True, False, False])
     acceptors_disagree = 0 < len(accepting) < len(ACCEPTORS)
     if sees_newest_value != wants_newest_value or not acceptors_disagree:
         return None
@@ -186,7 +185,7 @@ def _delayed_accept_part(states: _States, delayed: _BallotRecord, accepting: lis
 # a question. A result such as {"b": 7} means that the student answers 7 in part (b), and the rest correctly.
 
 
-def _adopt_highest(question: Question, names: list[str], field: str) -> dict[str, Any]:
+def _adopt_highest(question: Question, names: list[str], field: str) -> AnswersByPart:
     """Propose the value of the acceptor with the highest `field`, among those of `names` that have one."""
     states = [state for name, state in question.data["acceptors"].items() if name in names and state["value"]]
     if not states:
@@ -196,50 +195,85 @@ def _adopt_highest(question: Question, names: list[str], field: str) -> dict[str
     return {"a": highest["value"]}
 
 
-def _refusing_equal_ballots(question: Question) -> dict[str, Any]:
+def _refusing_equal_ballots(question: Question) -> AnswersByPart:
     states = question.data["acceptors"]
     delayed_ballot = question.data["late"]
     return {"c": [name for name in ACCEPTORS if states[name]["promised"] < delayed_ballot]}
 
 
-def _ignoring_promises(question: Question) -> dict[str, Any]:
+def _ignoring_promises(question: Question) -> AnswersByPart:
     states = question.data["acceptors"]
     delayed_ballot = question.data["late"]
     return {"c": [name for name in ACCEPTORS if states[name]["ballot"] <= delayed_ballot]}
 
 
-# The catalog's entries. A case's `losses` are the points that each misconception, in order, must cost.
-# All versions of an exam use the same case, which keeps them equally hard.
-KINDS = (
-    Kind(
-        lab="08",
-        sample=paxos_proposer,
-        title="Paxos proposers and acceptors",
-        minutes=5,
-        points=4,
-        weight=3,
-        misconceptions={
-            "the proposer knows the state of every acceptor": lambda q: _adopt_highest(
-                q, ACCEPTORS, field="ballot"
-            ),
-            "a new ballot may always propose its own value": lambda q: {"a": q.data["own_value"]},
-            "the highest promise decides the value": lambda q: _adopt_highest(
-                q, q.data["quorum"], field="promised"
-            ),
-            "any accepted value may be proposed, and no other": lambda q: {
-                "b": [state["value"] for state in q.data["acceptors"].values()]
+def _knowing_all_acceptors(question: Question) -> AnswersByPart:
+    return _adopt_highest(question, ACCEPTORS, field="ballot")
+
+
+def _proposing_own_value(question: Question) -> AnswersByPart:
+    return {"a": question.data["own_value"]}
+
+
+def _following_highest_promise(question: Question) -> AnswersByPart:
+    return _adopt_highest(question, question.data["quorum"], field="promised")
+
+
+def _allowing_any_accepted_value(question: Question) -> AnswersByPart:
+    return {"b": [state["value"] for state in question.data["acceptors"].values()]}
+
+
+PAXOS_PROPOSER = Kind(
+    lab="08",
+    sample=paxos_proposer,
+    title="Paxos proposers and acceptors",
+    minutes=5,
+    points=4,
+    weight=3,
+    misconceptions={
+        "the proposer knows the state of every acceptor": _knowing_all_acceptors,
+        "a new ballot may always propose its own value": _proposing_own_value,
+        "the highest promise decides the value": _following_highest_promise,
+        "any accepted value may be proposed, and no other": _allowing_any_accepted_value,
+        "an acceptor refuses the ballot that it has promised": _refusing_equal_ballots,
+        "only an accepted ballot blocks an Accept": _ignoring_promises,
+    },
+    cases=(
+        QuestionCase(
+            "the promises miss the highest accepted ballot",
+            points_lost_by={
+                _knowing_all_acceptors: 1,
+                _proposing_own_value: 1,
+                _following_highest_promise: 0,
+                _allowing_any_accepted_value: 1,
+                _refusing_equal_ballots: 1,
+                _ignoring_promises: 1,
             },
-            "an acceptor refuses the ballot that it has promised": _refusing_equal_ballots,
-            "only an accepted ballot blocks an Accept": _ignoring_promises,
-        },
-        cases=(
-            QuestionCase(
-                "the promises miss the highest accepted ballot", losses=(1, 1, 0, 1, 1, 1), hard=True
-            ),
-            QuestionCase(
-                "the highest promise belongs to an older value", losses=(1, 1, 1, 0, 1, 1), hard=True
-            ),
-            QuestionCase("none of the promises reports a value", losses=(1, 0, 0, 1, 1, 1)),
+            hard=True,
+        ),
+        QuestionCase(
+            "the highest promise belongs to an older value",
+            points_lost_by={
+                _knowing_all_acceptors: 1,
+                _proposing_own_value: 1,
+                _following_highest_promise: 1,
+                _allowing_any_accepted_value: 0,
+                _refusing_equal_ballots: 1,
+                _ignoring_promises: 1,
+            },
+            hard=True,
+        ),
+        QuestionCase(
+            "none of the promises reports a value",
+            points_lost_by={
+                _knowing_all_acceptors: 1,
+                _proposing_own_value: 0,
+                _following_highest_promise: 0,
+                _allowing_any_accepted_value: 1,
+                _refusing_equal_ballots: 1,
+                _ignoring_promises: 1,
+            },
         ),
     ),
 )
+KINDS = (PAXOS_PROPOSER,)

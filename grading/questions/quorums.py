@@ -2,50 +2,148 @@
 
 A read takes the replies of `r` replicas, and a write is *completed* once `w` replicas have received it.
 
-For exams and practice, ``catalog.py`` calls the generator `quorum_reads`. It draws a random scenario, and
-returns a question with parts (a), (b), ... and their worked answers. If the scenario would make a poor
-question, it returns None and is called again. A `RuleParagraph` is a paragraph that an exam may omit.
-
-`draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
-values for the same scenario. `draw.answer_selector` is a random integer that stays fixed across retries: a
-generator uses its remainders to decide beforehand which sort of answer it wants.
+The generator returns None to reject a scenario, and is then called again. `draw.variant_*` gives each version
+of an exam its own names and values. A `draw.target` stays the same across those calls.
 """
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
-from grading.questions.drafting import (
-    Draft,
-    Draw,
-    RuleParagraph,
-    integer,
-    listing,
-    subset,
-    table,
-)
-from grading.questions.kind import Kind, QuestionCase
+from grading.questions.drafting import Draft, Draw, RuleParagraph, integer, listing, subset, table
+from grading.questions.kind import AnswersByPart, Kind, QuestionCase
 from grading.questions.pbft import pbft_quorums as pbft_quorums  # also public under this module
 from labkit.notebook.study.question_format import Part, Question
 
 REPLICAS = ["n1", "n2", "n3", "n4", "n5"]
 
 
-def _latest_tags(writes: dict[int, list[str]]) -> dict[str, int]:
-    """Return each replica's highest tag. `writes` maps tags, in ascending order, to their receivers."""
-    tags = dict.fromkeys(REPLICAS, 0)
-    for tag, receivers in writes.items():
-        tags |= dict.fromkeys(receivers, tag)
-    return tags
+class _ReplicatedRegister(NamedTuple):
+    """A register after four writes, and the replicas that one read with read repair then uses."""
+
+    r: int
+    w: int
+    values: list[str]
+    """The value of each tag. Tag 0 is the initial value."""
+    writes: dict[int, list[str]]
+    """The replicas that received each write, by ascending tag."""
+    read_quorum: list[str]
+
+    @classmethod
+    def from_data(cls, data: Mapping[str, Any]) -> _ReplicatedRegister:
+        return cls(data["r"], data["w"], data["values"], dict(enumerate(data["stored"], 1)), data["readers"])
+
+    def data(self) -> dict[str, Any]:
+        return {
+            "r": self.r,
+            "w": self.w,
+            "values": self.values,
+            "stored": list(self.writes.values()),
+            "readers": self.read_quorum,
+        }
+
+    def tags(self) -> dict[str, int]:
+        """Return each replica's highest tag."""
+        tags = dict.fromkeys(REPLICAS, 0)
+        for tag, receivers in self.writes.items():
+            tags |= dict.fromkeys(receivers, tag)
+        return tags
+
+    def completed_writes(self) -> dict[int, list[str]]:
+        return {tag: receivers for tag, receivers in self.writes.items() if len(receivers) >= self.w}
+
+    def stale_replicas(self) -> list[str]:
+        """Return the replicas that lack the latest completed write."""
+        completed_tag = max(self.completed_writes())
+        return [name for name, tag in self.tags().items() if tag < completed_tag]
+
+    def tag_read(self) -> int:
+        return max(self.tags()[name] for name in self.read_quorum)
+
+    def tags_after_repair(self) -> dict[str, int]:
+        return self.tags() | dict.fromkeys(self.read_quorum, self.tag_read())
 
 
-def _completed(writes: dict[int, list[str]], w: int) -> dict[int, list[str]]:
-    return {tag: receivers for tag, receivers in writes.items() if len(receivers) >= w}
+def quorum_reads(draw: Draw) -> Draft | None:
+    """Ask what reads can return after four partly replicated writes, before and after a read repair."""
+    register = _draw_register(draw)
+    wanted_stale_count, repair_should_matter = draw.targets([0, 1, 2, 3], [False, True, True, True])
+    if not register.completed_writes() or len(register.stale_replicas()) != wanted_stale_count:
+        return None
+
+    tags = register.tags()
+    repaired = register.tags_after_repair()
+    repair_matters = set(_readable_tags(repaired, register.r)) != set(_readable_tags(tags, register.r))
+    if len(set(tags.values())) < 3 or repaired == tags or repair_matters != repair_should_matter:
+        return None
+    return _draft(register)
+
+
+def _draw_register(draw: Draw) -> _ReplicatedRegister:
+    r = draw.between(2, 3)
+    w = draw.between(2, 4)
+    values = draw.shuffled(draw.variant_order("ABCDE"))
+    replicas = draw.variant_order(REPLICAS)
+    writes = {}
+    for tag in range(1, 5):
+        receiver_count = draw.pick([1, 1, 2, 2, 3, 4])
+        writes[tag] = sorted(draw.sample(replicas, receiver_count))
+    read_quorum = sorted(draw.sample(replicas, r))
+    return _ReplicatedRegister(r, w, values, writes, read_quorum)
 
 
 def _readable_tags(tags: dict[str, int], r: int) -> list[int]:
     """Return the tags that can be the highest among the replies of `r` replicas."""
     return sorted(tags.values())[r - 1 :]  # even the `r` stalest replicas include the r-th lowest tag
+
+
+def _draft(register: _ReplicatedRegister) -> Draft:
+    r, w, values, writes, read_quorum = register
+    completed_tag = max(register.completed_writes())
+    behind = register.stale_replicas()
+    newest = register.tag_read()
+    rows = []
+    for tag, receivers in writes.items():
+        outcome = "completed" if len(receivers) >= w else "timed out"
+        rows.append((tag, values[tag], ", ".join(receivers), outcome))
+    return Draft(
+        body=[
+            f"A register has N = 5 replicas, n1 to n5, with W = {w} and R = {r}. Every replica starts with "
+            f"the value {values[0]} and tag 0, and keeps the value with the highest tag that it has "
+            "received. One writer has made these four writes in order. No messages are still in flight.",
+            table(["tag", "value", "replicas that received it", "outcome"], rows),
+            "A read takes the replies of any R replicas, and ignores the others. Each part starts from the "
+            "state after the four writes.",
+            RuleParagraph("A read returns the value with the highest tag among its R replies."),
+        ],
+        parts=[
+            _possible_reads_part(
+                "Which values can a read return?", register.tags(), values, r, intro="After the four writes,"
+            ),
+            integer(
+                "In this state, what is the smallest R for which every read returns the latest completed "
+                "write or a newer one?",
+                answer=len(behind) + 1,
+                steps=[
+                    f"The latest completed write has tag {completed_tag}. Replicas with a lower tag: "
+                    f"{listing(behind)}.",
+                    f"Every read must include a replica that is not one of these, so R = {len(behind)} + 1 "
+                    f"= {len(behind) + 1}.",
+                ],
+            ),
+            _possible_reads_part(
+                f"A read takes the replies of {listing(read_quorum)}, and its read repair writes the result "
+                "back to these replicas only. After the repair has finished, which values can a second "
+                f"read with R = {r} return?",
+                register.tags_after_repair(),
+                values,
+                r,
+                intro=f"The first read returns {values[newest]}, with tag {newest}. After the repair,",
+            ),
+        ],
+        data=register.data(),
+    )
 
 
 def _possible_reads_part(prompt: str, tags: dict[str, int], values: list[str], r: int, intro: str) -> Part:
@@ -71,93 +169,19 @@ def _possible_reads_part(prompt: str, tags: dict[str, int], values: list[str], r
     return subset(prompt, sorted(values), possible, notes)
 
 
-def quorum_reads(draw: Draw) -> Draft | None:
-    """Ask what reads can return after four partly replicated writes, before and after a read repair."""
-    r = draw.between(2, 3)
-    w = draw.between(2, 4)
-    values = draw.shuffled(draw.variant_order("ABCDE"))
-    replicas = draw.variant_order(REPLICAS)
-    writes = {}
-    for tag in range(1, 5):
-        receiver_count = draw.pick([1, 1, 2, 2, 3, 4])
-        writes[tag] = sorted(draw.sample(replicas, receiver_count))
-    read_quorum = sorted(draw.sample(replicas, r))
-
-    tags = _latest_tags(writes)
-    completed_tag = max(_completed(writes, w), default=0)
-    behind = [name for name in REPLICAS if tags[name] < completed_tag]
-    wanted_behind = draw.answer_selector % 4
-    if not completed_tag or len(set(tags.values())) < 3 or len(behind) != wanted_behind:
-        return None
-
-    newest = max(tags[name] for name in read_quorum)
-    repaired = tags | dict.fromkeys(read_quorum, newest)
-    repair_matters = set(_readable_tags(repaired, r)) != set(_readable_tags(tags, r))
-    # True for three questions in four. The division makes this choice independent of `wanted_behind`.
-    repair_should_matter = (draw.answer_selector // 4) % 4 > 0
-    if repaired == tags or repair_matters != repair_should_matter:
-        return None
-
-    rows = []
-    for tag, receivers in writes.items():
-        outcome = "completed" if len(receivers) >= w else "timed out"
-        rows.append((tag, values[tag], ", ".join(receivers), outcome))
-    return Draft(
-        body=[
-            f"A register has N = 5 replicas, n1 to n5, with W = {w} and R = {r}. Every replica starts with "
-            f"the value {values[0]} and tag 0, and keeps the value with the highest tag that it has "
-            "received. One writer has made these four writes in order. No messages are still in flight.",
-            table(["tag", "value", "replicas that received it", "outcome"], rows),
-            "A read takes the replies of any R replicas, and ignores the others. Each part starts from the "
-            "state after the four writes.",
-            RuleParagraph("A read returns the value with the highest tag among its R replies."),
-        ],
-        parts=[
-            _possible_reads_part(
-                "Which values can a read return?", tags, values, r, intro="After the four writes,"
-            ),
-            integer(
-                "In this state, what is the smallest R for which every read returns the latest completed "
-                "write or a newer one?",
-                answer=len(behind) + 1,
-                steps=[
-                    f"The latest completed write has tag {completed_tag}. Replicas with a lower tag: "
-                    f"{listing(behind)}.",
-                    f"Every read must include a replica that is not one of these, so R = {len(behind)} + 1 "
-                    f"= {len(behind) + 1}.",
-                ],
-            ),
-            _possible_reads_part(
-                f"A read takes the replies of {listing(read_quorum)}, and its read repair writes the result "
-                "back to these replicas only. After the repair has finished, which values can a second "
-                f"read with R = {r} return?",
-                repaired,
-                values,
-                r,
-                intro=f"The first read returns {values[newest]}, with tag {newest}. After the repair,",
-            ),
-        ],
-        data={"r": r, "w": w, "values": values, "stored": list(writes.values()), "readers": read_quorum},
-    )
+# Each misconception returns the answers of a student who holds it, such as {"b": 7} for part (b).
 
 
-# Misconceptions. These functions work out the answers of a student with one wrong belief, from the `data` of
-# a question. A result such as {"b": 7} means that the student answers 7 in part (b), and the rest correctly.
+def _timeouts_have_no_effect(question: Question) -> AnswersByPart:
+    register = _ReplicatedRegister.from_data(question.data)
+    tags = register._replace(writes=register.completed_writes()).tags()
+    return {"a": [register.values[tag] for tag in _readable_tags(tags, register.r)]}
 
 
-def _timeouts_have_no_effect(question: Question) -> dict[str, Any]:
-    data = question.data
-    writes = dict(enumerate(data["stored"], 1))
-    tags = _latest_tags(_completed(writes, data["w"]))
-    return {"a": [data["values"][tag] for tag in _readable_tags(tags, data["r"])]}
-
-
-def _reads_are_monotonic(question: Question) -> dict[str, Any]:
-    data = question.data
-    tags = _latest_tags(dict(enumerate(data["stored"], 1)))
-    first_read_tag = max(tags[name] for name in data["readers"])
+def _reads_are_monotonic(question: Question) -> AnswersByPart:
+    register = _ReplicatedRegister.from_data(question.data)
     possible = question.parts[2].answer_text  # the right answer to part (c)
-    return {"c": [value for value in data["values"][first_read_tag:] if value in possible]}
+    return {"c": [value for value in register.values[register.tag_read() :] if value in possible]}
 
 
 def _has_stale_replica(question: Question) -> bool:
@@ -165,39 +189,59 @@ def _has_stale_replica(question: Question) -> bool:
     return question.parts[1].answer != 1  # part (b) asks for the smallest sufficient R
 
 
-# The catalog's entries. A case's `losses` are the points that each misconception, in order, must cost.
-# All versions of an exam use the same case, which keeps them equally hard.
-KINDS = (
-    Kind(
-        lab="05",
-        sample=quorum_reads,
-        title="Quorum reads",
-        minutes=7,
-        points=5,
-        misconceptions={
-            "a write that timed out has no effect": _timeouts_have_no_effect,
-            "a read never returns an older value than an earlier read": _reads_are_monotonic,
-            "read repair changes no later read": lambda q: {"c": q.parts[0].answer},
-            "a fresh read needs R + W > N in every state": lambda q: {"b": len(REPLICAS) + 1 - q.data["w"]},
-        },
-        cases=(
-            QuestionCase(
-                "a later read can return an older value despite read repair",
-                losses=(2, 1, 1, 1),
-                fits=_has_stale_replica,
-                hard=True,
-            ),
-            QuestionCase(
-                "a later read can go back, and N - W replicas lack the latest completed write",
-                losses=(2, 1, 1, 0),
-                fits=_has_stale_replica,
-                hard=True,
-            ),
-            QuestionCase(
-                "read repair keeps the next read from going back",
-                losses=(2, 0, 1, 1),
-                fits=_has_stale_replica,
-            ),
+def _repair_has_no_effect(question: Question) -> AnswersByPart:
+    return {"c": question.parts[0].answer}
+
+
+def _quorums_must_overlap(question: Question) -> AnswersByPart:
+    return {"b": len(REPLICAS) + 1 - question.data["w"]}
+
+
+QUORUM_READS = Kind(
+    lab="05",
+    sample=quorum_reads,
+    title="Quorum reads",
+    minutes=7,
+    points=5,
+    misconceptions={
+        "a write that timed out has no effect": _timeouts_have_no_effect,
+        "a read never returns an older value than an earlier read": _reads_are_monotonic,
+        "read repair changes no later read": _repair_has_no_effect,
+        "a fresh read needs R + W > N in every state": _quorums_must_overlap,
+    },
+    cases=(
+        QuestionCase(
+            "a later read can return an older value despite read repair",
+            points_lost_by={
+                _timeouts_have_no_effect: 2,
+                _reads_are_monotonic: 1,
+                _repair_has_no_effect: 1,
+                _quorums_must_overlap: 1,
+            },
+            fits=_has_stale_replica,
+            hard=True,
+        ),
+        QuestionCase(
+            "a later read can go back, and N - W replicas lack the latest completed write",
+            points_lost_by={
+                _timeouts_have_no_effect: 2,
+                _reads_are_monotonic: 1,
+                _repair_has_no_effect: 1,
+                _quorums_must_overlap: 0,
+            },
+            fits=_has_stale_replica,
+            hard=True,
+        ),
+        QuestionCase(
+            "read repair keeps the next read from going back",
+            points_lost_by={
+                _timeouts_have_no_effect: 2,
+                _reads_are_monotonic: 0,
+                _repair_has_no_effect: 1,
+                _quorums_must_overlap: 1,
+            },
+            fits=_has_stale_replica,
         ),
     ),
 )
+KINDS = (QUORUM_READS,)
