@@ -18,7 +18,7 @@ from typing import Any
 from grading.oral.bank import Clients
 from grading.oral.harm import WRONG_RESULT, Harm, keys_of, no_progress, wrong_read
 from grading.oral.metering import MeteredProgram
-from grading.oral.runs import Observation
+from grading.oral.observation import Observation, RerunResult, mark_crashes
 from labkit.judging.verdict import Undecided
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
@@ -84,15 +84,18 @@ class FailedSchedule:
 
     def observe(self, program: MeteredProgram, continuation: Continuation) -> Observation:
         """Follow the script and the continuation, and judge what the clients saw."""
-        with program.metered(EVENTS_MAX), closing(_ContinuedRun(program, self)) as run:
+        with program.stopping_at_limit(EVENTS_MAX), closing(_ContinuedRun(program, self)) as run:
             run.follow(self.script, program.classes)
             stuck = run.continue_with(continuation)
             harm = wrong_read(run.history) or self._wrong_result(run)
             if stuck and continuation.requires_progress and not harm and not run.violation:
                 harm = no_progress(stuck, run.now_us, self.clients.progress_ms, continuation.servers)
-            passes = not harm and not run.violation and not stuck
-            return Observation(program.calls, run, fails=harm is not None, passes=passes, harm=harm)
-        return Observation(program.calls)  # the run reached a limit, and ``metered`` suppressed the error
+            mark_crashes(program.calls, run)
+            if harm:
+                return Observation(program.calls, run, RerunResult.FAILS, harm)
+            result = RerunResult.INCONCLUSIVE if run.violation or stuck else RerunResult.PASSES
+            return Observation(program.calls, run, result)
+        return Observation(program.calls)  # the run stopped at its limit
 
     def _wrong_result(self, run: _ContinuedRun) -> Harm | None:
         """Apply the check's own test of a finished run, such as linearizability, to the clients' history.
@@ -130,24 +133,37 @@ class _ContinuedRun(ScriptedSimulation):
 
     def continue_with(self, continuation: Continuation) -> Operation | None:
         """Run a continuation. Return the operation at which the clients are stuck, if any."""
-        fault = continuation.fault
-        if fault in (Fault.REBOOT, Fault.OUTAGE):
-            for server in continuation.servers:
-                self.crash(server)
-        if fault is Fault.OUTAGE:
-            self._repair(down=continuation.servers)
-        if fault is Fault.PROLONGED:
-            self._log("note", "", "no rule drops or holds back messages from here on")
-        if fault in (Fault.PROLONGED, Fault.OUTAGE):
-            self._append_unique_value()
-            self.run(self.now_ms + OUTAGE_MS)
-        self._repair()
-        if fault is Fault.FAILOVER:
-            self.run(self.now_ms + SETTLE_MS)
-            self.crash(*continuation.servers)
+        servers = continuation.servers
+        match continuation.fault:
+            case Fault.NONE:
+                self._repair()
+            case Fault.PROLONGED:
+                self._log("note", "", "no rule drops or holds back messages from here on")
+                self._write_during_outage()
+                self._repair()
+            case Fault.REBOOT:
+                self._crash_all(servers)
+                self._repair()
+            case Fault.OUTAGE:
+                self._crash_all(servers)
+                self._repair(down=servers)
+                self._write_during_outage()
+                self._repair()
+            case Fault.FAILOVER:
+                self._repair()
+                self.run(self.now_ms + SETTLE_MS)
+                self._crash_all(servers)
 
         stuck = self._run_until_idle()
         return stuck or self._read_back()
+
+    def _crash_all(self, servers: Sequence[NodeId]) -> None:
+        for server in servers:
+            self.crash(server)
+
+    def _write_during_outage(self) -> None:
+        self._append_unique_value()
+        self.run(self.now_ms + OUTAGE_MS)
 
     def _repair(self, down: Sequence[NodeId] = ()) -> None:
         """End all faults, and restart the servers except those that are to stay `down`."""

@@ -11,16 +11,14 @@ If the node survives and the two states differ, each version also gets a text su
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Any, NamedTuple, TypedDict
 
-from grading.oral.effect_contrast import Contrast, EffectComparison
-from grading.oral.runs import HandlerCall
-from grading.oral.saves import (
-    saved_differently,
-    storage_of,
-    without_repeated_saves,
-)
+from grading.oral.effect_contrast import EffectComparison
+from grading.oral.effect_wording import ranked_lines
+from grading.oral.observation import HandlerCall
+from grading.oral.saves import saved_differently, storage_of, without_repeated_saves
 from grading.oral.state_contrast import describe_final_state, state_differences
 from grading.oral.wording import SheetWording, is_action
 from labkit.nodes.background import Background, Foreground, own_effects
@@ -29,9 +27,34 @@ from labkit.nodes.trace import Event, events_of
 from labkit.state.diff import StateChange
 
 
+class Contrast(TypedDict):
+    """One step (handler call). Each version has the effects `before`, then its own, then those `after`."""
+
+    before: list[str]
+    submitted: list[str]
+    changed: list[str]
+    after: list[str]
+    attributes: list[str]
+    """The names of the attributes that differ afterwards."""
+    unsaved: list[str]
+    """The names of the values that only the submitted code saves."""
+    new_messages: list[str]
+    """The classes of the messages that only the changed code sends."""
+    later: str
+    """If the step sends the same messages in both versions, a later step that does not."""
+
+
+class _Endings(NamedTuple):
+    """The texts that follow the differing effects: first those of each version, then the shared ones."""
+
+    changed: list[str]
+    submitted: list[str]
+    shared: list[str]
+
+
 @dataclass(frozen=True, slots=True)
 class CallComparison:
-    """Compares the calls of two versions of a program. ``old`` is as submitted, and ``new`` as changed."""
+    """Compares the calls of two versions of a program."""
 
     wording: SheetWording = field(default_factory=SheetWording)
     background: Background | None = None
@@ -47,21 +70,27 @@ class CallComparison:
         submitted = _with_same_crash(submitted, changed)
         storage = storage_of(changed.event.node, earlier)
         differences = state_differences(changed, submitted, self.wording, self.background)
-        new = self._effects(changed)
-        old = self._effects(submitted)
-        if not differences:
-            if new == old:
-                # The change may be in the student's snapshot(), which shows only in what the log saves.
-                new = self._effects(changed, log_saves=saved_differently(changed, submitted))
-                old = self._effects(submitted, log_saves=saved_differently(submitted, changed))
-            if without_repeated_saves(new, storage) == without_repeated_saves(old, storage):
-                return None
+        changed_effects = self._effects(changed)
+        submitted_effects = self._effects(submitted)
+        if not differences and changed_effects == submitted_effects:
+            # The change may be in the student's snapshot(), which shows only in what the log saves.
+            changed_effects = self._effects(changed, log_saves=saved_differently(changed, submitted))
+            submitted_effects = self._effects(submitted, log_saves=saved_differently(submitted, changed))
+        if not differences and _are_equivalent(changed_effects, submitted_effects, storage):
+            return None
 
-        contrast = EffectComparison(self.wording).contrast(new, old, storage)
-        self._add_crashes(contrast, changed, submitted)
-        if differences:
-            self._add_final_states(contrast, differences)
-        return contrast
+        effects = EffectComparison(self.wording).describe(changed_effects, submitted_effects, storage)
+        endings = self._endings(changed, submitted, effects.after, differences)
+        return Contrast(
+            before=effects.before,
+            submitted=effects.submitted + endings.submitted,
+            changed=effects.changed + endings.changed,
+            after=endings.shared,
+            attributes=list(dict.fromkeys(str(difference.path[0]) for difference in differences)),
+            unsaved=effects.unsaved,
+            new_messages=effects.new_messages,
+            later="",
+        )
 
     def later_difference(self, changed: Sequence[HandlerCall], submitted: Sequence[HandlerCall]) -> str:
         """Describe the first call in which two runs send different messages, or return "".
@@ -71,43 +100,53 @@ class CallComparison:
         """
         comparison = EffectComparison(self.wording)
         restarted = set()
-        for index, (new, old) in enumerate(zip(changed, submitted, strict=False)):
-            if new.event != old.event:
+        for index, (changed_call, submitted_call) in enumerate(zip(changed, submitted, strict=False)):
+            if changed_call.event != submitted_call.event:
                 break
-            difference = comparison.different_sends(self._effects(new), self._effects(old))
+            difference = comparison.different_sends(
+                self._effects(changed_call), self._effects(submitted_call)
+            )
             if difference:
                 if index == 0:
                     return ""
-                when = "after its restart, " if new.event.node in restarted else ""
-                return f"{when}{self._describe_input(new)}: {difference}"
-            if index > 0 and new.event.kind == "start":
-                restarted.add(new.event.node)
+                when = "after its restart, " if changed_call.event.node in restarted else ""
+                return f"{when}{self._describe_input(changed_call)}: {difference}"
+            if index > 0 and changed_call.event.kind == "start":
+                restarted.add(changed_call.event.node)
         return ""
 
-    def _add_crashes(self, contrast: Contrast, changed: HandlerCall, submitted: HandlerCall) -> None:
-        new_crash = self._crash_texts(changed)
-        old_crash = self._crash_texts(submitted)
-        if new_crash == old_crash:
-            contrast["after"] += new_crash
-            return
-        # Each version's crash must come after all of its effects.
-        contrast["changed"] += contrast["after"] + new_crash
-        contrast["submitted"] += contrast["after"] + old_crash
-        contrast["after"] = []
+    def _endings(
+        self,
+        changed: HandlerCall,
+        submitted: HandlerCall,
+        shared_effects: list[str],
+        differences: Sequence[StateChange],
+    ) -> _Endings:
+        """Describe the rest of a call: its last `shared_effects`, a crash, and the `differences` in state."""
+        changed_state = []
+        submitted_state = []
+        if differences:
+            inverse = [change._replace(old=change.new, new=change.old) for change in differences]
+            changed_state = [describe_final_state(differences, self.wording)]
+            submitted_state = [describe_final_state(inverse, self.wording)]
 
-    def _add_final_states(self, contrast: Contrast, differences: Sequence[StateChange]) -> None:
-        """Add each version's state. The `differences` lead from the submitted state to the changed one."""
-        inverse = [change._replace(old=change.new, new=change.old) for change in differences]
-        contrast["changed"].append(describe_final_state(differences, self.wording))
-        contrast["submitted"].append(describe_final_state(inverse, self.wording))
-        contrast["attributes"] = list(dict.fromkeys(str(change.path[0]) for change in differences))
+        changed_crash = self._crash_texts(changed)
+        submitted_crash = self._crash_texts(submitted)
+        if changed_crash == submitted_crash:
+            return _Endings(changed_state, submitted_state, shared=shared_effects + changed_crash)
+        # Each version's crash must come after all of its effects.
+        return _Endings(
+            changed=shared_effects + changed_crash + changed_state,
+            submitted=shared_effects + submitted_crash + submitted_state,
+            shared=[],
+        )
 
     def _describe_input(self, call: HandlerCall) -> str:
         return self.wording.input(self._foreground(call).input, self.background)
 
     def _foreground(self, call: HandlerCall, log_saves: Sequence[str] = ()) -> Foreground:
         """Return a call's input and effects without the log's internals, except its saves of `log_saves`."""
-        effects = events_of(call.done, call.event.node)
+        effects = events_of(call.completed_effects, call.event.node)
         if self.background:
             return self.background.foreground(call.event, effects, log_saves)
         return Foreground(call.event, effects, hidden=0)
@@ -122,13 +161,13 @@ class CallComparison:
         if not call.crashes:
             return []
         done = self._foreground(call).effects
-        without_crash = replace(call, cut=None)
+        without_crash = replace(call, crash_after_effects=None)
         intended = self._foreground(without_crash).effects
         skipped = list(filter(is_action, intended[len(done) :]))
         if not skipped:
             return ["crashes"]
 
-        first, *others = self.wording.lines(skipped)
+        first, *others = ranked_lines(self.wording, skipped)
         text = f"crashes before it {first.text}"
         if others:
             omitted = sum(line.count for line in others)
@@ -136,14 +175,18 @@ class CallComparison:
         return [text]
 
 
+def _are_equivalent(changed: list[Event], submitted: list[Event], storage: Mapping[str, Any]) -> bool:
+    return without_repeated_saves(changed, storage) == without_repeated_saves(submitted, storage)
+
+
 def _with_same_crash(submitted: HandlerCall, changed: HandlerCall) -> HandlerCall:
     """Return the submitted call, crashing before the same effects as the changed call if that is possible.
 
-    The simulator crashes a node after a number of effects, the call's ``cut``. With a cut of 1, [save, send]
+    The simulator crashes a node after a number of effects. If that number is 1, [save, send]
     crashes before the send but [send] after it, so removing the save would seem to add a message.
     """
-    if changed.cut is None:
+    if changed.crash_after_effects is None:
         return submitted
-    skipped = changed.effects[changed.cut :]
+    skipped = changed.effects[changed.crash_after_effects :]
     cut = len(submitted.effects) - len(skipped)
-    return replace(submitted, cut=cut) if submitted.effects[cut:] == skipped else submitted
+    return replace(submitted, crash_after_effects=cut) if submitted.effects[cut:] == skipped else submitted

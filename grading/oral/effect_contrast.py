@@ -14,12 +14,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, TypedDict
+from typing import Any, NamedTuple
 
-from grading.oral.saves import (
-    saved_fields,
-    updated_names,
-)
+from grading.oral.effect_wording import ranked_lines
+from grading.oral.saves import saved_fields, updated_names
 from grading.oral.wording import SheetWording, joined
 from labkit.nodes.effect_lines import shortened
 from labkit.nodes.formatting import as_words, changes
@@ -33,71 +31,83 @@ SHARED_MAX = 1
 LATER_SENDS_MAX = 1
 
 
-class Contrast(TypedDict):
-    """One step (handler call). Each version has the effects `before`, then its own, then those `after`."""
+class EffectDiff(NamedTuple):
+    """The effects in words. Each version has those `before`, then its own, then those `after`."""
 
     before: list[str]
     submitted: list[str]
     changed: list[str]
     after: list[str]
-    attributes: list[str]
-    """The names of the attributes that differ afterwards."""
     unsaved: list[str]
     """The names of the values that only the submitted code saves."""
     new_messages: list[str]
     """The classes of the messages that only the changed code sends."""
-    later: str
-    """If the step sends the same messages in both versions, a later step that does not."""
+
+
+class _SplitEffects(NamedTuple):
+    prefix: list[Event]
+    changed: list[Event]
+    submitted: list[Event]
+    suffix: list[Event]
+
+
+def _split(changed: list[Event], submitted: list[Event]) -> _SplitEffects:
+    """Split two lists of effects into a common prefix, the differing middles, and a common suffix."""
+    prefix_length = _common_prefix_length(changed, submitted)
+    suffix_length = _common_prefix_length(changed[prefix_length:][::-1], submitted[prefix_length:][::-1])
+    return _SplitEffects(
+        prefix=changed[:prefix_length],
+        changed=changed[prefix_length : len(changed) - suffix_length],
+        submitted=submitted[prefix_length : len(submitted) - suffix_length],
+        suffix=changed[len(changed) - suffix_length :],
+    )
 
 
 @dataclass(frozen=True, slots=True)
 class EffectComparison:
-    """Describes how the changed code's effects (`new`) differ from the submitted code's (`old`)."""
+    """Describes how the changed code's effects differ from the submitted code's."""
 
     wording: SheetWording
 
-    def contrast(self, new: list[Event], old: list[Event], storage: Mapping[str, Any]) -> Contrast:
-        """Split two lists of effects into a common prefix, the differing middles, and a common suffix.
-
-        `storage` is what the node had saved before the call. The caller fills in "attributes" and "later".
-        """
-        prefix_length = _common_prefix_length(new, old)
-        suffix_length = _common_prefix_length(new[prefix_length:][::-1], old[prefix_length:][::-1])
-        before = new[:prefix_length]
-        after = new[len(new) - suffix_length :]
-        new_middle = new[prefix_length : len(new) - suffix_length]
-        old_middle = old[prefix_length : len(old) - suffix_length]
-
-        only_new = _without(new_middle, old_middle)
-        only_old = _without(old_middle, new_middle)
-        storage_after_prefix = {**storage, **saved_fields(before)}
-        return Contrast(
-            before=self._describe_shared(before, storage, leads_to_difference=bool(new_middle or old_middle)),
-            submitted=self._describe(old_middle, DIFFERING_MAX, only_old, storage_after_prefix),
+    def describe(
+        self, changed: list[Event], submitted: list[Event], storage: Mapping[str, Any]
+    ) -> EffectDiff:
+        """Diff two lists of effects. `storage` has the values that the node had saved before the call."""
+        split = _split(changed, submitted)
+        only_changed = _without(split.changed, split.submitted)
+        only_submitted = _without(split.submitted, split.changed)
+        storage_after_prefix = {**storage, **saved_fields(split.prefix)}
+        return EffectDiff(
+            before=self._describe_shared(
+                split.prefix, storage, leads_to_difference=bool(split.changed or split.submitted)
+            ),
+            submitted=self._describe(
+                split.submitted, DIFFERING_MAX, wanted=only_submitted, storage=storage_after_prefix
+            ),
             changed=[
-                *self._describe(new_middle, DIFFERING_MAX, only_new, storage_after_prefix),
-                *self._hidden_differences(only_new, only_old),
+                *self._describe(
+                    split.changed, DIFFERING_MAX, wanted=only_changed, storage=storage_after_prefix
+                ),
+                *self._hidden_differences(only_changed, only_submitted),
             ],
-            after=self._describe_shared(after, storage={}),
-            attributes=[],
-            unsaved=updated_names(saved_fields(only_old), storage_after_prefix),
-            new_messages=[type(effect.data).__name__ for effect in only_new if effect.kind == "send"],
-            later="",
+            after=self._describe_shared(split.suffix, storage={}),
+            unsaved=updated_names(saved_fields(only_submitted), storage_after_prefix),
+            new_messages=[type(effect.data).__name__ for effect in only_changed if effect.kind == "send"],
         )
 
-    def different_sends(self, new: Sequence[Event], old: Sequence[Event]) -> str:
+    def different_sends(self, changed: Sequence[Event], submitted: Sequence[Event]) -> str:
         """Describe the messages that only one version sends, or return "" if there are none."""
-        new = [effect for effect in new if effect.kind == "send"]
-        old = [effect for effect in old if effect.kind == "send"]
-        only_new = _without(new, old)
-        only_old = _without(old, new)
+        changed = [effect for effect in changed if effect.kind == "send"]
+        submitted = [effect for effect in submitted if effect.kind == "send"]
+        only_changed = _without(changed, submitted)
+        only_submitted = _without(submitted, changed)
 
         texts = []
-        for version, sends in [("submitted", only_old), ("changed", only_new)]:
+        for version, sends in [("submitted", only_submitted), ("changed", only_changed)]:
             if sends:
                 actions = ", ".join(self._describe(sends, LATER_SENDS_MAX))
                 texts.append(f"only as {version}, it {actions}")
-        texts += self._hidden_differences(only_new, only_old)
+        texts += self._hidden_differences(only_changed, only_submitted)
         return "; ".join(texts)
 
     def _describe_shared(
@@ -110,7 +120,7 @@ class EffectComparison:
         """
         last_application = [effect for effect in effects if effect.kind == "apply"][-1:]
         limit = 0 if last_application and not leads_to_difference else SHARED_MAX
-        return self._describe(effects, limit, last_application, storage)
+        return self._describe(effects, limit, wanted=last_application, storage=storage)
 
     def _describe(
         self,
@@ -120,15 +130,17 @@ class EffectComparison:
         storage: Mapping[str, Any] | None = None,
     ) -> list[str]:
         """Describe up to `limit` effects, preferably the `wanted` ones, and count the others."""
-        return [line.text for line in shortened(self.wording.lines(effects, wanted, storage), limit)]
+        return [line.text for line in shortened(ranked_lines(self.wording, effects, wanted, storage), limit)]
 
     def _describe_one(self, effect: Event) -> str:
         return self._describe([effect], limit=1)[0]
 
-    def _hidden_differences(self, new: Sequence[Event], old: Sequence[Event]) -> list[str]:
+    def _hidden_differences(self, changed: Sequence[Event], submitted: Sequence[Event]) -> list[str]:
         """If two different messages or saves look the same once shortened, say how the first pair differs."""
-        originals = {self._describe_one(effect): effect for effect in old if effect.kind in ("send", "save")}
-        for effect in new:
+        originals = {
+            self._describe_one(effect): effect for effect in submitted if effect.kind in ("send", "save")
+        }
+        for effect in changed:
             original = originals.get(self._describe_one(effect))
             if original is None:
                 continue

@@ -24,6 +24,7 @@ class Weakness(IntEnum):
     SAME_TOPIC = 25
     NEEDS_NO_FAULT = 30
     LONG_STORY = 40  # the explanation needs many events, or cannot blame a single step
+    UNSAFE_BUT_ONLY_A_STALL = 40  # a student would rarely think of a stall after a violation of safety
     SAME_FAILURE = 45
     NO_HARM = 100
 

@@ -4,8 +4,15 @@
 makes a better oral question if it ends in a lost write. So the failed run is repeated and extended with
 several *continuations*, such as "crash n1, restart it, and read the keys back".
 
-A wrong result is the best evidence. If a client only waits forever (a *stall*), or sees nothing wrong, the
-failure is *weakened*: it gets a penalty as a question.
+The less the clients see, the higher the penalty as a question. In a *stall*, a client waits forever::
+
+    best harm found    the check saw         penalty
+    a wrong result     any violation         none
+    a stall            no safety violation   ONLY_A_STALL
+    a stall            a safety violation    UNSAFE_BUT_ONLY_A_STALL
+    none               any violation         NO_HARM
+
+A search that ends in one of the last two rows is *fruitless*.
 """
 
 from __future__ import annotations
@@ -15,7 +22,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
 from grading.oral.bank import Clients
-from grading.oral.continuation import FailedSchedule, continuations
+from grading.oral.continuation import Continuation, FailedSchedule, continuations
 from grading.oral.failures import MutantFailure, Sequel, Weakness
 from grading.oral.harm import NO_PROGRESS, Harm
 from grading.oral.metering import Loader, MeteredProgram
@@ -26,8 +33,8 @@ from labkit.runs.scripted import ScriptedSimulation
 
 HARM_EVENTS = 15_000
 """No further continuation of a failure starts after this many events."""
-HARMLESS_MAX = 2
-"""Once ``_harmless`` counts this many violations of a property, only the first continuation is tried."""
+FRUITLESS_MAX = 2
+"""After this many fruitless searches for one property, later ones try only the first continuation."""
 
 
 @dataclass
@@ -40,8 +47,7 @@ class HarmSearch:
     """Says which of a run's clients can issue a continuation's operations."""
     rerun_events_max: int
     """The limit for repeating a failed run in order to record its faults and operations."""
-    _harmless: Counter[str] = field(default_factory=Counter)
-    """For each property, how many violations led to no harm or, if they violate safety, only to a stall."""
+    _fruitless_by_property: Counter[str] = field(default_factory=Counter)
 
     def investigate(self, changed: MeteredProgram, failure: MutantFailure) -> MutantFailure:
         """Return `failure` with its harm and the way to reproduce it (the sequel), and with any penalty."""
@@ -57,11 +63,10 @@ class HarmSearch:
             if first_stall is None:
                 first_stall = harmful
 
-        self._harmless[failure.property] += 1
+        self._fruitless_by_property[failure.property] += 1
         if first_stall is None:
             return failure.weakened(Weakness.NO_HARM)
-        # A stall that follows a violation of safety is rarely what the student would think of.
-        return first_stall.weakened(2 * Weakness.ONLY_A_STALL)
+        return first_stall.weakened(Weakness.UNSAFE_BUT_ONLY_A_STALL)
 
     def _harms(self, changed: MeteredProgram, failure: MutantFailure) -> Iterator[tuple[Harm, Sequel]]:
         """Continue a failed run in several ways, and yield the harm that the original does not cause."""
@@ -69,21 +74,25 @@ class HarmSearch:
         schedule = self._schedule_of(changed, failure.outcome)
         if schedule is None:
             return
-        for continuation in continuations(_suspects(failure.outcome)):
+        for continuation in self._continuations_to_try(failure):
             if harm := schedule.observe(changed, continuation).harm:
                 with self.loader.loaded(self.program) as original:
                     original_passes = schedule.observe(original, continuation).passes
                 if original_passes:
                     yield harm, Sequel(schedule, continuation)
-            can_use_clients = bool(self.clients.roles)
-            is_unpromising = not can_use_clients or self._harmless[failure.property] >= HARMLESS_MAX
-            if is_unpromising or self.loader.budget.spent - spent_before > HARM_EVENTS:
+            if self.loader.budget.spent - spent_before > HARM_EVENTS:
                 return
+
+    def _continuations_to_try(self, failure: MutantFailure) -> list[Continuation]:
+        simplest_first = list(continuations(_suspects(failure.outcome)))
+        can_use_clients = bool(self.clients.roles)
+        is_promising = can_use_clients and self._fruitless_by_property[failure.property] < FRUITLESS_MAX
+        return simplest_first if is_promising else simplest_first[:1]
 
     def _schedule_of(self, changed: MeteredProgram, outcome: ScenarioResult) -> FailedSchedule | None:
         """Repeat a failed run with clients, and return its faults and operations if it is reproducible."""
         if outcome.failed_run and outcome.has_clients:
-            with changed.metered(self.rerun_events_max):
+            with changed.stopping_at_limit(self.rerun_events_max):
                 run = outcome.failed_run.rerun(changed)
                 if isinstance(run, ScriptedSimulation) and run.events == outcome.failed_run.run.events:
                     return FailedSchedule(outcome.failed_run.experiment, run.script(), self.clients)

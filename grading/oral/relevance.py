@@ -1,11 +1,19 @@
 """Choose which events of a failed run appear on the examiner's sheet of an oral check. ``story`` calls this.
 
-A run has thousands of steps (handler calls), and a sheet has room for about ten. Suppose that a save was
-removed from the student's program, and a write is lost. The ranking starts with the timeline's *outline*: the
-step without the save (the *decisive* step), the replies to the read and the write, and the node's restart.
-Supporting events follow, such as the crash or a change of leader.
+A run has thousands of steps (handler calls), and a sheet has room for about ten. If a save was removed from
+the student's program and a write is lost, the rows could come from these lists::
 
-The functions in ``heuristics`` each propose supporting events. This module merges their lists.
+    n2 sends Append('x') to n1       senders: they send the inputs of the outline's steps
+    n1 skips the save of 'x'         outline: the *decisive* step, which causes the failure
+    n2 counts n1's Ack               consequences: they receive the decisive step's messages
+    n2 acknowledges the write        outline
+    crash of n1                      faults
+    n1 restarts without 'x'          outline
+    n1 becomes the leader            turning points: they change an attribute that rarely changes
+    n2 drops 'x' from its log        losses and gains of the written value
+    n1 answers a read without 'x'    outline
+
+Each list starts with its best proposal. This module merges the lists.
 """
 
 from __future__ import annotations
@@ -13,9 +21,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from itertools import islice
 
-from grading.oral import heuristics
+from grading.oral.consequences import consequences, turning_points
+from grading.oral.fault_ranking import ranked_faults
 from grading.oral.faults import FaultGroup
-from grading.oral.timeline import FailureTimeline, changed_attributes
+from grading.oral.heuristics import earlier_arrivals, first_execution, sending_steps
+from grading.oral.observed_steps import changed_attributes
+from grading.oral.outline import outline_of
+from grading.oral.timeline import FailureTimeline
+from grading.oral.write_tracking import losses_and_gains
 from labkit.diagnosis.run_step import RunStep
 
 StepOrFaults = RunStep | FaultGroup
@@ -27,9 +40,11 @@ class EventRanking:
 
     def __init__(self, timeline: FailureTimeline) -> None:
         self._timeline = timeline
-        self.losses_and_gains = heuristics.losses_and_gains(timeline)
+        self.outline = outline_of(timeline)
+        """The steps that cause and show the failure."""
+        self.losses_and_gains = losses_and_gains(timeline)
         """If a write is lost or repeated, the steps in which a server's state loses or gains its value."""
-        self.faults = heuristics.ranked_faults(timeline)
+        self.faults = ranked_faults(timeline, self.outline)
         """The groups of simultaneous faults, with the most relevant first."""
 
     def ranked(self, limit: int) -> list[StepOrFaults]:
@@ -44,8 +59,8 @@ class EventRanking:
     def _by_relevance(self) -> Iterator[StepOrFaults]:
         """Yield all proposed events in three tiers. An item may occur more than once."""
         timeline = self._timeline
-        turning_points = heuristics.turning_points(timeline)
-        senders = heuristics.sending_steps(timeline)
+        turning_steps = turning_points(timeline, self.outline)
+        senders = sending_steps(timeline, self.outline)
 
         # 1. The events that every sheet shows.
         yield from self._essential_steps()
@@ -59,34 +74,34 @@ class EventRanking:
             yield first_step_with_change
         yield from self.losses_and_gains[:2]
         yield from self.faults[2:4]
-        yield from turning_points[:2]
+        yield from turning_steps[:2]
 
         # 3. All the rest, in case there is room.
         yield from senders
-        yield from heuristics.consequences(timeline)
+        yield from consequences(timeline, self.outline)
         yield from self.faults[4:]
         yield from self.losses_and_gains
-        yield from turning_points
+        yield from turning_steps
         if not timeline.simulation:  # a test of one node has few steps
             yield from timeline.after_decisive
 
     def _essential_steps(self) -> Iterator[RunStep]:
         """Yield the outline, and the few steps that connect the decisive step to the failure."""
         timeline = self._timeline
-        yield from timeline.outline
+        yield from self.outline
         # A step that handles a duplicate makes sense only beside the step that handled the original.
-        yield from heuristics.earlier_arrivals(timeline, timeline.decisive)[:1]
-        for step in self.losses_and_gains[:1] + heuristics.consequences(timeline)[:1]:
+        yield from earlier_arrivals(timeline, timeline.decisive)[:1]
+        for step in self.losses_and_gains[:1] + consequences(timeline, self.outline)[:1]:
             yield step
-            if first_execution := heuristics.first_execution(timeline, step):
-                yield first_execution
+            if original := first_execution(timeline, step):
+                yield original
 
     def _without_noise(self, items: Iterable[StepOrFaults]) -> Iterator[StepOrFaults]:
         """Leave out duplicates, a log's internal steps, and replicas that only repeat a chosen step."""
         chosen: list[RunStep] = []
         for item in dict.fromkeys(items):
             if isinstance(item, RunStep):
-                is_repeated = item not in self._timeline.outline and any(map(item.is_replica_of, chosen))
+                is_repeated = item not in self.outline and any(map(item.is_replica_of, chosen))
                 if is_repeated or self._is_internal_to_log(item):
                     continue
                 chosen.append(item)

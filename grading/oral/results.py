@@ -12,16 +12,17 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator, Sequence
 
+from grading.oral.effect_wording import ranked_lines
+from grading.oral.observed_steps import has_states
 from grading.oral.wording import SheetWording, is_action
+from grading.oral.write_tracking import changes_to_write, describe_write_change
 from labkit.diagnosis.run_step import RunStep
 from labkit.nodes.background import own_effects
 from labkit.nodes.effect_lines import shortened
 from labkit.nodes.formatting import as_words, attribute_of, state_changes
 from labkit.nodes.trace import Event
 from labkit.nodes.wording import NO_EFFECT, NO_EFFECTS_OR_STATE, changes_left_out
-from labkit.state.diff import StateChange, differences
-from labkit.state.text import SHORT_MAX
-from labkit.state.values import is_private, lookup
+from labkit.state.diff import StateChange
 
 RESULTS_MAX = 140
 """The room for a row's results. Its most important effect and change are shown even if they need more."""
@@ -48,7 +49,7 @@ def results_of(
     wording = SheetWording(value)
     effects = list(filter(is_action, own_effects(step.visible_event, step.effects)))
     wanted = list(_wanted_effects(effects, clients, entries, wording))
-    lines = wording.lines(effects, wanted)
+    lines = ranked_lines(wording, effects, wanted)
     changes, unlisted = _ranked_changes(step, attributes, wording)
     effects_min = min(WANTED_MAX, sum(effect in wanted for effect in effects))
 
@@ -62,43 +63,6 @@ def results_of(
     if has_states(step):
         return texts or [NO_EFFECT]
     return [*texts, "(state not recorded)"] if texts else [NO_EFFECTS_OR_STATE]
-
-
-def has_states(step: RunStep) -> bool:
-    """Whether the states before and after a step were recorded."""
-    return bool(step.attributes_before and step.attributes_after)
-
-
-def changes_to_write(step: RunStep, wording: SheetWording) -> list[StateChange]:
-    """Return the changes in which a step adds or removes the written value.
-
-    If some are in the key-value store itself, only those count. Other changes count unless the node has the
-    value both before and after: a request that only moves from one queue to another has not been lost.
-    """
-    if not (wording.written and has_states(step)):
-        return []
-    changes = filter(wording.occurrences_gained, differences(step.state_before, step.state_after))
-    write_changes = [change for change in changes if not is_private(step.attributes_after, change.path)]
-    stored = [change for change in write_changes if _is_stored_string(change, step)]
-    if stored:
-        return stored
-    if write_changes and _keeps_write(step, wording):
-        return []
-    return write_changes
-
-
-def _keeps_write(step: RunStep, wording: SheetWording) -> bool:
-    """Whether the node has the written value somewhere, both before and after the step."""
-    return (
-        wording.occurrences_in(dict(step.attributes_before)) > 0
-        and wording.occurrences_in(dict(step.attributes_after)) > 0
-    )
-
-
-def _is_stored_string(change: StateChange, step: RunStep) -> bool:
-    """Whether a change is to a string in a dict, as the values of a key-value store are."""
-    is_in_map = type(lookup(step.attributes_after, change.path[:-1])) is dict
-    return is_in_map and str in (type(change.old), type(change.new))
 
 
 def _wanted_effects(
@@ -132,29 +96,20 @@ def _ranked_changes(
         return wording.occurrences_gained(change) != 0
 
     summary = state_changes(step.state_before, step.state_after, is_hidden=affects_write)
-    unlisted = summary.hidden - len(write_changes)  # those are described separately below
+    too_long = [change for change in summary.listed if step.effects and len(as_words(change)) > CHANGE_MAX]
+    listed = [change for change in summary.listed if change not in too_long]
     preferred = []
     others = []
-    for change in summary.listed:
+    for change in listed:
         path, _, _ = change
-        text = as_words(change)
-        if len(text) > CHANGE_MAX and step.effects:
-            unlisted += 1
-        elif attribute_of(path) in attributes:
-            preferred.append(text)
+        if attribute_of(path) in attributes:
+            preferred.append(as_words(change))
         else:
-            others.append(text)
-    about_write = [_describe_write_change(change, wording) for change in write_changes]
-    return about_write + preferred + others, unlisted
+            others.append(as_words(change))
 
-
-def _describe_write_change(change: StateChange, wording: SheetWording) -> str:
-    is_in_old_and_new = wording.occurrences_in(change.old) and wording.occurrences_in(change.new)
-    copy = "a copy of " if is_in_old_and_new else ""
-    if wording.occurrences_gained(change) > 0:
-        return f"{change.name} gains {copy}{wording.written!r}"
-    now = f" and is now {wording.value(change.new, SHORT_MAX)}" if isinstance(change.new, str) else ""
-    return f"{change.name} loses {copy}{wording.written!r}{now}"
+    texts = [describe_write_change(change, wording) for change in write_changes] + preferred + others
+    change_count = len(summary.listed) + summary.hidden
+    return texts, change_count - len(texts)
 
 
 def _describe_faults(step: RunStep) -> Iterator[str]:

@@ -1,9 +1,7 @@
-"""The records with which the search for oral questions describes runs of a student's program.
+"""Identify a single run of a student's program, and record its result and cost.
 
-A *check* is one of a lab's tests, and a *scenario* is a simulated system with its workload and faults.
-A check usually runs many scenarios, each under several seeds. The search needs much less, so it runs one
-``Scenario`` under one seed, and gets a ``ScenarioResult``. To explain a failure, it repeats that run and
-records an ``Observation``, with a ``HandlerCall`` for each handler call. ``metering`` does the running.
+A *check* is one of a lab's tests. It usually simulates many systems and workloads, each under several seeds.
+The search for oral questions runs only one at a time: ``Scenario(check, number=3, seed="a")`` is the third.
 
 Cost is counted in *events*: one for each handler call.
 """
@@ -11,22 +9,14 @@ Cost is counted in *events*: one for each handler call.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from grading.oral.harm import Harm
 from labkit.judging.replayed import Replayed
 from labkit.judging.verdict import Check, Verdict
-from labkit.nodes.background import Background, background_of
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.facts import Violation
-from labkit.nodes.node import Effect
-from labkit.nodes.steps import steps_in
-from labkit.nodes.trace import Event
-from labkit.runs.runtime import Runtime
 from labkit.runs.scripted import FAULTS, FOREVER
-from labkit.state.declaration import Snapshot
 
 WHOLE_CHECK = 0
 """The scenario number for a check that has no scenarios, such as a test of one node."""
@@ -61,10 +51,11 @@ class Scenario:
         return self.number == WHOLE_CHECK
 
     def as_replay(self) -> Counterexample | None:
-        """Return a counterexample without steps. Replaying it makes the check run just this scenario."""
+        """Return a counterexample without steps: a check runs a single scenario only when it replays one."""
         if self.is_whole_check:
             return None
         seed = f"{self.seed}/{self.number}/0"
+        # A check calls its scenarios "experiments". The kind "run" selects a timed simulation.
         setup: dict[str, Any] = {"experiment": self.number, "kind": "run"}
         if self.tries_without_faults:
             setup["omitted"] = [[FAULTS, 0, FOREVER]]  # all faults, from time 0 on
@@ -94,60 +85,3 @@ class ScenarioResult:
     def passed(self) -> bool:
         """Whether the run ended without a failure."""
         return self.verdict is not None and self.verdict.passed
-
-
-@dataclass(slots=True)
-class HandlerCall:
-    """One recorded handler call."""
-
-    event: Event
-    clock_us: int | None
-    effects: list[Effect]
-    """The sends, saves and so on that the handler requested, even those that a crash prevented."""
-    reports: list[str]
-    """The lines that the handler printed. They are not among its `effects`."""
-    before: Snapshot
-    state: Snapshot
-    """The node's state after the call. Like the one `before`, it is empty unless it was requested."""
-    cut: int | None = None
-    """If the node crashed in this call, the number of effects that took place."""
-    output: Sequence[Effect] = ()
-    """The effects together with the prints, in order."""
-
-    @property
-    def crashes(self) -> bool:
-        """Whether the node crashed in this call."""
-        return self.cut is not None
-
-    @property
-    def done(self) -> list[Effect]:
-        """The effects that took place."""
-        return self.effects[: self.cut]
-
-
-@dataclass(frozen=True, slots=True)
-class Observation:
-    """A recorded repetition of a failed run, with some version of the program.
-
-    It `fails` if the failure recurs. It neither `fails` nor `passes` if it reached a limit, or failed in
-    another way. A test of one node has no `simulation`.
-    """
-
-    calls: list[HandlerCall]
-    simulation: Runtime | None = None
-    fails: bool = False
-    passes: bool = False
-    harm: Harm | None = None
-    """What a client saw go wrong, such as a lost write."""
-
-    def __post_init__(self) -> None:
-        """Copy the crashes within handlers from the trace to the calls."""
-        if not (self.simulation and self.calls):
-            return
-        steps = [step for step in steps_in(self.simulation.trace) if step.runs_handler]
-        for call, step in zip(self.calls, steps, strict=False):
-            call.cut = step.cut
-
-    def background(self) -> Background | None:
-        """If the program runs on a replicated log that the lab provides, return that log's declaration."""
-        return background_of(self.simulation.trace) if self.simulation else None

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from grading.oral.runs import HandlerCall
+from grading.oral.observation import HandlerCall
 from labkit.nodes.trace import Event, events_of
 from labkit.state.values import MISSING, is_same
 
@@ -29,7 +29,7 @@ def storage_of(node: str, calls: Iterable[HandlerCall]) -> dict[str, Any]:
     storage: dict[str, Any] = {}
     for call in calls:
         if call.event.node == node:
-            storage |= saved_fields(events_of(call.done, node))
+            storage |= saved_fields(events_of(call.completed_effects, node))
     return storage
 
 

@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Sequence
 from itertools import chain
 
-from grading.oral.runs import HandlerCall
+from grading.oral.observation import HandlerCall
 from grading.oral.wording import SheetWording
 from labkit.nodes.background import Background
 from labkit.nodes.plain import counted
@@ -38,52 +38,60 @@ def state_differences(
         return []
     attributes = changed.state.attributes
     visible = []
-    for change in differences(submitted.state, changed.state):
-        is_in_log = background and background.owns_path(attributes, change.path)
-        if not is_in_log and not is_private(attributes, change.path):
-            visible.append(change)
-    visible.sort(key=lambda change: not wording.occurrences_gained(change))
+    for difference in differences(submitted.state, changed.state):
+        is_in_log = background and background.owns_path(attributes, difference.path)
+        if not is_in_log and not is_private(attributes, difference.path):
+            visible.append(difference)
+
+    def is_about_failing_write(difference: StateChange) -> bool:
+        return wording.occurrences_in(difference.new) != wording.occurrences_in(difference.old)
+
+    visible.sort(key=is_about_failing_write, reverse=True)
     return _alternating_attributes(visible)
 
 
-def describe_final_state(changes: Sequence[StateChange], wording: SheetWording) -> str:
-    """Describe the new values of `changes`, as in "ends with total = 6"."""
-    text = ", ".join(_describe_new_value(change, wording) for change in changes[:DIFFERENCES_MAX])
-    omitted = len(changes) - DIFFERENCES_MAX
+def describe_final_state(ranked_differences: Sequence[StateChange], wording: SheetWording) -> str:
+    """Describe the new values of `ranked_differences`, as in "ends with total = 6"."""
+    text = ", ".join(
+        _describe_new_value(difference, wording) for difference in ranked_differences[:DIFFERENCES_MAX]
+    )
+    omitted = len(ranked_differences) - DIFFERENCES_MAX
     if omitted > 0:
         text += f" (and {counted(omitted, 'more difference')})"
     return f"ends with {text}"
 
 
-def _describe_new_value(change: StateChange, wording: SheetWording) -> str:
-    if change.new is MISSING:
-        return f"no {change.name}"
-    if not change.is_items:
-        return f"{change.name} = {wording.value(change.new)}"
-    if change.new:
-        return f"the extra {wording.value(list(change.new))} in {change.name}"
-    return f"{counted(len(change.old), 'item')} fewer in {change.name}"
+def _describe_new_value(difference: StateChange, wording: SheetWording) -> str:
+    if difference.new is MISSING:
+        return f"no {difference.name}"
+    if not difference.is_items:
+        return f"{difference.name} = {wording.value(difference.new)}"
+    if difference.new:
+        return f"the extra {wording.value(list(difference.new))} in {difference.name}"
+    return f"{counted(len(difference.old), 'item')} fewer in {difference.name}"
 
 
-def lasting_differences(submitted: Snapshot, changed: Snapshot, final: Snapshot) -> list[str]:
-    """Describe the values in which `changed` differs from `submitted`, and which `final` still has."""
-    at_end = {change.name: change.new for change in differences(submitted, final)}
+def lasting_differences(changed: Snapshot, submitted: Snapshot, changed_at_end: Snapshot) -> list[str]:
+    """Describe the values that only the changed program has after a step, and still has when its run ends."""
+    at_end = {difference.name: difference.new for difference in differences(submitted, changed_at_end)}
     texts = []
-    additions_first = sorted(differences(submitted, changed), key=lambda change: change.old is not MISSING)
-    for change in additions_first:
-        sets_whole_value = not change.is_items and change.new is not MISSING
-        is_printable = sets_whole_value and not is_private(final.attributes, change.path)
-        if is_printable and is_same(at_end.get(change.name, MISSING), change.new):
-            texts.append(f"{change.name} = {brief(change.new)}")
+    additions_first = sorted(
+        differences(submitted, changed), key=lambda difference: difference.old is not MISSING
+    )
+    for difference in additions_first:
+        sets_whole_value = not difference.is_items and difference.new is not MISSING
+        is_printable = sets_whole_value and not is_private(changed_at_end.attributes, difference.path)
+        if is_printable and is_same(at_end.get(difference.name, MISSING), difference.new):
+            texts.append(f"{difference.name} = {brief(difference.new)}")
     return texts
 
 
-def _alternating_attributes(state_changes: Sequence[StateChange]) -> list[StateChange]:
-    """Put each attribute's first change before any attribute's second, so that none hides another."""
+def _alternating_attributes(ranked_differences: Sequence[StateChange]) -> list[StateChange]:
+    """Put each attribute's first difference before any attribute's second, so that none hides another."""
     counts: Counter[object] = Counter()
     rounds: dict[int, list[StateChange]] = {}
-    for change in state_changes:
-        attribute = change.path[0]
+    for difference in ranked_differences:
+        attribute = difference.path[0]
         counts[attribute] += 1
-        rounds.setdefault(counts[attribute], []).append(change)
+        rounds.setdefault(counts[attribute], []).append(difference)
     return list(chain.from_iterable(rounds.values()))

@@ -1,31 +1,19 @@
-"""Build the table of events (the *story*) that shows an examiner how a code change leads to a failure.
+"""Assemble the *story* that shows an examiner how a change to a student's program leads to a failure.
 
-Each row is a step (one handler call) or a group of faults::
-
-    step  time  event                           results               mark
-    40    210   n1 receives Put('x') from c1                          decisive
-          250   crash of n1; restart of n1                            fault
-    90    400   n1 receives Get('x') from c2    sends c2 Value(None)
-
-The *decisive* step is the one in which the change causes the failure. ``timeline`` locates such steps,
-``relevance`` chooses the events, and this module puts them into words.
-
-In a project that builds on a replicated log, a step may apply log *entries* instead of handling a message.
+A *step* is one handler call, and the *decisive* step causes the failure. A ``FailureTimeline``
+locates such steps, an ``EventRanking`` chooses the steps and faults to show, and each of those becomes a row.
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
-from typing import TypedDict
-
 from grading.oral.cause import DecisiveStep
-from grading.oral.faults import FaultGroup, fault_text
+from grading.oral.faults import FaultGroup
+from grading.oral.observed_steps import has_states
 from grading.oral.relevance import EventRanking, StepOrFaults
-from grading.oral.results import has_states, results_of
 from grading.oral.state_contrast import lasting_differences
-from grading.oral.switch import RECEIVED_MAX
+from grading.oral.story_rows import TimelineRow, decisive_row, fault_row, step_row
 from grading.oral.timeline import FailureTimeline
-from labkit.diagnosis.excerpt_steps import format_step, timing_notes
+from labkit.diagnosis.excerpt_steps import format_step
 from labkit.diagnosis.run_step import RunStep
 from labkit.nodes.counterexample import FormattedStep
 from labkit.nodes.facts import Violation
@@ -38,33 +26,19 @@ FINAL_VALUES_MAX = 2
 """The largest number of attributes that describe the end of a run in which a client waits forever."""
 
 
-class TimelineRow(TypedDict):
-    """One row of the table: a step, or simultaneous faults."""
-
-    step: str
-    """The step's number, or "" for faults."""
-    time: str
-    """In milliseconds, or "" if the test has no clock."""
-    event: str
-    results: list[str]
-    mark: str
-    """One of "decisive", "violation", "first" (the change first takes effect), "fault" and ""."""
-    rank: int
-    """0 for the most relevant row. If space is short, the rows with the highest rank are left out."""
-
-
 class Story:
     """The events that explain a failure. `violation` is the first one that the check saw in the same run."""
 
     def __init__(self, cause: DecisiveStep, violation: Violation | None) -> None:
         timeline = FailureTimeline(cause, violation)
+        self._cause = cause
         self._timeline = timeline
         self._ranking = EventRanking(timeline)
         self._chosen = self._ranking.ranked(ROWS_MAX)
 
         self.violates_at_once = timeline.invariant_violation is timeline.decisive
         """Whether the decisive step itself violates the invariant."""
-        self.length = len(set(timeline.outline)) + len(self._ranking.faults)
+        self.length = len(set(self._ranking.outline)) + len(self._ranking.faults)
         """The number of steps and faults that a complete explanation needs."""
         self.rows_min = self._ranking.essential_count()
         """The number of rows that are printed even if they need another page."""
@@ -88,7 +62,7 @@ class Story:
         if not (timeline.is_stalled and timeline.simulation and timeline.simulation.is_up(node)):
             return ""
         final = next(step.state_after for step in reversed(timeline.steps) if step.node == node)
-        values = lasting_differences(timeline.cause.submitted_state, timeline.decisive.state_after, final)
+        values = lasting_differences(timeline.decisive.state_after, self._cause.submitted_state, final)
         if not values:
             return ""
         listed = " and ".join(values[:FINAL_VALUES_MAX])
@@ -103,88 +77,25 @@ class Story:
 
     def _row(self, item: StepOrFaults, rank: int) -> TimelineRow:
         if isinstance(item, FaultGroup):
-            time = _milliseconds(item.events[0].time_us)
-            return TimelineRow(
-                step="", time=time, event=fault_text(item.events), results=[], mark="fault", rank=rank
-            )
-        return TimelineRow(
-            step=str(item.number),
-            time=_milliseconds(item.event.time_us),
-            event=self._describe_input(item) + self._timing_note(item),
-            results=self._results(item),
-            mark=self._mark(item),
-            rank=rank,
+            return fault_row(item, rank)
+        if item is self._timeline.decisive:
+            return decisive_row(self._timeline, rank, affected_entry_count=len(self._cause.entries))
+        has_fault_row = item.is_restart and item not in self._ranking.outline
+        # A note on a late or duplicate input would suggest a wrong cause where that input is harmless.
+        return step_row(
+            self._timeline, item, rank, has_fault_row=has_fault_row, shows_timing=self._does_harm(item)
         )
 
-    def _mark(self, step: RunStep) -> str:
-        if step is self._timeline.decisive:
-            return "decisive"
+    def _does_harm(self, step: RunStep) -> bool:
+        """Whether a step violates the invariant, or loses or repeats the write after the decisive step."""
         if step is self._timeline.invariant_violation:
-            return "violation"
-        if step is self._timeline.first_affected:
-            return "first"
-        return ""
-
-    def _describe_input(self, step: RunStep) -> str:
-        """Describe the event that a step handles."""
-        timeline = self._timeline
-        if step is timeline.decisive:
-            return self._decisive_input()
-        if step.is_restart and step not in timeline.outline:  # a row of faults has the restart itself
-            return f"{step.node} runs on_start after its restart"
-        return timeline.wording.input(step.visible_event, timeline.background)
-
-    def _decisive_input(self) -> str:
-        """Name the message that the changed code received or, on a replicated log, the entries."""
-        timeline = self._timeline
-        step = timeline.decisive
-        wording = replace(timeline.wording, limit=RECEIVED_MAX)
-        entries = timeline.entries_of(step)
-        if not entries:
-            return wording.input(step.event)
-        applies_single_entry = len(step.applied) == 1
-        if applies_single_entry and not step.is_restart:
-            return wording.input(step.visible_event)
-
-        names = ", then ".join(wording.message(applied.entry) for applied in entries)
-        omitted = len(timeline.cause.entries) - len(entries)
-        if omitted:
-            names += f" (and {omitted} more)"
-        return f"{wording.input(step.visible_event)}; the changed code runs for {names}"
-
-    def _timing_note(self, step: RunStep) -> str:
-        """Note a duplicate or late input only where it does harm. Elsewhere it suggests a wrong cause."""
-        timeline = self._timeline
-        moves_write_later = step in self._ranking.losses_and_gains and step.number > timeline.decisive.number
-        does_harm = step in (timeline.decisive, timeline.invariant_violation) or moves_write_later
-        if not does_harm:
-            return ""
-
-        entries = timeline.entries_of(step)
-        if step is not timeline.decisive and len(entries) > 1:
-            entries = [applied for applied in entries if timeline.wording.occurrences_in(applied.entry)]
-        notes = "; ".join(timing_notes(replace(step, applied=entries)))
-        return f" [{notes}]" if notes else ""
-
-    def _results(self, step: RunStep) -> list[str]:
-        """Describe a step's results. Prefer the replies to the affected clients, and the affected value."""
-        timeline = self._timeline
-        if step is timeline.decisive:  # the sheet compares both versions of the code there instead
-            return []
-        operations = (timeline.harm.write, timeline.harm.witness) if timeline.harm else ()
-        clients = {operation.client for operation in operations if operation}
-        attributes = [*timeline.cause.contrast["attributes"], *timeline.unsaved]
-        entries = [applied.entry for applied in timeline.entries_of(timeline.decisive)]
-        return results_of(step, clients, attributes, timeline.wording.written, entries)
+            return True
+        return step in self._ranking.losses_and_gains and step.number > self._timeline.decisive.number
 
 
 def _position(item: StepOrFaults) -> tuple[int, bool]:
     """Return a key for the order of the trace. A restart is both a fault and a step, in that order."""
     return item.row, isinstance(item, RunStep)
-
-
-def _milliseconds(time_us: int | None) -> str:
-    return "" if time_us is None else f"{time_us // 1000:,}"
 
 
 def _formatted(step: RunStep) -> FormattedStep:

@@ -15,13 +15,11 @@ An ``Event`` is either a handler's input, such as a message, or one of its *effe
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
-from itertools import islice
+from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Any
 
 from labkit.nodes.background import Background
-from labkit.nodes.effect_lines import Describer, EffectLine, effect_lines
 from labkit.nodes.plain import counted
 from labkit.nodes.trace import Event
 from labkit.nodes.wording import Wording, is_report
@@ -50,7 +48,7 @@ class SheetWording:
         """Count the occurrences of the written value anywhere in `value`."""
         if not self.written:
             return 0
-        return self._occurrences_in_text(readable(value, is_exact=True))
+        return self.occurrences_in_text(readable(value, is_exact=True))
 
     def occurrences_gained(self, change: StateChange) -> int:
         """Return how many occurrences of the written value a change of state adds. A loss is negative."""
@@ -60,7 +58,7 @@ class SheetWording:
         """Format a value in `limit` characters. If that hides the written value, name it afterwards."""
         text = readable(value, limit)
         count = self.occurrences_in(value)
-        count_shown = self._occurrences_in_text(text)
+        count_shown = self.occurrences_in_text(text)
 
         hides_repetition = isinstance(value, str) and count > 1 and count > count_shown
         if hides_repetition:
@@ -83,56 +81,13 @@ class SheetWording:
             return f"{event.node} handles an event of the given log"
         return Wording(message=self.message, value=self.message).sentence(event)
 
-    def lines(
-        self, effects: Sequence[Event], wanted: Sequence[Event] = (), storage: Mapping[str, Any] | None = None
-    ) -> list[EffectLine]:
-        """Describe a handler's effects in order, with lines such as "sends n2 Ack(1)".
-
-        Args:
-            effects: The effects. The sends of one broadcast share a line.
-            wanted: The effects that matter most. Their lines get the lowest ``rank``, so a caller that lacks
-                room drops them last.
-            storage: What the node had saved before, to abbreviate a save with "and 1 unchanged field".
-        """
-        describe_briefly = Describer(storage)  # omits unchanged fields and tracebacks
-
-        def describe(effect: Event) -> str:
-            if effect.kind not in ("save", "error"):
-                return Wording(message=self.message, value=self.value).effect(effect)
-            text = describe_briefly(effect)
-            hides_write = self.occurrences_in(effect.data) and not self._occurrences_in_text(text)
-            return f"{text} [with {self.written!r}]" if hides_write else text
-
-        lines = effect_lines(effects, describe, format_message=self.message)
-        return _rank_wanted_first(lines, effects, wanted)
-
-    def _occurrences_in_text(self, text: str) -> int:
+    def occurrences_in_text(self, text: str) -> int:
         """Count the written value in `text`. Only whole words count, so "1;" is not found in "11;"."""
         if not self.written:
             return 0
         as_printed = repr(self.written)[1:-1]  # with escapes, but without the quotes
         pattern = _NOT_WITHIN_WORD + re.escape(as_printed) + _NOT_WITHIN_WORD
         return len(re.findall(pattern, text))
-
-
-def _rank_wanted_first(
-    lines: Sequence[EffectLine], effects: Sequence[Event], wanted: Sequence[Event]
-) -> list[EffectLine]:
-    """Renumber the lines' ranks, so that the lines of `wanted` effects rank before all others.
-
-    For example, the ranks 0, 1, 2 become 1, 2, 0 if only the last line is wanted.
-    """
-    # A line does not keep its effects, but both lists have the same order: it covers the next `line.count`.
-    remaining_effects = iter(effects)
-    priorities = []
-    for line in lines:
-        covered = list(islice(remaining_effects, line.count))
-        is_wanted = any(effect in wanted for effect in covered)
-        priorities.append((not is_wanted, line.rank))
-
-    best_first = sorted(priorities)
-    ranks = [best_first.index(priority) for priority in priorities]
-    return [replace(line, rank=rank) for line, rank in zip(lines, ranks, strict=True)]
 
 
 def is_action(effect: Event) -> bool:

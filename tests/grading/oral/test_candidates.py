@@ -9,9 +9,10 @@ from types import SimpleNamespace
 import pytest
 
 from grading.authoring.mutants import MutationKind
+from grading.oral.announcements import ENTERS, READS, RECEIVES, TAKES_EFFECT
 from grading.oral.candidates import candidates_in, with_probes
 from grading.oral.probes import MARK
-from grading.oral.switch import ENTERS, READS, RECEIVES, TAKES_EFFECT, arguments_text
+from grading.oral.switch import arguments_text
 from labkit.loading.bundle import Bundle, Section
 from labkit.nodes import running
 from labkit.nodes.trace import Event

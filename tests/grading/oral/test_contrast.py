@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import permutations
 
 from grading.oral.contrast import CallComparison
-from grading.oral.runs import HandlerCall
+from grading.oral.observation import HandlerCall
 from labkit import message
 from labkit.nodes.background import Background
 from labkit.nodes.trace import Event

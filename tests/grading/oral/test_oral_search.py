@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from grading.authoring.programs import Runner, bundle_of, designs, open_project, public_checks, read_program
-from grading.oral import search
+from grading.oral import sampling, search
 from grading.oral.bank import read_bank
 from grading.oral.candidates import candidates_in
 from grading.oral.harm import DUPLICATE, LOST_WRITE
@@ -156,7 +156,7 @@ def question_for(monkeypatch, check_name, before, after, lab_id="25"):
     program, bank = bundle_of(lab, read_program(designs(lab)["reference"])), read_bank(lab)
     checks = [check for check in public_checks(lab) if check.name == check_name]
     only(monkeypatch, before, after)
-    monkeypatch.setattr(search, "SAMPLE_EVENTS", 4_000)
+    monkeypatch.setattr(sampling, "SAMPLE_EVENTS", 4_000)
     with judging(lab, "sandbox") as judge:
         one = search.MutantSearch(
             judge, program, checks, lambda *_: "a", EventBudget(bank.budget), bank.synonyms, bank.clients

@@ -1,0 +1,132 @@
+"""Find the handler call from which on a change to a student's program makes a run fail.
+
+Suppose that a removed save is skipped in 40 calls. The run is repeated with programs that return to the
+submitted code partway through. If it passes when only the first 16 calls skip the save, but fails when the
+first 17 do, then the 17th is *decisive*. A run's *harm* is the failure that a client sees.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Sequence
+from typing import NamedTuple
+
+from grading.oral.candidates import Candidate
+from grading.oral.harm import NO_PROGRESS, WRONG_RESULT
+from grading.oral.observation import Observation
+from grading.oral.switch import SwitchOff, arguments_text
+from labkit.loading.bundle import Bundle
+
+Observe = Callable[[Bundle, Container[int]], Observation]
+"""Repeats the failed run with some program, and records the state after the calls at some indexes."""
+
+NO_STATES = ()
+
+
+class _CallIdentity(NamedTuple):
+    """All that a switched program can use to tell its calls apart."""
+
+    node: str
+    clock_us: int
+    arguments: str
+
+
+class Bisection:
+    """Bisects the failed `run` of `program` with the change `candidate`.
+
+    `affected` has the indexes in ``run.calls`` at which the change takes effect. It must not be empty.
+    """
+
+    def __init__(
+        self,
+        program: Bundle,
+        candidate: Candidate,
+        observe: Observe,
+        run: Observation,
+        affected: Sequence[int],
+    ) -> None:
+        self._program = program
+        self._candidate = candidate
+        self._observe = observe
+        self._run = run
+        self._switch_points = _switch_points(run, affected)
+
+    def decisive_index(self) -> int:
+        """Return the index of the decisive call."""
+        indexes = list(self._switch_points.values())
+        harmless_count = _harmless_count(len(indexes), lambda count: self._still_fails(indexes[count]))
+        return _blamed_index(self._run, indexes[: harmless_count + 1])
+
+    def run_switched_off(self, first_off: int, states: Container[int] = NO_STATES) -> Observation:
+        """Repeat the run, with the submitted code from the call at index `first_off` on."""
+        on = [call for call, index in self._switch_points.items() if index < first_off]
+        off = [call for call, index in self._switch_points.items() if index >= first_off]
+        return self._observe(self._candidate.switched_in(self._program, _switch_offs(on, off)), states)
+
+    def _still_fails(self, first_off: int) -> bool:
+        rerun = self.run_switched_off(first_off)
+        return rerun.fails and _harm_identity(rerun) == _harm_identity(self._run)
+
+
+def _switch_points(run: Observation, indexes: Sequence[int]) -> dict[_CallIdentity, int]:
+    """Map the calls at `indexes` to their index. Of equal calls at one instant, only the first counts."""
+    points: dict[_CallIdentity, int] = {}
+    for index in indexes:
+        call = run.calls[index]
+        identity = _CallIdentity(call.event.node, call.clock_us or 0, arguments_text(call.event))
+        points.setdefault(identity, index)
+    return points
+
+
+def _switch_offs(on: Sequence[_CallIdentity], off: Sequence[_CallIdentity]) -> dict[str, SwitchOff]:
+    """Return where each node must switch, for the change to apply in the calls `on` but not in `off`."""
+    last_times = {call.node: call.clock_us for call in on}
+    switch_offs = {}
+    for node, last_us in last_times.items():
+        simultaneous = [call.arguments for call in off if call.node == node and call.clock_us == last_us]
+        switch_offs[node] = SwitchOff(last_us, excluded_calls=simultaneous)
+    return switch_offs
+
+
+def _harmless_count(total: int, fails: Callable[[int], bool]) -> int:
+    """Return how often the change can take effect without a failure. It fails after `total` times."""
+    harmless = 0
+    harmful = total
+    middle = 1  # the first time is often enough
+    while harmful - harmless > 1:
+        if fails(middle):
+            harmful = middle
+        else:
+            harmless = middle
+        middle = (harmless + harmful) // 2
+    return harmless
+
+
+def _blamed_index(run: Observation, indexes: Sequence[int]) -> int:
+    """Return the index to blame for the failure, which is normally the last of `indexes`.
+
+    The exception is a stall in which, say, the changed code ignores every retry. Answering even the last
+    retry would end that stall, so bisection blames the last one. Blame the first similar step instead, from
+    the last fault and the start of the stuck operation on.
+    """
+    if not (run.harm and run.harm.kind == NO_PROGRESS and run.simulation):
+        return indexes[-1]
+    faults = run.simulation.trace.of_kind("crash", "start", "net")
+    since_us = faults[-1].time_us or 0
+    if run.harm.witness:  # the stuck operation
+        since_us = max(since_us, run.harm.witness.invoked_us or 0)
+    last = run.calls[indexes[-1]].event
+
+    def is_alike(index: int) -> bool:
+        event = run.calls[index].event
+        is_during_stall = (run.calls[index].clock_us or 0) >= since_us
+        return is_during_stall and (event.node, type(event.data)) == (last.node, type(last.data))
+
+    return next(filter(is_alike, indexes), indexes[-1])
+
+
+def _harm_identity(run: Observation) -> tuple[object, ...] | None:
+    """Identify the harm, so that bisection cannot drift to another failure."""
+    harm = run.harm
+    if harm and harm.kind == WRONG_RESULT and harm.witness:
+        return harm.witness.client, harm.witness.key, harm.witness.result
+    return (harm.kind == NO_PROGRESS, harm.value) if harm else None

@@ -1,0 +1,86 @@
+"""Propose steps (handler calls) that show how a mistake in a changed program spreads. The best come first::
+
+    step 40  n1 grants n3 a second vote in term 2     the *decisive* step, which causes the failure
+    step 42  n3 counts the vote                       a consequence: it receives the wrong message
+    step 47  n3 becomes the leader                    a turning point: its role rarely changes
+
+The `outline` has the steps that an explanation always shows.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+
+from grading.oral.observed_steps import changed_attributes, descendants
+from grading.oral.outline import stalled_attempts
+from grading.oral.timeline import FailureTimeline, application_of
+from labkit.diagnosis.run_step import RunStep
+from labkit.nodes.formatting import state_changes
+
+RARE_CHANGES_MAX = 3
+"""An attribute that changes at most this often between the cause and the failure marks a turning point."""
+TURNING_POINTS_MAX = 8
+
+
+def consequences(timeline: FailureTimeline, outline: Sequence[RunStep]) -> list[RunStep]:
+    """Return the steps that the decisive step's messages lead to, and its node's next update."""
+    direct = _affected_deliveries(timeline, outline)
+    reached = []
+    for step in (*direct, *descendants(direct)):
+        is_in_scope = step.node in timeline.servers and step.number <= timeline.last.number
+        if is_in_scope and (step in direct or changed_attributes(step)):
+            reached.append(step)
+
+    # A broadcast reaches many steps, which must not crowd out the other proposals.
+    nearest = reached[:2]
+    further = reached[2:4]
+    return [*nearest, *_next_update(timeline), *stalled_attempts(timeline), *further]
+
+
+def _affected_deliveries(timeline: FailureTimeline, outline: Sequence[RunStep]) -> list[RunStep]:
+    """Return the steps that receive a message on which the change has a bearing.
+
+    Either only the changed code sends that message, or it is the first after a missing save or a restart.
+    """
+    deliveries = timeline.decisive.deliveries
+    new_classes = timeline.new_message_classes
+    affected = [step for step in deliveries if type(step.event.data).__name__ in new_classes]
+    skips_save = bool(timeline.unsaved)
+    if skips_save:
+        affected += deliveries[:1]
+    for step in outline:
+        if step.is_restart:
+            affected += step.deliveries[:1]
+    return [application_of(step) for step in affected]
+
+
+def _next_update(timeline: FailureTimeline) -> list[RunStep]:
+    """Return the next step, if any, that updates an attribute that the change affected."""
+    affected = set(timeline.affected_attributes)
+    for step in timeline.later_steps_of_node():
+        if changed_attributes(step) & affected and _has_visible_changes(step):
+            return [step]
+    return []
+
+
+def turning_points(timeline: FailureTimeline, outline: Sequence[RunStep]) -> list[RunStep]:
+    """Return the steps that change an attribute that rarely changes, such as a role or a view."""
+    steps = [
+        step
+        for step in timeline.after_decisive
+        if step.node in timeline.servers and step.event.kind != "start"
+    ]
+    counts = Counter((step.node, name) for step in steps for name in changed_attributes(step))
+
+    def rare_changes(step: RunStep) -> int:
+        return sum(counts[step.node, name] <= RARE_CHANGES_MAX for name in changed_attributes(step))
+
+    outline_nodes = {step.node for step in outline}
+    points = [step for step in steps if rare_changes(step) and _has_visible_changes(step)]
+    points.sort(key=lambda step: (step.node in outline_nodes, rare_changes(step)), reverse=True)
+    return points[:TURNING_POINTS_MAX]
+
+
+def _has_visible_changes(step: RunStep) -> bool:
+    return bool(changed_attributes(step) and state_changes(step.state_before, step.state_after).listed)

@@ -1,0 +1,97 @@
+"""Run a changed version of a student's program, and name the property that it violates.
+
+A change that makes the program raise an exception violates no property, and makes no oral question.
+`synonyms` always maps an invariant's name to that of the property which it tests.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from grading.oral.baseline import BaselineRuns
+from grading.oral.candidates import Candidate
+from grading.oral.failures import MutantFailure, Weakness
+from grading.oral.metering import MeteredProgram
+from grading.oral.runs import ScenarioResult
+from grading.oral.sampling import DOUBLE_RUN_EVENTS_MAX, EXTRA_EVENTS_MAX
+from labkit.nodes.facts import RAISED, STORM, UNWRITTEN
+from labkit.nodes.handle import origin
+
+FAULT_FREE_RUNS = 2
+"""The number of fault-free scenarios that a change must pass to count as needing a fault."""
+
+NOT_PROPERTIES = (RAISED, STORM, UNWRITTEN)
+"""Violations that make no question: an exception, a message storm, and an unwritten exercise."""
+SAFETY_ASSERTION = "a safety assertion"
+OTHER_ASSERTION = "another assertion"
+"""A scenario's own assertions do not name their property, so they count as only these two properties."""
+
+
+def first_failure(program: MeteredProgram, runs: Sequence[ScenarioResult]) -> ScenarioResult | None:
+    """Repeat the original's `runs` with a changed program, and return the first that it does not pass."""
+    for original in runs:
+        outcome = program.run(original.scenario, original.events + EXTRA_EVENTS_MAX)
+        if not outcome.passed:
+            return outcome
+    return None
+
+
+def simplest_failure(
+    changed: MeteredProgram,
+    candidate: Candidate,
+    outcome: ScenarioResult,
+    baseline: BaselineRuns,
+    synonyms: Mapping[str, str],
+) -> MutantFailure | None:
+    """Return the failure that a student would name: one without faults if there is one, or else `outcome`.
+
+    Return None if that failure makes no question.
+    """
+    violated = violated_property(outcome, synonyms)
+    if not violated:
+        return None
+    simpler = _failure_without_fault(changed, outcome, baseline.fault_free_runs_for(candidate))
+    if simpler is None:
+        return MutantFailure(candidate, outcome, violated)
+
+    violated = violated_property(simpler, synonyms)
+    if not violated or violated == OTHER_ASSERTION:  # a program that just stops is too obvious
+        return None
+    return MutantFailure(candidate, simpler, violated, Weakness.NEEDS_NO_FAULT)
+
+
+def _failure_without_fault(
+    changed: MeteredProgram, failed: ScenarioResult, fault_free_runs: Sequence[ScenarioResult]
+) -> ScenarioResult | None:
+    """Return a failure of the changed program that needs no fault, if a few runs find one."""
+    scenario = failed.scenario
+    if scenario.is_whole_check:
+        return None
+    if not failed.faults:
+        return failed
+
+    if outcome := first_failure(changed, fault_free_runs[:FAULT_FREE_RUNS]):
+        return outcome
+
+    repeated = changed.run(replace(scenario, tries_without_faults=True), DOUBLE_RUN_EVENTS_MAX)
+    return repeated if repeated.violation and not repeated.faults else None
+
+
+def violated_property(outcome: ScenarioResult, synonyms: Mapping[str, str]) -> str | None:
+    """Return the property that a run violates, or None if the program raised or exceeded a limit."""
+    verdict = outcome.verdict
+    violation = outcome.violation
+    check = outcome.scenario.check
+    if verdict is None or not verdict.rejects:
+        return None
+    if verdict.causes or origin(verdict.what):  # a known kind of mistake, or an exception
+        return None
+    if outcome.scenario.is_whole_check:
+        return check.title
+    if violation is None or violation.rule in NOT_PROPERTIES:
+        return None
+    is_scenario_assertion = violation.rule == check.title
+    if is_scenario_assertion:
+        return SAFETY_ASSERTION if violation.safety else OTHER_ASSERTION
+    return synonyms.get(violation.rule, violation.rule)

@@ -1,0 +1,67 @@
+"""Choose the *outline* of a failed run: the few steps (handler calls) that every explanation must show.
+
+It starts with the *decisive* step, in which a change to the student's program causes the failure. The rest
+depends on the *harm* that a client sees::
+
+    a wrong result     the reply with that result, the violated invariant, the reply to the affected write
+    waiting forever    the violated invariant, and the reactions to the client's last retries
+    no harm            the violated invariant, or else the last step
+"""
+
+from __future__ import annotations
+
+from grading.oral.observed_steps import changed_attributes, descendants
+from grading.oral.timeline import FailureTimeline, application_of
+from labkit.diagnosis.run_step import RunStep
+
+UNFINISHED_STEPS = 10
+"""This many steps at the end of a run are too late for their consequences to be seen."""
+
+
+def outline_of(timeline: FailureTimeline) -> list[RunStep]:
+    """Return the outline's steps, with the decisive one first."""
+    outline = [timeline.decisive]
+    outline += _replying_step(timeline.witness)
+    if timeline.invariant_violation and timeline.invariant_violation.number <= timeline.last.number:
+        outline.append(timeline.invariant_violation)
+    if timeline.harm:
+        outline += _replying_step(timeline.end_of(timeline.harm.write))
+    if timeline.unsaved:  # a missing save shows only after a restart
+        restarts = [step for step in timeline.later_steps_of_node() if step.is_restart]
+        outline += restarts[:1]
+    outline += stalled_attempts(timeline)[:2]
+    if not timeline.harm and not timeline.invariant_violation:
+        outline.append(timeline.last)
+    return outline
+
+
+def _replying_step(end: RunStep | None) -> list[RunStep]:
+    """Return the server's step, if any, that sent the reply with which an operation ended."""
+    return [end.cause] if end and end.cause else []
+
+
+def stalled_attempts(timeline: FailureTimeline) -> list[RunStep]:
+    """In a stall, return the last reactions to the stuck client's messages, and the steps that follow.
+
+    The client keeps retrying, so one example of each kind of reaction, from late in the run, is enough.
+    """
+    if timeline.harm is None or not timeline.is_stalled:
+        return []
+    client = timeline.harm.witness.client if timeline.harm.witness else ""
+    last_quarter = timeline.steps[len(timeline.steps) * 3 // 4 : -UNFINISHED_STEPS]
+    latest_by_kind = {_kind_of_reaction(step): step for step in last_quarter if step.event.peer == client}
+
+    def is_uneventful(step: RunStep) -> bool:
+        """Whether a step changes no state and loses no message."""
+        return not changed_attributes(step) and not step.lost
+
+    reactions = sorted(latest_by_kind.values(), key=is_uneventful)
+    attempts = [application_of(step) for step in reactions]
+    following = [step for step in descendants(attempts[:1]) if step.node in timeline.servers]
+    return attempts + following[:2]
+
+
+def _kind_of_reaction(step: RunStep) -> tuple[type, ...]:
+    """Classify a step by the types of its input and of its effects."""
+    effect_types = [type(effect.data) for effect in step.effects]
+    return type(step.event.data), *effect_types
