@@ -13,23 +13,23 @@ from __future__ import annotations
 
 import argparse
 import codecs
-import json
 import re
-import unicodedata
-from collections.abc import Callable, Sequence
-from dataclasses import replace
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
 
 from grading.classroom.settings import Settings, read_settings
 from grading.content.course import all_labs
 from grading.exams import folder as exam_folder
+from grading.exams.naming import MAX_NAME_LENGTH as MAX_NAME_LENGTH
+from grading.exams.naming import MAX_TITLE_LENGTH as MAX_TITLE_LENGTH
+from grading.exams.naming import exam_name, validated_title
 from grading.exams.own_questions import read_questions
 from grading.exams.paper import Version, as_printed, draw, duration_for, shuffled
-from grading.exams.planning import Slot, choose_cases, choose_kinds, eligible
+from grading.exams.planning import Slot, choose_cases
 from grading.exams.printing import pages
 from grading.exams.provenance import GENERATOR, Provenance
+from grading.exams.reuse import QuestionOptions, reconcile_with_earlier, select_kinds
 from grading.questions.kind import Kind
 from grading.teaching.handout import selected_labs
 from labkit.nodes.plain import counted
@@ -39,48 +39,10 @@ from labkit.notebook.study.question_format import Question
 DEFAULT_TITLE = "Distributed Systems Exam"
 MAX_VERSIONS = 26
 MAX_MINUTES = 600
-MAX_TITLE_LENGTH = 120
-MAX_NAME_LENGTH = 60
 SHORT_EXAM = 0.75
 """If the questions fill less than this share of the duration, the command says so."""
 BLANK_BYTES = b" \t\r\n\0" + codecs.BOM_UTF8 + codecs.BOM_UTF16
 """Whitespace, NUL and byte order marks. A secret that consists only of these bytes counts as empty."""
-
-
-class _QuestionOptions(NamedTuple):
-    """The options that determine an exam's questions."""
-
-    minutes: int | None
-    only: list[str]
-    excluded: list[str]
-    weights: dict[str, int]
-    no_rules: bool
-    own_questions: tuple[Question, ...]
-
-    def as_json(self) -> str:
-        """Return a canonical form, by which a reprint recognizes that it has the same options."""
-        options = [
-            self.minutes,
-            sorted(self.only),
-            sorted(self.excluded),
-            sorted(self.weights.items()),
-            self.no_rules,
-        ]
-        own_questions_hash = Version(letter="", questions=self.own_questions).digest
-        return json.dumps([options, own_questions_hash])
-
-
-class _KindSelection(NamedTuple):
-    """The kinds of an exam's questions, and what the other exams have used."""
-
-    allowed: list[Kind]
-    """The kinds that the labs and options permit."""
-    chosen: list[Kind]
-    """The kind of each question, in order."""
-    used_kinds: list[str]
-    """The names of the kinds that were avoided where possible, because other exams have them."""
-    used_slots: list[Slot]
-    """The (kind, case) of the other exams' questions. Those listed most often are avoided most."""
 
 
 def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
@@ -110,8 +72,8 @@ def _run_exam_command(args: argparse.Namespace) -> int:
     _require_range("--versions", args.versions, MAX_VERSIONS)
     _require_range("--minutes", args.minutes, MAX_MINUTES)
     labs = selected_labs(args.labs, all_labs(args.root))
-    title = DEFAULT_TITLE if args.title is None else _validated_title(args.title)
-    name = _exam_name(args.name, args.title, labs)
+    title = DEFAULT_TITLE if args.title is None else validated_title(args.title)
+    name = exam_name(args.name, args.title, labs)
     settings = _settings_with_secret(args)
     seed = partial(settings.seed, "exam", name, ",".join(labs))
 
@@ -123,7 +85,7 @@ def _run_exam_command(args: argparse.Namespace) -> int:
 
     # Plan and draw the questions.
     options = _question_options(args)
-    selection = _select_kinds(labs, options, folder, earlier)
+    selection = select_kinds(labs, options, folder, earlier)
     kind_names = [kind.name for kind in selection.chosen]
     slots = choose_cases(kind_names, seed, earlier.slots, selection.used_slots)
     avoided_fingerprints = exam_folder.to_avoid(folder)
@@ -147,7 +109,7 @@ def _run_exam_command(args: argparse.Namespace) -> int:
         used_kinds=selection.used_kinds,
         is_shuffled=earlier.is_shuffled,
     )
-    provenance = _reconcile_with_earlier(folder, earlier, provenance, force=args.force)
+    provenance = reconcile_with_earlier(folder, earlier, provenance, force=args.force)
     pages_written = exam_folder.write(
         folder,
         html_pages,
@@ -178,8 +140,8 @@ def _settings_with_secret(args: argparse.Namespace) -> Settings:
     return settings
 
 
-def _question_options(args: argparse.Namespace) -> _QuestionOptions:
-    return _QuestionOptions(
+def _question_options(args: argparse.Namespace) -> QuestionOptions:
+    return QuestionOptions(
         minutes=args.minutes,
         only=_split_at_commas(args.kinds),
         excluded=_split_at_commas(args.exclude),
@@ -195,72 +157,8 @@ def _own_questions(paths: Sequence[Path]) -> tuple[Question, ...]:
     return tuple(question for path in distinct_paths for question in read_questions(path))
 
 
-def _select_kinds(
-    labs: Sequence[str], options: _QuestionOptions, folder: Path, earlier: Provenance
-) -> _KindSelection:
-    """Choose the kinds for the exam in `folder`, given its `earlier` printing and the exams beside it.
-
-    A new exam normally avoids the kinds of the others. But if its labs and options reproduce the kinds of
-    another exam, it is a *resit* of that *original*: it keeps the same kinds, and should get other cases.
-    """
-    allowed = eligible(labs, options.only, options.excluded, options.weights)
-    reserved_minutes = sum(question.minutes for question in options.own_questions)
-
-    def plan(kinds_to_avoid: list[str]) -> list[Kind]:
-        return choose_kinds(allowed, labs, options.minutes, reserved_minutes, kinds_to_avoid)
-
-    others = [exam_folder.provenance_of(other) for other in exam_folder.other_exams(folder)]
-    originals = [other for other in others if _is_resit(other, plan)]
-    # List the originals' cases twice. If a case must be reused, one from an unrelated exam then comes first.
-    used_slots = [slot for other in others + originals for slot in other.slots]
-    used_kinds = _kinds_to_avoid(earlier, originals, used_slots)
-    return _KindSelection(allowed, plan(used_kinds), used_kinds, used_slots)
-
-
-def _is_resit(exam: Provenance, plan: Callable[[list[str]], list[Kind]]) -> bool:
-    """Whether the labs and options of the new exam lead to the same kinds as those of `exam`."""
-    return [kind.name for kind in plan(exam.used_kinds)] == [slot.kind for slot in exam.slots]
-
-
-def _kinds_to_avoid(earlier: Provenance, originals: Sequence[Provenance], used: Sequence[Slot]) -> list[str]:
-    """Return the kinds that other exams have used.
-
-    A reprint or a resit must arrive at the same plan as before, so it takes the list that was recorded then.
-    """
-    is_reprint = bool(earlier.slots)
-    if is_reprint:
-        return earlier.used_kinds
-    if originals:
-        return originals[0].used_kinds
-    return sorted({slot.kind for slot in used})
-
-
 def _fingerprints(versions: Sequence[Version]) -> list[str]:
     return [question.fingerprint for version in versions for question in version.questions]
-
-
-def _reconcile_with_earlier(folder: Path, earlier: Provenance, new: Provenance, *, force: bool) -> Provenance:
-    """Check that the new exam may overwrite the earlier one, and return the provenance to record.
-
-    If the questions differ, this requires `force`, and first makes a backup of the earlier exam.
-    """
-    if not earlier.conflicts_with(new):
-        return replace(new, digests=earlier.digests | new.digests)
-    if earlier.request == new.request:
-        # The options and the secret are the same, so a change in the grader must have caused the difference.
-        raise earlier.cannot_reprint_error(folder)
-    if not force:
-        raise CourseError(
-            f"{folder} already has an exam with other questions: the options, your own questions or the "
-            "secret differ. Nothing was written. For a new exam, pass another --name. To replace this exam, "
-            "pass --force."
-        )
-    backup = exam_folder.keep_copy(folder)
-    print(
-        "Warning: the questions have changed, because the options, your own questions or the secret differ. "
-        f"The previous exam and its keys are kept in {backup}. Any PDFs that you made are out of date."
-    )
-    return new
 
 
 def _print_summary(version: Version, duration: int, allowed: Sequence[Kind]) -> None:
@@ -308,54 +206,3 @@ def _parse_weights(texts: Sequence[str]) -> dict[str, int]:
 def _require_range(option: str, value: int | None, maximum: int) -> None:
     if value is not None and not 1 <= value <= maximum:
         raise CourseError(f"{option} must be between 1 and {maximum}, but it is {value}.")
-
-
-def _validated_title(text: str) -> str:
-    title = " ".join(text.split())
-    if not 1 <= len(title) <= MAX_TITLE_LENGTH:
-        raise CourseError(f"--title must have 1 to {MAX_TITLE_LENGTH} characters, but it has {len(title)}.")
-    control_or_surrogate = ("Cc", "Cs")
-    if any(unicodedata.category(character) in control_or_surrogate for character in title):
-        raise CourseError("--title contains a control character or is not valid UTF-8. Type it again.")
-    return title
-
-
-def _exam_name(name: str | None, title: str | None, labs: Sequence[str]) -> str:
-    """Return the exam's name, in lower case because some file systems ignore case.
-
-    >>> _exam_name(name="Resit", title="Final", labs=[])
-    'resit'
-    >>> _exam_name(name=None, title="CS 425: Midterm 2", labs=[])
-    'cs-425-midterm-2'
-    >>> _exam_name(name=None, title=None, labs=["01", "02"])
-    'labs-01-02'
-    """
-    if name is None:
-        words = re.findall(r"\w+", unicodedata.normalize("NFC", title or "").lower())
-        name = "-".join(words or ["labs", _ranges(labs)])
-        if len(name) > MAX_NAME_LENGTH:
-            raise CourseError("The title is too long to name the exam's folder. Add a short --name.")
-        return name
-    name = unicodedata.normalize("NFC", name).lower()
-    if not re.fullmatch(r"\w[\w-]*", name) or len(name) > MAX_NAME_LENGTH:
-        raise CourseError(
-            f"--name must have 1 to {MAX_NAME_LENGTH} letters, digits, hyphens and underscores, as in "
-            f"midterm-2, but it is {name!r}."
-        )
-    return name
-
-
-def _ranges(labs: Sequence[str]) -> str:
-    """Abbreviate consecutive lab numbers as ranges, for use in an exam name.
-
-    >>> _ranges(["01", "02", "03", "05"])
-    '01-03_05'
-    """
-    runs: list[list[str]] = []
-    for lab in labs:
-        if runs and int(runs[-1][-1]) + 1 == int(lab):
-            runs[-1].append(lab)
-        else:
-            runs.append([lab])
-    ranges = [f"{run[0]}-{run[-1]}" if len(run) > 1 else run[0] for run in runs]
-    return "_".join(ranges)
