@@ -8,7 +8,7 @@ afterwards reads x = 0, the history is sequential but not linearizable.
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from dataclasses import dataclass
 
 from grading.questions import figures
 from grading.questions.drafting import Draft, Draw, RuleParagraph, choice
@@ -70,7 +70,8 @@ def consistency_models(draw: Draw) -> Draft:
     )
 
 
-class _ModelConfusion(NamedTuple):
+@dataclass(frozen=True)
+class _ModelConfusion:
     """A misconception: for a history whose strongest model is `correct`, a student gives `answered`."""
 
     correct: str
