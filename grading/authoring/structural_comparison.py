@@ -24,7 +24,7 @@ class _StructuralComparison:
 
     def __init__(self, ignored: frozenset[str]) -> None:
         self._ignored = ignored
-        self._visited_pairs: set[tuple[int, int]] = set()
+        self._visited_pairs: dict[tuple[int, int], tuple[Any, Any]] = {}
 
     def differ(self, wrong: Any, right: Any) -> bool:
         if type(wrong).__name__ != type(right).__name__:
@@ -33,6 +33,8 @@ class _StructuralComparison:
             return _name(wrong) != _name(right)
         if isinstance(wrong, set | frozenset):
             return sorted(map(repr, wrong)) != sorted(map(repr, right))
+        if isinstance(wrong, dict | list | deque) and not self._visit(wrong, right):
+            return False
         if isinstance(wrong, dict):
             return self.differ(_sorted_items(wrong), _sorted_items(right))
         if isinstance(wrong, list | tuple | deque):
@@ -51,12 +53,17 @@ class _StructuralComparison:
             repr_shows_value = repr_method is not object.__repr__  # the default shows only an address
             return repr_shows_value and repr(wrong) != repr(right)
 
-        pair = (id(wrong), id(right))
-        if pair in self._visited_pairs:  # a cycle, such as a log that refers to its node
+        if not self._visit(wrong, right):
             return False
-        self._visited_pairs.add(pair)
         names = (wrong_attributes.keys() & right_attributes.keys()) - self._ignored
         return any(self.differ(wrong_attributes[name], right_attributes[name]) for name in names)
+
+    def _visit(self, wrong: Any, right: Any) -> bool:
+        """Record a pair, and return whether it is new. It recurs if, say, a log refers to its node."""
+        ids = (id(wrong), id(right))
+        is_new = ids not in self._visited_pairs
+        self._visited_pairs[ids] = (wrong, right)  # keeps temporary lists alive, so that no id is reused
+        return is_new
 
 
 def _sorted_items(mapping: dict[Any, Any]) -> list[tuple[Any, Any]]:
