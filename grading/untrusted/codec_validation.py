@@ -44,8 +44,10 @@ def validated_depth(
                 elif known_depth := known_depths.get(id(value)):
                     if level + known_depth > deepest:
                         deepest = level + known_depth
-                elif kind is not float or math.isnan(value) or (math.isinf(value) and not allows_infinity):
+                elif kind is not float:
                     raise ValueError(f"a {kind.__name__} is not plain data")
+                elif math.isnan(value) or (math.isinf(value) and not allows_infinity):
+                    raise ValueError(f"the float {value} is not plain data; use a finite number")
             if not tuples:
                 break
             values = tuples

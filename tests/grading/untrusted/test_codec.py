@@ -133,3 +133,9 @@ def test_the_json_form_of_an_effect_round_trips(value):
     effects = [("send", "n2", Box(value)), ("save", {"x": value}), ("fact", "key", value)]
     expected = wire.Expected(CLASSES, {"n2"}, set())
     assert wire.read_effects(list(map(wire.write_effect, effects)), expected) == effects
+
+
+@pytest.mark.parametrize("text", ["nan", "inf", "-inf"])
+def test_the_error_names_a_float_that_is_not_finite(text: str) -> None:
+    with pytest.raises(ValueError, match=f"the float {text} is not plain data"):
+        codec.Codec({}).checked(float(text))
