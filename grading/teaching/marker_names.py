@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 import unicodedata
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from grading.classroom.mark_sheets import marker_folder
 from grading.classroom.names import word_characters
@@ -30,11 +30,16 @@ def file_name(marker: str) -> str:
     return " ".join(words)[:MARKER_LENGTH_MAX].strip()
 
 
-def require_file_names(markers: Sequence[str]) -> None:
-    """Raise CourseError if a name cannot be used in a file name as it is."""
+def require_file_names(markers: Sequence[str], existing: Collection[str] = ()) -> None:
+    """Raise CourseError if a name cannot be used in a file name as it is.
+
+    The `existing` markers already have a folder. Earlier releases allowed them a longer name.
+    """
     for marker in markers:
-        if not re.fullmatch(rf"\w[{word_characters(marker)} -]{{0,{MARKER_LENGTH_MAX}}}", marker):
+        if not re.fullmatch(rf"\w[{word_characters(marker)} -]*", marker):
             raise CourseError(f"{marker!r} cannot name a sheet. Use letters and digits: --markers Ann Ben")
+        if len(marker) > MARKER_LENGTH_MAX and name_key(marker) not in map(name_key, existing):
+            raise CourseError(f"{marker!r} cannot name a sheet. Use at most {MARKER_LENGTH_MAX} characters.")
 
 
 def name_key(name: str) -> str:

@@ -87,8 +87,10 @@ def add_sheets(
     divided among `markers`. `names` has the students' display names. An existing sheet is never changed.
     """
     markers = [unicodedata.normalize("NFC", marker) for marker in markers]
-    require_file_names(markers)
     lab = items[0].lab
+    folder_prefix = marker_folder(lab, marker="")
+    existing = [folder.name.removeprefix(folder_prefix) for folder in folders_of(settings, lab)]
+    require_file_names(markers, existing)
     listing = read_listing(settings, lab, records)
 
     # A marker whose folder was named by an earlier release continues under that name.
