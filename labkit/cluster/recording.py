@@ -95,6 +95,9 @@ def load_recording(path: str | Path, classes: Mapping[str, type] | None = None) 
     """Load a file written by ``Recording.save``.
 
     `classes` contains the message classes used for decoding. It defaults to the recorded program's classes.
+
+    The file does not store the ``derive`` functions. The loaded recording therefore has no derived facts, and
+    reports no violation that depends on them.
     """
     document = json.loads(Path(path).read_text(encoding="utf-8"))
     bundle = Bundle.from_encoded(document["bundle"])
