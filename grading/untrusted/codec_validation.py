@@ -1,7 +1,17 @@
 """Check that values from an untrusted process are plain data, and are not nested too deeply.
 
 *Plain data* is immutable: scalars, Enum members, and tuples, frozensets and messages of plain data.
-``codec.Codec`` calls this on what msgpack has decoded. It runs for every event, so it uses no helpers.
+``codec.Codec`` calls this on what msgpack has decoded. It runs for every event, so it avoids calls. It is a
+breadth-first form of this recursion::
+
+    def depth(value):
+        if is_valid_scalar(value):
+            return 0
+        if type(value) is tuple:
+            return 1 + max(map(depth, value), default=0)
+        if id(value) in known_depths:
+            return known_depths[id(value)]
+        raise ValueError
 """
 
 from __future__ import annotations
@@ -44,10 +54,8 @@ def validated_depth(
                 elif known_depth := known_depths.get(id(value)):
                     if level + known_depth > deepest:
                         deepest = level + known_depth
-                elif kind is not float:
-                    raise ValueError(f"a {kind.__name__} is not plain data")
-                elif math.isnan(value) or (math.isinf(value) and not allows_infinity):
-                    raise ValueError(f"the float {value} is not plain data; use a finite number")
+                elif kind is not float or math.isnan(value) or (math.isinf(value) and not allows_infinity):
+                    raise _not_plain_data(value)
             if not tuples:
                 break
             values = tuples
@@ -61,3 +69,9 @@ def validated_depth(
     if deepest > DECODED_NESTING_MAX:
         raise ValueError("a value is nested too deeply")
     return deepest
+
+
+def _not_plain_data(value: Any) -> ValueError:
+    if type(value) is float:
+        return ValueError(f"the float {value} is not plain data; use a finite number")
+    return ValueError(f"a {type(value).__name__} is not plain data")

@@ -4,8 +4,8 @@ The *judge*, the trusted process that runs the checks, starts this script and se
 (``channel.py``). Each stage does its slow work once, and forks the next stage on request:
 
 1. ``main`` is the *template*. It loads labkit and the *given* code, which the lab provides to all students.
-2. ``load`` is a *zygote*. It compiles one of the student's programs, without running it.
-3. ``_become_node`` runs that program, as one node of a simulated cluster.
+2. ``run_zygote`` is a *zygote*. It compiles one of the student's programs, without running it.
+3. ``_run_node`` runs that program, as one node of a simulated cluster.
 
 Only the last stage runs the student's code, so no file, pipe or memory that this code creates is shared
 between the nodes of a cluster. See ``PROTOCOL.md``.
@@ -30,7 +30,8 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT)]  # make `grading` importable: Python runs with -s -P, which restrict sys.path
 
 from grading.untrusted import seccomp, wire  # noqa: E402
-from grading.untrusted.request_loop import CPU_S, PROCESS_CPU_S, ServedNode, TooLong, run, serve  # noqa: E402
+from grading.untrusted.cpu_stopwatch import CPU_S, TooLong  # noqa: E402
+from grading.untrusted.request_loop import PROCESS_CPU_S, ServedNode, run, serve  # noqa: E402
 from labkit.loading.bundle import Bundle, Loaded, Section, main_file, precompile_files, precompiled  # noqa: E402
 from labkit.loading.own_modules import import_libraries  # noqa: E402
 from labkit.nodes.message import classes_of  # noqa: E402
@@ -49,8 +50,6 @@ class Given:
 
     def __init__(self) -> None:
         self.loaded = Bundle().load_given()
-        self.seal: Callable[[], None] = lambda: None
-        """Blocks the system calls that a node must not make. ``main`` sets it if there is a sandbox."""
 
     def replace(self, channel: socket.socket) -> None:
         """Receive the given code from the judge, load it, and acknowledge it."""
@@ -75,8 +74,20 @@ class Given:
 _given = Given()
 
 
-def load(channel: socket.socket) -> NoReturn:
-    """Run as a zygote: compile the program that the judge sends, then fork nodes on request."""
+def main() -> NoReturn:
+    """``host.py [--sandboxed] FD PROCESSES``: run as a template on the socket FD, with a process limit."""
+    install_filter = seccomp.installer(seccomp.FORBIDDEN_IN_NODES) if "--sandboxed" in sys.argv else None
+    descriptor, processes = sys.argv[-2:]
+    limit(int(processes))
+    control = socket.socket(fileno=int(descriptor))
+    fork_on_request(control, partial(run_zygote, install_filter=install_filter))
+
+
+def run_zygote(channel: socket.socket, install_filter: Callable[[], None] | None = None) -> NoReturn:
+    """Compile the program that the judge sends, then fork nodes on request.
+
+    In a sandbox, each node calls `install_filter` to block the system calls that it must not make.
+    """
     os.setsid()
     signal.setitimer(signal.ITIMER_PROF, PREPARE_CPU_S)  # by default, the signal ends the process
     sections, modules = _compiled_program(channel)
@@ -87,7 +98,28 @@ def load(channel: socket.socket) -> NoReturn:
     gc.collect()
     gc.freeze()  # so that garbage collection in a fork does not copy the shared memory pages
     channel.sendall(wire.to_line({}))
-    fork_on_request(channel, partial(_become_node, _given.loaded, sections, modules))
+    fork_on_request(channel, partial(_run_node, _given.loaded, sections, modules, install_filter))
+
+
+def _run_node(
+    loaded: Loaded,
+    sections: list[Section | CodeType],
+    modules: Sequence[Section],
+    install_filter: Callable[[], None] | None,
+    channel: socket.socket,
+) -> NoReturn:
+    """Close every inherited file except the socket, and only then run the student's code."""
+    descriptor = channel.fileno()
+    os.closerange(0, descriptor)
+    os.closerange(descriptor + 1, FILES_MAX)
+    for _ in range(3):  # reopen stdin, stdout and stderr, each with its own file offset
+        os.open(os.devnull, os.O_RDWR)
+    if install_filter:
+        install_filter()
+    try:
+        run(channel, loaded, sections, modules)
+    finally:
+        os._exit(1)  # exit without waiting for threads or running atexit handlers
 
 
 def _compiled_program(channel: socket.socket) -> tuple[list[Section | CodeType], Sequence[Section]]:
@@ -105,22 +137,6 @@ def _compiled_program(channel: socket.socket) -> tuple[list[Section | CodeType],
 def _read_request(channel: socket.socket) -> dict[str, Any]:
     with channel.makefile("rb") as lines:
         return wire.from_line(lines.readline())
-
-
-def _become_node(
-    loaded: Loaded, sections: list[Section | CodeType], modules: Sequence[Section], channel: socket.socket
-) -> NoReturn:
-    """Close every inherited file except the socket, and only then run the student's code."""
-    descriptor = channel.fileno()
-    os.closerange(0, descriptor)
-    os.closerange(descriptor + 1, FILES_MAX)
-    for _ in range(3):  # reopen stdin, stdout and stderr, each with its own file offset
-        os.open(os.devnull, os.O_RDWR)
-    _given.seal()
-    try:
-        run(channel, loaded, sections, modules)
-    finally:
-        os._exit(1)  # exit without waiting for threads or running atexit handlers
 
 
 def fork_on_request(control: socket.socket, then: Callable[[socket.socket], NoReturn]) -> NoReturn:
@@ -170,14 +186,7 @@ def limit(processes: int) -> None:
         resource.setrlimit(kind, (wanted, wanted))
 
 
-def main() -> NoReturn:
-    """``host.py [--sandboxed] FD PROCESSES``: run as a template on the socket FD, with a process limit."""
-    if "--sandboxed" in sys.argv:
-        _given.seal = seccomp.installer(seccomp.FORBIDDEN_IN_NODES)
-    descriptor, processes = sys.argv[-2:]
-    limit(int(processes))
-    fork_on_request(socket.socket(fileno=int(descriptor)), load)
-
+load = run_zygote  # the name in earlier releases
 
 if __name__ == "__main__":
     main()

@@ -3,6 +3,11 @@
 - A *stateless* object, such as a number or a compiled regex, can be ignored.
 - An *inspectable* object, such as a list, changes only by referring to other objects, which can be detected.
 - Any other object, such as an iterator, can change invisibly.
+
+>>> [is_stateless(value) for value in (3, [], iter([]))]
+[True, False, False]
+>>> [is_inspectable(value) for value in ([], iter([]))]
+[True, False]
 """
 
 from __future__ import annotations
@@ -17,14 +22,15 @@ from labkit.mistakes.snapshots import SCALARS, CachedFunction, is_logging
 from labkit.nodes.message import canonical, is_message
 from labkit.nodes.streams import StepStream
 
-FIXED = frozenset({
+STATELESS_TYPES = frozenset({
     *SCALARS, object, range, type(...), StepStream, types.UnionType, types.MemberDescriptorType,
     types.GetSetDescriptorType, types.MethodDescriptorType, types.WrapperDescriptorType,
 })  # fmt: skip
-"""The stateless types."""
-FIXED_MODULES = frozenset({"__future__", "_abc", "dataclasses", "datetime", "fractions", "typing", "uuid"})
+STATELESS_MODULES = frozenset(
+    {"__future__", "_abc", "dataclasses", "datetime", "fractions", "typing", "uuid"}
+)
 """Standard modules that define only stateless types."""
-FIXED_NAMES = frozenset({"Decimal", "Pattern", "PosixPath", "Struct", "_tuplegetter"})
+STATELESS_TYPE_NAMES = frozenset({"Decimal", "Pattern", "PosixPath", "Struct", "_tuplegetter"})
 """The names of stateless types in other standard modules."""
 IMMUTABLE_CONTAINERS = frozenset({
     tuple, frozenset, staticmethod, classmethod, property, types.MethodType, types.MappingProxyType,
@@ -43,19 +49,30 @@ def is_stateless(value: Any) -> bool:
     kind = type(value)
     if kind is types.FunctionType or kind is type:  # the commonest cases
         return False
-    if kind in FIXED or isinstance(value, types.ModuleType | types.GenericAlias):
+    if kind in STATELESS_TYPES or isinstance(value, types.ModuleType | types.GenericAlias):
         return True
     if value is canonical or is_message(value):  # labkit's JSON encoder, or an immutable message
         return True
     if isinstance(value, type):
         return False
     if isinstance(value, functools._lru_cache_wrapper):
-        # A student's cache wraps a CachedFunction. The lab's and labkit's own caches hold no node state.
-        return not isinstance(value.__wrapped__, CachedFunction) and is_from_kit_or_program(value)
+        return _is_provided_cache(value)
+    return _is_stateless_library_object(value) or is_logging(value)
+
+
+def _is_provided_cache(function: Any) -> bool:
+    """Whether an ``lru_cache`` belongs to labkit or to the lab, whose caches hold no node state."""
+    belongs_to_student = isinstance(function.__wrapped__, CachedFunction)  # the loader adds this wrapper
+    return not belongs_to_student and is_from_kit_or_program(function)
+
+
+def _is_stateless_library_object(value: Any) -> bool:
+    """Whether a value is, for example, a date, a compiled regex, or a member of a library's Enum."""
+    kind = type(value)
     if is_from_kit_or_program(kind):
-        return is_logging(value)
-    is_listed = kind.__name__ in FIXED_NAMES or kind.__module__ in FIXED_MODULES
-    return is_listed or isinstance(value, Enum) or is_logging(value)
+        return False
+    is_listed = kind.__name__ in STATELESS_TYPE_NAMES or kind.__module__ in STATELESS_MODULES
+    return is_listed or isinstance(value, Enum)
 
 
 def is_inspectable(value: Any) -> bool:

@@ -38,6 +38,7 @@ def test_values_round_trip_with_their_exact_types(cache_bytes, values):
     """1, 1.0, True and Level.LOW are equal, so a cache must not confuse them."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(codec, "CACHE_BYTES_MAX", cache_bytes)
+        patch.setattr("grading.untrusted.base_codec.CACHE_BYTES_MAX", cache_bytes)
         sender, judge, receiver = NodeCodec(CLASSES), Codec(CLASSES), NodeCodec(CLASSES)
         for value in values * 2:
             forwarded = judge.pack(received(judge, sender.pack(value)))

@@ -10,7 +10,9 @@ from grading.classroom.grade import Grading
 from grading.classroom.settings import Settings
 from grading.classroom.submissions import find_submissions
 from grading.untrusted import channel, limits
+from grading.untrusted.control_pipe import ControlPipe
 from grading.untrusted.limits import LimitExceeded, Limits, Meter, Usage
+from grading.untrusted.node_pipe import READ_S
 from grading.untrusted.programs import remote_program
 from labkit.loading.bundle import Bundle, Section
 from tests.grading.classroom.graded_records import FULL, lab, points, what  # noqa: F401
@@ -59,8 +61,8 @@ def test_a_correct_answer_keeps_its_points_however_long_each_reply_takes(lab, tm
     """Every limit on elapsed time is made tiny, and every reply is sampled, as on a starved machine."""
     monkeypatch.setattr(limits, "SAMPLE_S", 1e-9)
     monkeypatch.setattr(limits, "BLOCKED_S", 0)
-    monkeypatch.setattr(channel, "CALL_S", 1e-6)
-    monkeypatch.setattr(channel.Pipe, "_await_control", lambda pipe, _: pipe._poller.poll())
+    monkeypatch.setattr("grading.untrusted.node_pipe.CALL_S", 1e-6)
+    monkeypatch.setattr(ControlPipe, "_await_control", lambda pipe, _: pipe._poller.poll())
     record = graded(lab, tmp_path, ex1=ADD, ex2=DOUBLE.replace("2 *", "(sum(range(10**6)) and 2) *"))
     assert (points(record), record["flags"]) == (FULL, [])
 
@@ -93,7 +95,7 @@ def test_a_machine_that_cannot_start_processes_is_not_the_students_fault(lab, tm
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("sleep_s", [channel.READ_S / 3, channel.READ_S * 3])
+@pytest.mark.parametrize("sleep_s", [READ_S / 3, READ_S * 3])
 def test_sleeps_that_are_shorter_than_the_sampling_period_are_charged(sleep_s, monkeypatch):
     monkeypatch.setattr(limits, "BLOCKED_S", 0.3)
     source = f"import select\ndef nap(): select.select([], [], [], {sleep_s})"
