@@ -27,7 +27,7 @@ from itertools import count, pairwise
 from pathlib import Path
 from typing import NamedTuple
 
-from grading.content.source import SourceCell
+from grading.content.source_cells import SourceCell
 from labkit.command.update.cells import cell_digest
 from labkit.command.update.history import CellHistory, combined, read_history
 from labkit.notebook.course.cells import OUTCOME_SUFFIX, Cell, exercise_of, kind_of, read_notebook

@@ -18,7 +18,7 @@ import tokenize
 from dataclasses import replace
 from functools import lru_cache
 
-from grading.content.source import Part, SourceCell
+from grading.content.source_cells import Part, SourceCell
 from labkit.notebook.course.cells import Definition
 
 QUESTION = "# Run this cell (Shift+Enter) to make a prediction."

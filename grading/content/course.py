@@ -25,7 +25,7 @@ from grading.content.duration import with_estimate
 from grading.content.lint import read_checked
 from grading.content.navigation import with_links
 from grading.content.notebook import notebook_name, notebook_text
-from grading.content.source import Claim, Part, SourceCell, exercise_functions
+from grading.content.source_cells import Claim, Part, SourceCell, exercise_functions
 from grading.content.titles import column_order, first_titles
 from labkit.command.update.history import CellHistory
 from labkit.judging.verdict import Check
@@ -80,21 +80,26 @@ class CourseLab:
         written = [collapsed(with_estimate(part)) for part in read_checked(self.files("source"))]
         return list(with_links(self.name, written))
 
+    @property
+    def parts_by_file_name(self) -> dict[str, Part]:
+        """The lab's notebooks in order, by the name of the file that each is generated as."""
+        return {notebook_name(self.name, part, number): part for number, part in enumerate(self.parts)}
+
     @cached_property
     def cells_by_notebook(self) -> dict[str, tuple[SourceCell, ...]]:
         """The cells of each notebook, by file name."""
-        return {notebook_name(self.name, part, number): part.cells for number, part in enumerate(self.parts)}
+        return {name: part.cells for name, part in self.parts_by_file_name.items()}
 
     def notebooks(self, *, solved: bool = False) -> dict[str, str]:
         """Return {file name: notebook JSON}. If `solved` is true, include the reference solutions."""
         return {
-            notebook_name(self.name, part, number): notebook_text(part, self.ids, self.points, solved=solved)
-            for number, part in enumerate(self.parts)
+            name: notebook_text(part, self.ids, self.points, solved=solved)
+            for name, part in self.parts_by_file_name.items()
         }
 
     def number_of(self, notebook: str) -> int:
         """Return the zero-based index of the notebook with this file name, or 0 if there is none."""
-        names = [notebook_name(self.name, part, number) for number, part in enumerate(self.parts)]
+        names = list(self.parts_by_file_name)
         return names.index(notebook) if notebook in names else 0
 
     @cached_property

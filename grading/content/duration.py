@@ -10,7 +10,7 @@ import re
 from dataclasses import replace
 from functools import lru_cache
 
-from grading.content.source import Part, SourceCell
+from grading.content.source_cells import Part, SourceCell
 
 PLACEHOLDER = "{estimate}"
 WORDS_PER_MINUTE = 100

@@ -18,7 +18,9 @@ from functools import lru_cache
 from itertools import chain
 from pathlib import Path
 
-from grading.content.source import BEGIN, END, HEADS, Claim, Part, SourceCell, is_mark, read_source
+from grading.content.solution_stubs import BEGIN, END, is_mark
+from grading.content.source import HEADS, read_source
+from grading.content.source_cells import Claim, Part, SourceCell
 from labkit.notebook.course.cells import Definition, answered_in, is_stub
 from labkit.notebook.program.answers import REFERENCE_PROGRAM
 from labkit.notebook.program.project import Project

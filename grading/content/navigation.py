@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from grading.content.notebook import notebook_name
-from grading.content.source import Part, SourceCell
+from grading.content.source_cells import Part, SourceCell
 from labkit.command.update.notes import lab_of_notes, linked_notes
 from labkit.notebook.course.links import MAP_LINK, SEPARATOR
 

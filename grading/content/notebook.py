@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from grading.content.cell_ids import KINDS, assign_ids
-from grading.content.source import Part, SourceCell
+from grading.content.source_cells import Part, SourceCell
 from labkit.command.update.cells import checksum
 
 __all__ = ["KINDS", "METADATA", "TAGGED", "cell_ids", "checksum", "notebook_name", "notebook_text"]

@@ -17,20 +17,19 @@ from __future__ import annotations
 
 import os
 import warnings
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Generator
 from pathlib import Path
 from typing import Any
 
 import pytest
 from nbval.plugin import IPyNbFile
 
-from grading.classroom.report import printable
 from grading.content.course import ROOT
 from grading.content.installation import require_matching_kit
-from grading.lms.uploads import listed
-from grading.nbval import tables
-from grading.nbval.notebook import CheckCell, LabCell, LabNotebook, collector
-from grading.nbval.results import AwardedPoints, Points, result_of
+from grading.nbval.notebook import CheckCell, LabCell, LabNotebook
+from grading.nbval.notebook import collector as notebook_collector
+from grading.nbval.results import Points, result_of
+from grading.nbval.scoreboard import Scoreboard
 from grading.nbval.session import Collectors, Plan, argument_path, make_plan
 from grading.untrusted.judge import HOSTS
 from labkit.command.nbval_notebook import Unreadable
@@ -41,15 +40,13 @@ from labkit.notebook.course.lab import CourseError
 __all__ = ["CELL_TIMEOUT_S", "NBVAL_TIMEOUT_S", "CheckCell", "LabCell", "LabNotebook", "Points", "Unreadable"]
 
 TRUST = "labkit: submitted code runs with your permissions; only labkit-grader grade confines it to a sandbox"
-ALL_OR_NOTHING = (
-    "Each check cell earned all of its points or none, on all of the student's answers. "
-    "Pass --lab-judge for partial credit, and to judge each answer by itself."
-)
 
 PLAN = pytest.StashKey[Plan]()
 """The submissions that this run grades. Their paths are *claimed*: pytest's own search must skip them."""
+SCOREBOARD = pytest.StashKey[Scoreboard]()
+
+# Under these keys, other plugins can read the scoreboard's points and flags.
 TABLE = pytest.StashKey[list[Points]]()
-"""The points of each question that has run."""
 FLAGS = pytest.StashKey[dict[str, tuple[str, ...]]]()
 """The flags (warnings for the instructor) from the test items, by student."""
 
@@ -80,8 +77,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.stash[PLAN] = Plan()
-    config.stash[TABLE] = []
-    config.stash[FLAGS] = {}
+    scoreboard = config.stash[SCOREBOARD] = Scoreboard()
+    config.stash[TABLE] = scoreboard.points
+    config.stash[FLAGS] = scoreboard.flags
     if not _is_active(config):
         if config.option.lab_judge or config.option.students_csv:
             raise pytest.UsageError("--lab-judge and --students-csv need --nbval-lax or --nbval.")
@@ -91,7 +89,7 @@ def pytest_configure(config: pytest.Config) -> None:
         _require_writable(Path(name))
     set_cell_timeout(config)
     config.pluginmanager.import_plugin(PARALLEL_PLUGIN)
-    config.pluginmanager.register(_ResultCollector(config))
+    config.pluginmanager.register(scoreboard)
 
 
 def _require_writable(path: Path) -> None:
@@ -148,7 +146,7 @@ def pytest_collect_file(
     course = Path(parent.config.option.course)
     nodes = []
     for node in collected:
-        replacement = collector(file_path, parent, course) if isinstance(node, IPyNbFile) else None
+        replacement = notebook_collector(file_path, parent, course) if isinstance(node, IPyNbFile) else None
         nodes.append(replacement or node)
     return nodes
 
@@ -166,23 +164,6 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, Any]:
     return report
 
 
-class _ResultCollector:
-    """Gathers the results from the reports, which may come from the worker processes of xdist."""
-
-    def __init__(self, config: pytest.Config) -> None:
-        self._table = config.stash[TABLE]
-        self._flags = config.stash[FLAGS]
-
-    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        if not hasattr(report, "labkit_result"):
-            return
-        result = AwardedPoints.from_encoded(report.labkit_result)
-        if result.points:
-            self._table.append(result.points)
-        earlier = self._flags.get(result.student, ())
-        self._flags[result.student] = tuple(sorted({*earlier, *result.flags}))
-
-
 @pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_terminal_summary(
     terminalreporter: pytest.TerminalReporter, config: pytest.Config
@@ -193,43 +174,7 @@ def pytest_terminal_summary(
     if is_xdist_worker or config.option.collectonly:
         return
 
-    plan = config.stash[PLAN]
-    results = tables.in_order(config.stash[TABLE])
-    rows = tables.student_rows(plan, results, config.stash[FLAGS])
-    if results:
-        _print_section(
-            terminalreporter, "points, from the public checks only", tables.notebook_lines(results)
-        )
-    if rows:
-        _print_section(terminalreporter, "students", [*_notes(plan), *tables.student_lines(rows, plan.labs)])
-
-    if config.option.points_csv:
-        tables.write_points(Path(config.option.points_csv), results)
-    has_run = bool(results) or "failed" in terminalreporter.stats
-    if config.option.students_csv and has_run:  # a mistyped command must not erase the last scores
-        tables.write_students(Path(config.option.students_csv), rows, plan.labs)
-
-
-def _print_section(reporter: pytest.TerminalReporter, title: str, lines: Iterable[str]) -> None:
-    reporter.section(title)
-    for line in lines:
-        reporter.line(printable(line))
-
-
-def _notes(plan: Plan) -> Iterator[str]:
-    if plan.unowned:
-        yield f"These files were not read, and are in no student's folder: {listed(plan.unowned)}"
-    submitted_labs = {lab_id for student in plan.students for lab_id in student.lab_ids}
-    for lab_id in sorted(submitted_labs):
-        weights = plan.adaptation.weights(lab_id)
-        if weights.optional:
-            yield f"Optional, and not run: {', '.join(weights.optional)}"
-        if weights.points:
-            yield f"These questions have the public share of their [points]: {', '.join(weights.points)}"
-    if plan.judge is None:
-        yield ALL_OR_NOTHING
-    elif not plan.judge.grading.settings.is_secret:
-        yield "The seeds were not secret. To use those of grade, run pytest in the folder with course.toml."
+    config.stash[SCOREBOARD].publish(config.stash[PLAN], terminalreporter, config)
 
 
 def _is_active(config: pytest.Config) -> bool:

@@ -24,7 +24,8 @@ from grading.content.course import CourseLab, all_labs, open_lab
 from grading.nbval.files import GRADABLE_SUFFIXES, paths_below
 from grading.nbval.judge import Judge, JudgedLab, new_judge
 from grading.nbval.notebook import adaptation_of, lab_notebook, settings_path
-from grading.nbval.students import ClassFolder, Student, find_students, lab_of
+from grading.nbval.student_files import ClassFolder, Student
+from grading.nbval.students import find_students, lab_of
 from grading.nbval.submissions import LabWork, StudentWork, read_work
 from labkit.command.nbval_notebook import UnreadableNotebook
 

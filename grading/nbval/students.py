@@ -15,77 +15,29 @@ from __future__ import annotations
 
 import os
 import re
-from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from functools import cached_property
+from dataclasses import replace
 from pathlib import Path
 
 from grading.content.course import CourseLab
-from grading.lms.files import File
-from grading.lms.folder_names import without_versions
 from grading.lms.layouts import attribute
 from grading.lms.named_folders import ADVICE
 from grading.lms.upload_details import content
-from grading.lms.uploads import Upload, has_copies, listed
+from grading.lms.uploads import Upload, listed
 from grading.nbval.files import NO_FILE, examined, paths_below
+from grading.nbval.single_student import (
+    DOWNLOAD_NUMBER,
+    belongs_to_one_student,
+    is_in_course,
+    repeats_a_notebook,
+)
+from grading.nbval.student_files import MERGED_DOUBT, ClassFolder, Student
 from labkit.notebook.course.lab import COURSE
 
 COURSE_FOLDERS = ("labs", COURSE)
 HAND_IN_NAME = re.compile(r"lab(\d\d)-hand-in")
 """Matches the name of the archive that ``labkit hand-in`` writes, and captures the lab's number."""
-DOWNLOAD_NUMBER = re.compile(r"(?:\(\d+\)|-\d+)\.\w+$")
-"""Matches the ending that a browser gives to a repeated file name, as in "lab (1).zip" or "lab-1.zip"."""
-COLLECT_FIRST = "sort the files with labkit-grader collect first"
-MERGED_DOUBT = "{} were taken to be one student's work"
 UNNAMED_DOUBT = "the path does not identify a student"
-
-
-@dataclass
-class Student:
-    """One student's files, and the doubts about whose they are."""
-
-    name: str
-    uploads: dict[Path, Upload] = field(default_factory=dict)
-
-    @property
-    def doubts(self) -> list[str]:
-        """The reasons why the files may not all be this student's."""
-        # ``ADVICE`` suggests options of ``collect``, which pytest does not have.
-        doubts = [upload.origin.notes.replace(ADVICE, COLLECT_FIRST) for upload in self.uploads.values()]
-
-        # An entry is the path that named the student. If two, such as ada/ and ada.zip, have the same
-        # notebook, they may be from different people.
-        entries: dict[str, list[File]] = {}
-        for upload in self.notebooks().values():
-            entries.setdefault(upload.entry, []).append(upload.file)
-        if has_copies(entries.values()):
-            doubts.append(MERGED_DOUBT.format(listed(entries)))
-        return list(dict.fromkeys(filter(None, doubts)))
-
-    def notebooks(self) -> dict[Path, Upload]:
-        """Return the notebooks and archives, including those that cannot be read."""
-        return {path: upload for path, upload in self.uploads.items() if upload.file.is_notebook}
-
-
-@dataclass
-class ClassFolder:
-    """The students in the folder `root`, sorted by name, and the files that belong to none of them."""
-
-    root: Path
-    students: list[Student] = field(default_factory=list)
-    unowned: list[str] = field(default_factory=list)
-
-    def own_paths(self, student: Student) -> set[Path]:
-        """Return the student's files, and the folders that hold no other student's file."""
-        folders = {
-            folder for folder in _ancestor_folders(student) if self._student_counts_by_folder[folder] == 1
-        }
-        return folders.union(student.uploads)
-
-    @cached_property
-    def _student_counts_by_folder(self) -> Counter[Path]:
-        return Counter(folder for student in self.students for folder in _ancestor_folders(student))
 
 
 def find_students(
@@ -101,7 +53,7 @@ def find_students(
     path_by_reader = {file.read: path for file, path in zip(files, paths, strict=True)}
 
     _, uploads = attribute(files, course_folders | notebook_names, source=root.name)
-    if _belongs_to_one_student(uploads, course_folders):
+    if belongs_to_one_student(uploads, course_folders):
         uploads = _as_one_student(uploads, root.name)
 
     located = [(path_by_reader[upload.file.read], upload) for upload in _unassign_shared_folders(uploads)]
@@ -146,44 +98,6 @@ def _root(arguments: Sequence[Path], course_folders: Collection[str]) -> Path:
     return root
 
 
-def _belongs_to_one_student(uploads: Sequence[Upload], course_folders: Collection[str]) -> bool:
-    """Whether the folder holds one person's work, rather than that of a class."""
-    work = [upload for upload in uploads if content(upload).lab or content(upload).problem]
-    has_unclear_layout = any(upload.problem for upload in work)
-    if not work or has_unclear_layout:
-        return False
-    if _names_nobody(work):
-        return not _has_repeated_downloads(work)
-    return _are_renamed_notebooks(work, course_folders)
-
-
-def _names_nobody(work: Sequence[Upload]) -> bool:
-    """Whether the paths give no student's name, or only one generic name such as "backup"."""
-    names = {upload.student for upload in work if upload.student}
-    personal_names = map(without_versions, names)  # a generic name becomes ""
-    return len(names) <= 1 and not any(personal_names)
-
-
-def _are_renamed_notebooks(work: Sequence[Upload], course_folders: Collection[str]) -> bool:
-    """Whether the apparent students are just names that one person gave to the notebooks in a lab's folder.
-
-    If a notebook is there twice, the layout is LAB/STUDENT.ipynb instead.
-    """
-    is_in_course = all(_is_in_course(upload, course_folders) for upload in work)
-    renamed_labs = {content(upload).lab for upload in work if upload.student}
-    return is_in_course and len(renamed_labs) == 1 and not _repeats_a_notebook(work)
-
-
-def _has_repeated_downloads(work: Sequence[Upload]) -> bool:
-    """Whether a browser has numbered several students' files of the same name, as in ``lab (1).zip``."""
-    numbered = any(DOWNLOAD_NUMBER.search(upload.file.path) for upload in work)
-    return numbered and _repeats_a_notebook(work)
-
-
-def _repeats_a_notebook(uploads: Sequence[Upload]) -> bool:
-    return has_copies([upload.file] for upload in uploads)
-
-
 def _as_one_student(uploads: Sequence[Upload], student: str) -> list[Upload]:
     named = {upload.student: upload.file.path for upload in uploads if upload.student and content(upload).lab}
     doubt = MERGED_DOUBT.format(listed(named.values())) if len(named) > 1 else ""
@@ -202,14 +116,8 @@ def _unassign_shared_folders(uploads: Sequence[Upload]) -> list[Upload]:
         if is_directly_inside and may_be_shared:
             doubted.setdefault(upload.student, []).append(upload)
 
-    shared = {student for student, group in doubted.items() if _repeats_a_notebook(group)}
+    shared = {student for student, group in doubted.items() if repeats_a_notebook(group)}
     return [Upload(upload.file) if upload.student in shared else upload for upload in uploads]
-
-
-def _is_in_course(upload: Upload, course_folders: Collection[str]) -> bool:
-    """Whether a file is in a subfolder, and its path has only the course's own folders."""
-    folders = set(upload.file.parts[:-1])
-    return bool(folders) and folders.issubset(course_folders)
 
 
 def _named_by_path(upload: Upload, root: Path, course_folders: Collection[str]) -> Upload:
@@ -217,12 +125,8 @@ def _named_by_path(upload: Upload, root: Path, course_folders: Collection[str]) 
     folders = [name for name in upload.file.parts[:-1] if name not in course_folders]
     if upload.problem and folders:  # an unclear layout: x/ada/lab.ipynb gives "x/ada"
         name = "/".join(folders)
-    elif _is_in_course(upload, course_folders) and not DOWNLOAD_NUMBER.search(upload.file.path):
+    elif is_in_course(upload, course_folders) and not DOWNLOAD_NUMBER.search(upload.file.path):
         name = f"{root.name}/{upload.file.parts[0]}"  # keeps the notebooks of one course folder together
     else:
         name = upload.file.path
     return replace(upload, student=name).doubted(upload.problem or UNNAMED_DOUBT)
-
-
-def _ancestor_folders(student: Student) -> set[Path]:
-    return {folder for path in student.uploads for folder in path.parents}

@@ -28,13 +28,17 @@ def initialise_here(root: Path, *, new_secret: bool = False) -> Iterator[str]:
     """
     file = Path("course.toml")
     clone_file = sources_of(root) / "course.toml"
-    if root == PACKED or not clone_file.is_file():
+    has_clone_settings = root != PACKED and clone_file.is_file()
+    if not has_clone_settings:
         yield from initialise(root, file)
-        return
-    if Path.cwd().resolve() in (root.resolve(), clone_file.parent.resolve()):
-        yield from initialise(root, settings_file(root))  # the clone itself is the class folder
-        return
+    elif Path.cwd().resolve() in (root.resolve(), clone_file.parent.resolve()):  # we are in the clone
+        yield from initialise(root, settings_file(root))
+    else:
+        yield from _initialise_from_clone(root, file, clone_file, new_secret=new_secret)
 
+
+def _initialise_from_clone(root: Path, file: Path, clone_file: Path, *, new_secret: bool) -> Iterator[str]:
+    """Like ``initialise``, but start from the clone's settings and secret instead of the defaults."""
     clone_settings = read_settings(root, file=clone_file)
     if not file.exists():
         file.write_text(_with_own_secret(clone_file), encoding="utf-8")
@@ -62,23 +66,27 @@ def initialise(root: Path, file: Path, earlier_secret: Path | None = None) -> It
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_text(default_settings(), encoding="utf-8")
             yield f"Created {file}. Add the due dates and your late policy there."
-
-        secret = named_secret(root, file)
-        if secret is None:
-            raise CourseError(f'{file} names no secret. Add secret = "course-secret" under [grading].')
-        if secret.exists() and secret.read_bytes().strip():
-            yield f"{secret} already exists and was kept, because another secret could change grades."
-            return
-        _write_secret(secret, earlier_secret)
+        yield from _create_secret(root, file, earlier_secret)
     except OSError as error:
         raise CourseError(f"{error.filename} cannot be created: {error.strerror}") from error
 
-    yield f"Created {secret}. Do not share it with students, and keep it until all grades are final."
+
+def _create_secret(root: Path, file: Path, earlier_secret: Path | None) -> list[str]:
+    """Create the secret that the settings `file` names, unless it exists. Return status messages."""
+    path = named_secret(root, file)
+    if path is None:
+        raise CourseError(f'{file} names no secret. Add secret = "course-secret" under [grading].')
+    if path.exists() and path.read_bytes().strip():
+        return [f"{path} already exists and was kept, because another secret could change grades."]
+
+    _write_secret(path, earlier_secret)
+    messages = [f"Created {path}. Do not share it with students, and keep it until all grades are final."]
     if earlier_secret:
-        yield (
+        messages.append(
             f"It is a copy of {earlier_secret}, so a class that was graded with that secret keeps its seeds. "
-            f"If this is a new class, delete {secret} and run: labkit-grader init --new-secret"
+            f"If this is a new class, delete {path} and run: labkit-grader init --new-secret"
         )
+    return messages
 
 
 def default_settings() -> str:
@@ -86,12 +94,12 @@ def default_settings() -> str:
     return _with_own_secret(GRADING / "course.toml")
 
 
-def _write_secret(secret: Path, earlier_secret: Path | None) -> None:
+def _write_secret(path: Path, earlier_secret: Path | None) -> None:
     """Write a copy of `earlier_secret`, or a random secret, to a new file that only its owner can read."""
-    secret.parent.mkdir(parents=True, exist_ok=True)
+    path.parent.mkdir(parents=True, exist_ok=True)
     content = earlier_secret.read_bytes() if earlier_secret else f"{secrets.token_hex(32)}\n".encode()
-    secret.unlink(missing_ok=True)
-    with open(secret, "xb", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
+    path.unlink(missing_ok=True)
+    with open(path, "xb", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
         file.write(content)
 
 

@@ -22,7 +22,8 @@ from grading.lms.roster import Roster
 from grading.teaching import feedback, marker_folders
 from grading.teaching.class_folder import initialise, initialise_here
 from grading.teaching.handout import hand_out, release_solutions
-from grading.teaching.marking import add_sheets, markers_in
+from grading.teaching.marker_roster import markers_in
+from grading.teaching.marking import add_sheets
 from grading.teaching.sample import write_sample
 from grading.teaching.sample_project import project_beside
 from labkit.nodes.plain import counted

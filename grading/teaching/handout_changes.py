@@ -11,27 +11,19 @@ of the latest ones (``delivered``). A file with any other digest was edited in t
 
 from __future__ import annotations
 
-import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
-from grading.teaching.handout_pages import page_fingerprint
-from grading.teaching.handout_settings import NOTE_ID
-from grading.teaching.withheld_hints import PLACEHOLDER
-from labkit.command.update.cells import cell_digest, digest_of
+from grading.teaching.handout_fingerprints import have_same_content, released_cells
+from labkit.command.update.cells import digest_of
 from labkit.command.update.folder import learners_files
 from labkit.command.update.notes import lab_of_notes
 from labkit.command.update.record import WHOLE_FILE, UpdateRecord, read_record
-from labkit.command.update.stamp import read_stamp
 from labkit.command.update.unreleased import lab_of
 from labkit.notebook.course.cells import exercise_of, kind_of
 from labkit.notebook.course.folder import lab_folders
-from labkit.notebook.course.lab import HINTS_FILE, WITHHELD_KEY
-
-DAMAGED_JSON = (ValueError, LookupError, TypeError, AttributeError)
-"""The exceptions from reading JSON that is invalid or has an unexpected structure."""
 
 
 @dataclass(frozen=True)
@@ -84,32 +76,6 @@ def lab_ids(course: Path) -> set[str]:
     return {path.name[:2] for path in lab_folders(course)}
 
 
-def fingerprint(name: str, content: bytes) -> str:
-    """Return a digest that is the same for a file of the course and for its copy in any handout.
-
-    Their bytes can differ, because a handout adapts pages and notebooks to its labs and settings.
-    """
-    if name.endswith(".ipynb"):
-        return digest_of(" ".join(released_cells(content).values()))
-    content = content.replace(b"\r\n", b"\n")
-    if name.endswith(".md"):
-        return page_fingerprint(content.decode(errors="surrogateescape"))
-    return digest_of(content)
-
-
-def released_cells(content: bytes) -> Mapping[str, str]:
-    """Return the digests of a notebook's cells before any edits, by id, or {} if the notebook is damaged."""
-    try:
-        notebook = json.loads(content)
-        digests = read_stamp(notebook).cells  # the digests that were stored in the notebook
-        if not digests:
-            digests = {cell["id"]: cell_digest("".join(cell["source"])) for cell in notebook["cells"]}
-        # Skip the cells that a handout adds to announce a setting, such as "this notebook is optional".
-        return {cell_id: digest for cell_id, digest in digests.items() if NOTE_ID not in cell_id}
-    except DAMAGED_JSON:
-        return {}
-
-
 def _is_compared(name: str, common_labs: set[str]) -> bool:
     """Whether a file can count as changed: it is not generated, and its lab, if any, is in both versions."""
     lab = lab_of(name)
@@ -128,9 +94,7 @@ def _change(name: str, old: bytes, new: bytes, record: UpdateRecord) -> FileChan
         # An update leaves an edited file alone unless the course has a new version of it.
         keeps_edits = record.delivered.get(name) == digest_of(new)
         return None if keeps_edits else FileChange(name, "changed", is_edited=True)
-    if fingerprint(name, old) == fingerprint(name, new):
-        return None
-    if name.endswith(HINTS_FILE) and _have_same_hints(old, new):
+    if have_same_content(name, old, new):
         return None
     if name.endswith(".ipynb"):
         return FileChange(name, "changed", exercises=_changed_exercises(old, new))
@@ -152,19 +116,3 @@ def _is_edited(name: str, content: bytes, record: UpdateRecord) -> bool:
     written_digests = record.known.get(name, {}).get(WHOLE_FILE, ())
     current_digests = {digest_of(content), digest_of(content.replace(b"\r\n", b"\n"))}
     return current_digests.isdisjoint(written_digests)
-
-
-def _have_same_hints(old: bytes, new: bytes) -> bool:
-    """Whether two hints files differ only in which hints they withhold."""
-    try:
-        before = json.loads(old)
-        after = json.loads(new)
-        exercises = (before.keys() | after.keys()) - {WITHHELD_KEY}
-        for exercise in exercises:
-            for old_hint, new_hint in zip(before[exercise], after[exercise], strict=True):
-                is_withheld = PLACEHOLDER in (old_hint, new_hint)
-                if old_hint != new_hint and not is_withheld:
-                    return False
-    except DAMAGED_JSON:
-        return False
-    return True

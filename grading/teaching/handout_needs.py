@@ -14,7 +14,7 @@ from pathlib import Path
 from grading.classroom.adaptation import Adaptation, short_name
 from grading.classroom.weights import questions_in
 from grading.content.course import CourseLab
-from grading.teaching.handout_source import HandoutConflict
+from grading.teaching.handout_conflicts import HandoutConflict
 from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.course.prerequisites import read_listing
@@ -22,7 +22,13 @@ from labkit.notebook.program.answers import earlier_labs
 from labkit.notebook.program.earlier import used_answers
 
 NEEDS_FILE = "needs.toml"
-"""For each notebook of a lab, it lists the notebooks of earlier labs whose answers the checks run."""
+"""For each notebook of a lab, it lists the notebooks of earlier labs whose answers the checks run::
+
+    07a = ["05a", "05b"]
+    07b = []
+
+These are *short names*: the start of the notebooks' file names.
+"""
 
 
 def missing_prerequisite_notices(labs: Mapping[str, CourseLab], handed_out: Collection[str]) -> Iterator[str]:
@@ -87,21 +93,22 @@ def unmet_needs(
 
 
 def needed_exercises(lab: CourseLab, notebook: str, labs: Mapping[str, CourseLab]) -> Iterator[str]:
-    """Yield the exercises of other notebooks that a notebook needs.
-
-    Without an entry in ``needs.toml``, it needs every exercise of the labs that its lab builds on.
-    """
+    """Yield the ids of the other notebooks' exercises that the notebook with this file name needs."""
     for cell in lab.cells_by_notebook[notebook]:
         if cell.is_code:
             student_source = cell.released
             yield from used_answers(student_source)
+    yield from _needed_from_earlier_labs(lab, notebook, labs)
 
+
+def _needed_from_earlier_labs(lab: CourseLab, notebook: str, labs: Mapping[str, CourseLab]) -> Iterator[str]:
+    """Without an entry in ``needs.toml``, a notebook needs every exercise of the labs that it builds on."""
     path = lab.own / NEEDS_FILE
     needs = tomllib.loads(path.read_text(encoding="utf-8")) if path.exists() else {}
     declared = needs.get(short_name(notebook))
     for earlier in _labs_built_on(lab, labs):
-        for name, earlier_notebook in zip(earlier.cells_by_notebook, earlier.parts, strict=True):
-            if declared is None or short_name(name) in declared:
+        for file_name, earlier_notebook in earlier.parts_by_file_name.items():
+            if declared is None or short_name(file_name) in declared:
                 yield from earlier_notebook.exercises
 
 

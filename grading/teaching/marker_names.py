@@ -13,7 +13,7 @@ from collections.abc import Collection, Mapping, Sequence
 
 from grading.classroom.mark_sheets import marker_folder
 from grading.classroom.names import word_characters
-from grading.teaching.marker_folders import Listing
+from grading.teaching.marker_listing import Listing
 from labkit.notebook.course.lab import CourseError
 
 MARKER_LENGTH_MAX = 60

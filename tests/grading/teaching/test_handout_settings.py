@@ -11,7 +11,7 @@ from grading.__main__ import main
 from grading.classroom.adaptation import parse_adaptation
 from grading.content.course import ROOT, open_lab
 from grading.hub.command import release_labs
-from grading.teaching import handout
+from grading.teaching import handout_writing
 from grading.teaching.handout_needs import (
     NEEDS_FILE,
     missing_prerequisite_notices,
@@ -57,7 +57,7 @@ def answer():
 
 @pytest.mark.slow
 def test_a_students_folder_follows_each_change_and_keeps_the_work(instructor, monkeypatch):
-    monkeypatch.setattr(handout, "source_of", lambda _: PACKAGE_FILE)  # it allows the fewest changes
+    monkeypatch.setattr(handout_writing, "source_of", lambda _: PACKAGE_FILE)  # it allows the fewest changes
     deliver(instructor, "")
     answer()
     assert "Lab 90 has 13 points" in deliver(instructor, SETTINGS)

@@ -13,7 +13,7 @@ from grading.__main__ import main
 from grading.authoring.build import build
 from grading.content.course import open_lab
 from grading.hub import command as hub
-from grading.teaching import handout, handout_source
+from grading.teaching import handout_source, handout_writing
 from grading.teaching.handout_source import PACKAGE_FILE, SOURCE_FILE, source_of
 from labkit.notebook.course.lab import PACKED
 from labkit.notebook.course.minimum_kit import DECLARATION, SUPPORTED, minimum_kit
@@ -47,7 +47,7 @@ def add_paragraph(root):
 
 
 def set_version(monkeypatch, version):
-    monkeypatch.setattr(handout, "installed_version", lambda: version)
+    monkeypatch.setattr(handout_writing, "installed_version", lambda: version)
 
 
 def refusal(instructor):
@@ -126,7 +126,7 @@ def test_an_edit_in_the_handout_stops_only_an_update_that_would_replace_it(instr
 @pytest.mark.slow
 @pytest.mark.parametrize(("version", "reason"), [("2", "of the same version"), ("3", "never had")])
 def test_a_wheel_may_upgrade_the_labs_but_not_undo_edits(instructor, colleague, monkeypatch, version, reason):
-    monkeypatch.setattr(handout, "source_of", lambda root: PACKAGE_FILE)
+    monkeypatch.setattr(handout_writing, "source_of", lambda root: PACKAGE_FILE)
     set_version(monkeypatch, "1")
     instructor.run("handout", HANDOUT)
     add_paragraph(instructor.lab.lab.root)

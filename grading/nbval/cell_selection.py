@@ -1,0 +1,83 @@
+"""Decide which cells run when a submitted notebook is graded under nbval.
+
+A cell's id gives its kind. The student's *program* is made of the answer cells and the code that supports
+them, whereas a *demonstration* cell only shows something. The *handout* is the notebook as students got it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from grading.classroom.notebooks import Notebook
+from grading.classroom.work import Work
+from grading.content.course import CourseLab
+from labkit.command.nbval_outputs import names_read
+from labkit.command.update.cells import cell_digest
+from labkit.loading.statements import parsed
+from labkit.notebook.course.cells import Cell, is_in_program, kind_of
+from labkit.notebook.program.dataflow import Dataflow
+
+
+class HandoutCells(NamedTuple):
+    """The cells that come from the handout, because the student may have edited or deleted them."""
+
+    missing_setup: list[Cell]
+    """These run before the submitted cells."""
+    check_sources: dict[str, str]
+    """The code to run for each check cell, by the cell's id."""
+
+
+def cells_from_handout(lab: CourseLab, submitted: Notebook) -> HandoutCells:
+    """Return the original setup and check cells for a submitted notebook."""
+    cells = submitted.content.cells
+    handout = [Cell(lab.ids[cell], cell.released) for cell in lab.parts[submitted.number].cells]
+    preamble = _code_to_register_program(lab, cells) if lab.project else ""
+    check_sources = {cell.id: preamble + cell.source for cell in handout if kind_of(cell.id) == "check"}
+    return HandoutCells(_missing_setup_cells(handout, cells), check_sources)
+
+
+def _missing_setup_cells(handout: Sequence[Cell], submitted: Sequence[Cell]) -> list[Cell]:
+    """Return the handout's setup cells and provided ("given") code that the student changed or deleted."""
+    submitted_sources = {cell.source.strip() for cell in submitted if cell.cell_type == "code"}
+    setup_cells = [cell for cell in handout if kind_of(cell.id) in ("setup", "given")]
+    return [cell for cell in setup_cells if cell.source not in submitted_sources]
+
+
+def cells_worth_running(lab: CourseLab, cells: Sequence[Cell]) -> set[Cell]:
+    """Return the program, the cells that the student edited, and the demonstrations that those depend on."""
+    chosen: set[Cell] = set()
+    needed_names = {"*"}  # a star import may provide any name
+    for cell in reversed(cells):  # backwards, so that the use of a name is seen before its definition
+        if cell.cell_type != "code" or kind_of(cell.id) == "check":
+            continue
+        is_edited = cell_digest(cell.source) not in lab.ids_by_digest
+        defines_needed_name = not needed_names.isdisjoint(Dataflow(parsed(cell.source).text).assigned)
+        # A "predict" cell asks the student to guess a result. The cell that reveals it raises without it.
+        asks_for_prediction = kind_of(cell.id) == "predict"
+        if is_in_program(cell) or is_edited or defines_needed_name or asks_for_prediction:
+            chosen.add(cell)
+            needed_names |= names_read(cell)
+    return chosen
+
+
+def _code_to_register_program(lab: CourseLab, cells: Sequence[Cell]) -> str:
+    """Return code to prepend to check cells. The code registers a project's program cells with labkit.
+
+    A project is a lab whose answer is one whole program. A check must see all of it, including cells that
+    have not run yet. So each cell gets a line such as ``recorder.note("class Server(Node): ...", None)``.
+    """
+    # labkit's recorder tracks the cells that have run. This expression reaches it without defining a name.
+    recorder = '__import__("importlib").import_module("labkit.notebook.program.exercise").recorder'
+    return "".join(f"{recorder}.note({source!r}, None)\n" for source in _project_sources(lab, cells))
+
+
+def _project_sources(lab: CourseLab, cells: Sequence[Cell]) -> list[str]:
+    """Return the source of each cell of a project's program, or [] if it is in a file or is not written."""
+    work = Work(lab, {0: cells})  # a project has a single notebook
+    exercise = next(iter(lab.exercises))  # any will do, because they share the program
+    if work.code is None or work.code.file_text or work.code.unwritten:
+        return []
+    in_grading_order = work.order(exercise).as_checked(exercise)
+    sources = [cell.source for cell in in_grading_order if is_in_program(cell)]
+    return sources[:-1]  # labkit appends a last cell of its own, which marks the classes as answers

@@ -1,0 +1,69 @@
+"""The files of a class, grouped by student, as ``students.find_students`` returns them.
+
+An ``Upload`` is a file with the student that its path suggests. A *doubt* warns that this guess may be wrong.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+from functools import cached_property
+from pathlib import Path
+
+from grading.lms.files import File
+from grading.lms.named_folders import ADVICE
+from grading.lms.uploads import Upload, has_copies, listed
+
+COLLECT_FIRST = "sort the files with labkit-grader collect first"
+MERGED_DOUBT = "{} were taken to be one student's work"
+
+
+@dataclass
+class Student:
+    """One student's files, and the doubts about whose they are."""
+
+    name: str
+    uploads: dict[Path, Upload] = field(default_factory=dict)
+
+    @property
+    def doubts(self) -> list[str]:
+        """The reasons why the files may not all be this student's."""
+        # ``ADVICE`` suggests options of ``collect``, which pytest does not have.
+        doubts = [upload.origin.notes.replace(ADVICE, COLLECT_FIRST) for upload in self.uploads.values()]
+
+        # An entry is the path that named the student. If two, such as ada/ and ada.zip, have the same
+        # notebook, they may be from different people.
+        entries: dict[str, list[File]] = {}
+        for upload in self.notebooks().values():
+            entries.setdefault(upload.entry, []).append(upload.file)
+        if has_copies(entries.values()):
+            doubts.append(MERGED_DOUBT.format(listed(entries)))
+        return list(dict.fromkeys(filter(None, doubts)))
+
+    def notebooks(self) -> dict[Path, Upload]:
+        """Return the notebooks and archives, including those that cannot be read."""
+        return {path: upload for path, upload in self.uploads.items() if upload.file.is_notebook}
+
+
+@dataclass
+class ClassFolder:
+    """The students in the folder `root`, sorted by name, and the files that belong to none of them."""
+
+    root: Path
+    students: list[Student] = field(default_factory=list)
+    unowned: list[str] = field(default_factory=list)
+
+    def own_paths(self, student: Student) -> set[Path]:
+        """Return the student's files, and the folders that hold no other student's file."""
+        folders = {
+            folder for folder in _ancestor_folders(student) if self._student_counts_by_folder[folder] == 1
+        }
+        return folders.union(student.uploads)
+
+    @cached_property
+    def _student_counts_by_folder(self) -> Counter[Path]:
+        return Counter(folder for student in self.students for folder in _ancestor_folders(student))
+
+
+def _ancestor_folders(student: Student) -> set[Path]:
+    return {folder for path in student.uploads for folder in path.parents}

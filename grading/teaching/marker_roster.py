@@ -1,0 +1,61 @@
+"""Read who marks whom from a column of the *roster*, the class list. A *marker* grades by hand::
+
+    Name,Username,TA
+    Ada Okafor,ada,Ann
+    Cem Kaya,cem, ann
+
+For the heading "TA", ``markers_in`` returns ``{"ada": "Ann", "cem": "Ann"}``.
+"""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections.abc import Sequence
+
+from grading.classroom.marks import FORMULA_ERROR
+from grading.classroom.record import Record
+from grading.classroom.report import label
+from grading.classroom.tables import heading_key
+from grading.lms.export import match_class
+from grading.lms.roster import Roster
+from grading.teaching.marker_names import file_name, name_key
+from labkit.notebook.course.lab import CourseError
+
+NO_MARKER = re.compile(rf"(?i)#?N/A|#NV|{FORMULA_ERROR.pattern}")
+"""The error values that a spreadsheet's lookup leaves if it finds no marker, such as "#N/A"."""
+
+
+def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[str, str]:
+    """Map students to their markers in a column of the roster. Omit those without a certain row or a value.
+
+    Values that differ only in case, spacing or Unicode form are one marker.
+    """
+    table = roster.table
+    column = table.require(heading)
+    headings = [heading_key(text) for text in table.header]
+    if headings.count(heading_key(heading)) > 1:
+        raise CourseError(f"{table.name} has two columns {heading!r}. Rename one of them.")
+
+    matches = match_class(records, roster)
+    marker_by_student = {}
+    first_spellings: dict[str, str] = {}  # by the normalized name of the marker's folder
+    for record in records:
+        match = matches[label(record)]
+        may_be_someone_else = bool(match.doubt)
+        if match.row is None or may_be_someone_else:
+            continue
+        cell = roster.rows[match.row][column]
+        spelling = " ".join(unicodedata.normalize("NFC", cell).split())
+        name = file_name(spelling)
+        if not name or NO_MARKER.fullmatch(unicodedata.normalize("NFKC", spelling)):
+            continue
+
+        first_spelling = first_spellings.setdefault(name_key(name), spelling)
+        if name_key(first_spelling) != name_key(spelling):
+            raise CourseError(
+                f"The markers {first_spelling!r} and {spelling!r} in {table.name} would share a folder. "
+                "Write them alike, or give them different names."
+            )
+        marker_by_student[record["student"]] = file_name(first_spelling)
+    return marker_by_student
