@@ -27,8 +27,9 @@ from typing import Any, NamedTuple
 
 from labkit.cluster.fleet import Fleet
 from labkit.cluster.host.codec import pack
+from labkit.cluster.host.lag import lag_ms
 from labkit.cluster.links import Links
-from labkit.cluster.merge import ENDS, Decoder, history_of, lag_ms
+from labkit.cluster.merge import ENDS, Decoder, history_of
 from labkit.cluster.process import ClusterError
 from labkit.cluster.program_source import program_of
 from labkit.cluster.recording import Recording, load_recording
@@ -104,7 +105,7 @@ class Cluster:
             time_scale=time_scale,
         )
         self._watch = Watch(self._fleet, system, Decoder(classes), self._derive)
-        self.facts = self._watch.facts
+        self.facts = self._watch.invariants.facts
         self.faults = self._watch.faults
         self.used_at = time.monotonic()
         """When the cluster was last given a command, awaited or observed, by ``time.monotonic``."""
@@ -126,7 +127,7 @@ class Cluster:
 
         Starts, crashes, pauses and resumes are never left out. Unlike ``trace``, this stays cheap.
         """
-        return self._watch.since(place, most)
+        return self._watch.sample_for_display(place, most)
 
     def unread_events(self, positions: dict[str, int]) -> list[Event]:
         """Return every event since the last call with the same `positions`, which start as an empty dict.
@@ -137,12 +138,12 @@ class Cluster:
 
     def events_since(self, time_ms: float) -> list[Event]:
         """Return the events from scenario time `time_ms` on. This is cheaper than ``trace``."""
-        return self._watch.events_since(time_ms * 1000 * self.time_scale)
+        return self._watch.events_from_time(time_ms * 1000 * self.time_scale)
 
     @property
     def history(self) -> History:
         """The client operations so far."""
-        return history_of(self._watch.client_events(), self._watch.unwritten_exercise)
+        return history_of(self._watch.client_events(), self._watch.invariants.unwritten_exercise)
 
     @property
     def violation(self) -> Violation | None:
@@ -233,7 +234,7 @@ class Cluster:
         deadline = time.monotonic() + timeout_s
         while not condition():
             self._step()
-            if self._watch.has_violation:
+            if self._watch.invariants.has_violation:
                 return False
             self._use_fleet()  # raises if closed: the condition could never become true
             if time.monotonic() >= deadline:
@@ -249,7 +250,7 @@ class Cluster:
         """Wait until scenario time `until_ms` or the first violation, and return self. Use with ``await``."""
         while self.now_ms < until_ms:
             self._step()
-            if self._watch.has_violation:
+            if self._watch.invariants.has_violation:
                 break
             remaining_s = max(0, until_ms - self.now_ms) / 1000 * self.time_scale
             await asyncio.sleep(min(POLL_INTERVAL_S, remaining_s))

@@ -8,21 +8,28 @@ process at a *place*, which is its id for a machine. Four commands (RPCs to ``ho
 3. "locate": all running members learn each other's addresses.
 4. "start": the member begins to run handlers, and appends one *row* to its log for each event.
 
+A member goes through these states::
+
+    state                   member.up   process.dead    in _unreaped_processes
+    running or paused       yes         no              yes
+    has logged a crash      no          soon            yes
+    died without notice     yes         yes             yes
+    reaped (cleaned up)     no          yes             no
+
 Every call to a process has a timeout.
 """
 
 from __future__ import annotations
 
-import secrets
 import weakref
 from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import wait
-from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
+from labkit.cluster.boot_settings import BootSettings
 from labkit.cluster.host.clock import Clock, monotonic_ns
-from labkit.cluster.host.config import Change, IncarnationConfig, PrepareRequest
+from labkit.cluster.host.config import Change, PrepareRequest
 from labkit.cluster.host.machine import machine_name
 from labkit.cluster.host.record import Row, log_name
 from labkit.cluster.launchers import hold, launcher_for
@@ -40,7 +47,6 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes.loading_guard import refuse_while_loading
 from labkit.nodes.message import NodeId
 from labkit.nodes.system import Members, System
-from labkit.nodes.trace import KIND
 from labkit.runs.network import Link, Network
 
 BOOT_TIMEOUT_S = 60
@@ -48,7 +54,6 @@ RESPONSE_TIMEOUT_S = 2
 OBSERVE_TIMEOUT_S = 0.5
 LINK_CHANGE_LEAD_US = 50_000
 """How far in the future a link change takes effect, so that every member receives it in time."""
-SECRET_BYTES = 32
 
 
 class Fleet:
@@ -81,23 +86,17 @@ class Fleet:
         self.late_us = 0
         """The longest delay with which a member has applied a link change."""
 
-        # The settings that every new process receives.
-        self._encoded_bundle = bundle.encoded()
-        self._encoded_system = system.encoded()
-        self._link = link
-        self._seed = seed
-        self._secret = secrets.token_bytes(SECRET_BYTES)
-        self._time_scale = time_scale
+        self._settings = BootSettings(bundle.encoded(), system.encoded(), link, seed, time_scale)
 
-        self._processes: dict[NodeId, Process] = {}  # the processes that still need to be cleaned up
+        self._unreaped_processes: dict[NodeId, Process] = {}
 
         release_launcher = hold(self._launcher)  # keeps Ray from shutting down as idle
         self._finalizer = weakref.finalize(
-            self, _clean_up, self._processes, self._launcher, self._folder, release_launcher
+            self, _clean_up, self._unreaped_processes, self._launcher, self._folder, release_launcher
         )
         try:
             self.members = self._assign_machines(system)
-            self._launcher.preload(self._encoded_bundle)
+            self._launcher.preload(self._settings.encoded_bundle)
             self._boot(self.members.values())
         except BaseException:
             self._finalizer()
@@ -136,9 +135,9 @@ class Fleet:
         already_up = {member_id for member_id, member in self.members.items() if member.up}
         running = already_up | starting.keys()
         addresses = {member_id: self.members[member_id].address for member_id in running}
-        self._broadcast(running, "locate", addresses)
+        self._call_reachable(running, "locate", addresses)
 
-        self._call_all(starting, "start")
+        self._call_all_or_raise(starting, "start")
         for member in starting.values():
             member.up = True
 
@@ -149,9 +148,9 @@ class Fleet:
         """Give each member a new process. Return the machine name that each process reports."""
         for member_id, member in members.items():
             member.process = self._launcher.take(member.place)
-            self._processes[member_id] = member.process
+            self._unreaped_processes[member_id] = member.process
 
-        hellos = self._call_all(members, "hello", timeout_s=BOOT_TIMEOUT_S)
+        hellos = self._call_all_or_raise(members, "hello", timeout_s=BOOT_TIMEOUT_S)
         for member_id, member in members.items():
             member.incarnation += 1
             member.state_request = None
@@ -182,24 +181,7 @@ class Fleet:
             epoch_us, error_us = clock_offset(member.id, member.process, self.clock.now_us)
             self.skew_us = max(self.skew_us, error_us)
 
-        settings = IncarnationConfig(
-            id=member.id,
-            number=member.incarnation,
-            seed=self._seed,
-            secret=self._secret,
-            folder=str(Path(member.log).parent),
-            epoch_us=epoch_us,
-            clock=member.clock,
-            time_scale=self._time_scale,
-            sent=sum(row[KIND] == "send" for row in member.rows),
-        )
-        return PrepareRequest(
-            bundle=self._encoded_bundle,
-            system=self._encoded_system,
-            link=asdict(self._link),
-            changes=self.changes,
-            incarnation=asdict(settings),
-        )
+        return self._settings.request_for(member, epoch_us, self.changes)
 
     def kill(self, member_id: NodeId) -> list[Row]:
         """Kill a member with SIGKILL, and return its unread log rows."""
@@ -214,7 +196,7 @@ class Fleet:
 
     def restart(self, member_id: NodeId) -> list[Row]:
         """Start a new process on the member's existing storage. Return the old process's unread rows."""
-        has_old_process = member_id in self._processes
+        has_old_process = member_id in self._unreaped_processes
         rows = self.kill(member_id) if has_old_process else []
         self._boot([self.members[member_id]])
         return rows
@@ -237,9 +219,8 @@ class Fleet:
         crashed_by_reason: dict[str, list[NodeId]] = {}
         for member in self.members.values():
             # Check this before reading, so that the log of a dead process is known to be complete.
-            is_dead = member.id in self._processes and member.process.dead.is_set()
-            was_ever_started = member.incarnation > 0
-            if was_ever_started:
+            is_dead = member.id in self._unreaped_processes and member.process.dead.is_set()
+            if member.was_ever_started:
                 rows += member.read()
             if is_dead:
                 if member.up:  # killed by the OS or by an error: its log has no crash row
@@ -258,18 +239,17 @@ class Fleet:
 
     def _reap(self, member: LiveMember) -> list[Row]:
         """Clean up a member's dead process, and return its unread log rows."""
-        self._processes.pop(member.id, None)
+        self._unreaped_processes.pop(member.id, None)
         return member.reap(self.clock.now_us())
 
     def close(self) -> list[Row]:
         """Stop all processes, and return their unread log rows."""
-        for process in self._processes.values():
+        for process in self._unreaped_processes.values():
             process.end()
 
         rows: list[Row] = []
         for member in self.members.values():
-            was_ever_started = member.incarnation > 0
-            if was_ever_started:
+            if member.was_ever_started:
                 rows += member.read()
 
         self._finalizer()
@@ -289,7 +269,7 @@ class Fleet:
         at_us = self.clock.now_us() + LINK_CHANGE_LEAD_US
         running = [member_id for member_id, member in self.members.items() if member.up]
         sequence_number = len(self.changes)
-        responses = self._broadcast(running, "change_links", sequence_number, change, at_us)
+        responses = self._call_reachable(running, "change_links", sequence_number, change, at_us)
         for applied_us in responses.values():
             self.late_us = max(self.late_us, applied_us - at_us)
         return at_us
@@ -318,7 +298,7 @@ class Fleet:
             member.receive_state(self._classes)
         return {member.id: member.last_state if member.up else {} for member in members}
 
-    def _broadcast(self, ids: Iterable[NodeId], command: str, *args: Any) -> dict[NodeId, Any]:
+    def _call_reachable(self, ids: Iterable[NodeId], command: str, *args: Any) -> dict[NodeId, Any]:
         """Send a command to the members in `ids`. Paused or unreachable members run the command later."""
         awaited = {}
         for member_id in ids:
@@ -334,7 +314,7 @@ class Fleet:
                 del awaited[member_id]
         return wait_for_responses(awaited, RESPONSE_TIMEOUT_S, command)
 
-    def _call_all(
+    def _call_all_or_raise(
         self,
         members: Mapping[NodeId, LiveMember],
         command: str,

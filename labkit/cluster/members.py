@@ -10,20 +10,16 @@ from collections.abc import Mapping
 from concurrent.futures import Future
 from typing import Any
 
-from labkit.cluster.host.codec import pack, saved_names, unpack
-from labkit.cluster.host.record import EFFECT_COUNT, EFFECT_KINDS, READ_BYTES, Row, parse
+from labkit.cluster.host.codec import unpack
+from labkit.cluster.host.record import Row
+from labkit.cluster.member_log import MemberLogReader
 from labkit.cluster.process import Process
-from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId
-from labkit.nodes.trace import DATA, KIND, TIME
+from labkit.nodes.trace import KIND
 
 
 class LiveMember:
-    """A node or client, with its current process and its log. The ``Fleet`` sets the process's attributes.
-
-    A live display shows only recent events, so the log is parsed lazily. ``read`` returns only the newest
-    rows and the *urgent* ones, such as crashes and errors. ``rows`` parses and returns all of them.
-    """
+    """A node or client, with its current process and its log. The ``Fleet`` sets the process's attributes."""
 
     eager_bytes = 8_000
     """``read`` returns every row in this many bytes at the end of each chunk that it reads."""
@@ -44,11 +40,12 @@ class LiveMember:
         self.state_request: Future[bytes] | None = None  # an "observe" command whose response is unread
         self.last_state: dict[str, Any] = {}
 
-        self._log_offset = 0
-        self._rows: list[Row] = []
-        self._unparsed_chunks: list[bytes] = []
-        self._saves: dict[str, bytes] = {}
-        self._rows_scanned_for_saves = 0
+        self.log_reader = MemberLogReader(log)
+
+    @property
+    def was_ever_started(self) -> bool:
+        """Whether the member has had a process, and can therefore have a log."""
+        return self.incarnation > 0
 
     def request_state(self) -> None:
         """Ask a running member for its public state, unless such a request is already in flight."""
@@ -67,17 +64,7 @@ class LiveMember:
 
     def read(self) -> list[Row]:
         """Read the new part of the log, and return its newest and urgent rows. A crash row clears ``up``."""
-        new_rows: list[Row] = []
-        has_more = True
-        while has_more:
-            chunk = self.process.read(self.log, self._log_offset)
-            rows, complete_bytes = parse(chunk, urgent_only_until=len(chunk) - self.eager_bytes)
-            new_rows += rows
-            self._log_offset += complete_bytes
-            self._unparsed_chunks.append(chunk[:complete_bytes])
-            # Stop at a short read. Waiting for an empty one could take forever if the node is busy.
-            has_more = complete_bytes > 0 and len(chunk) == READ_BYTES
-
+        new_rows = self.log_reader.read_new(self.process, self.eager_bytes)
         if self.up and any(row[KIND] == "crash" for row in new_rows):
             self.up = False
         return new_rows
@@ -85,63 +72,15 @@ class LiveMember:
     @property
     def rows(self) -> list[Row]:
         """All rows read from the log so far."""
-        with without_collection():  # garbage collection would double the parsing time and free nothing
-            new_rows: list[Row] = []
-            for chunk in self._unparsed_chunks:
-                rows, _ = parse(chunk)
-                new_rows += rows
-            self._rows += new_rows  # all at once, so that an interrupt during parsing duplicates no rows
-            self._unparsed_chunks.clear()
-        return self._rows
-
-    def latest_saves(self) -> dict[str, bytes]:
-        """Return, for each name in the node's storage, the payload of the last row that saved it."""
-        rows = self.rows
-        for row in rows[self._rows_scanned_for_saves :]:
-            if row[KIND] == "save":
-                self._saves.update((name, row[DATA]) for name in saved_names(row[DATA]))
-        self._rows_scanned_for_saves = len(rows)
-        return self._saves
+        return self.log_reader.all_rows()
 
     def reap(self, now_us: int) -> list[Row]:
         """Clean up a dead process. Return its unread rows, plus a crash row if the log has none."""
         self.process.end()
         new_rows = self.read()
         if self.up:
-            crash_row = self._crash_row(now_us)
-            new_rows.append(crash_row)
-            self.rows.append(crash_row)
+            new_rows.append(self.log_reader.append_crash(self.id, now_us))
 
         self.up = False
         self.paused = False
         return new_rows
-
-    def _crash_row(self, now_us: int) -> Row:
-        """Build the row for a crash that the process could not log. "within" means inside a handler."""
-        effects_applied = self._effects_of_interrupted_handler()
-        last_us = self.rows[-1][TIME] if self.rows else 0  # there may be no rows if the machine was lost
-        time_us = max(now_us, last_us + 1)
-
-        peer = None
-        data = None if effects_applied is None else "within"
-        event_id = effects_applied or 0
-        return [time_us, "crash", self.id, peer, pack(data), event_id]
-
-    def _effects_of_interrupted_handler(self) -> int | None:
-        """Count the sends, saves and other effects that the last handler applied before the process died.
-
-        Returns None if the process did not die partway through a handler.
-        """
-        rows = self.rows
-        if not rows:
-            return None
-
-        last_handler = max(index for index, row in enumerate(rows) if _ran_handler(row))
-        expected = rows[last_handler][EFFECT_COUNT]
-        applied = sum(row[KIND] in EFFECT_KINDS for row in rows[last_handler:])
-        return applied if applied < expected else None
-
-
-def _ran_handler(row: Row) -> bool:
-    """Whether the row's event ran a handler. Only such a row has a count of effects."""
-    return len(row) > EFFECT_COUNT and row[EFFECT_COUNT] is not None

@@ -1,4 +1,4 @@
-"""Merge the logs of a cluster's processes into one trace and one history, and check their invariants.
+"""Merge the logs of a cluster's processes into one trace and one history.
 
 The *trace* lists the events of all nodes, and the *history* lists the clients' operations. A log has one
 *row* for each event of its node, ``(time_us, kind, node, peer, data, id)`` (see ``host.record``). A typical
@@ -16,26 +16,16 @@ logged before its message leaves.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from labkit.cluster.host.codec import unpack
 from labkit.cluster.host.record import MACHINE_NS, TRACE_FIELDS, Row
-from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, FactBook, Violation
+from labkit.cluster.invariants import FAILURE_KINDS
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import NetworkChange
-from labkit.nodes.trace import ID, KIND, TIME, Event, Trace
-from labkit.runs.runtime import Derive
-
-FAILURE_KINDS = {"error": RAISED, "unwritten": UNWRITTEN, "storm": STORM}
-"""Maps each kind of log row that reports a failure to the name of the violated invariant.
-
-A handler raised an exception ("error") or reached an exercise that the student has not written ("unwritten"),
-or a node filled its log ("storm").
-
-In a trace, all of these become "error" events, whose ``id`` is the position of their kind in this dict.
-"""
+from labkit.nodes.trace import ID, KIND, TIME, Trace
 
 ENDS = ("ok", "fail", "info")
 """The outcomes that end a client operation, as in Jepsen: it succeeded, it failed, or it is unknown."""
@@ -99,65 +89,17 @@ def client_events_in(rows: list[Row], decoder: Decoder) -> list[ClientEvent]:
 def history_of(events: Iterable[ClientEvent], unwritten: str = "") -> History:
     """Build a history from client events. `unwritten` names an unwritten exercise that stopped the run."""
     history = History(unwritten=unwritten)
-    for kind, *fields, time_us in events:
-        if kind == "invoke":
-            history.invoke(*fields, time_us=time_us)
-        elif kind == "ok":
-            history.ok(*fields, time_us=time_us)
-        else:  # "fail" and "info" have no result
-            operation_id = fields[0]
-            getattr(history, kind)(operation_id, time_us=time_us)
+    for event in events:
+        match event:
+            case ["invoke", client, function, key, value, time_us]:
+                history.invoke(client, function, key, value, time_us=time_us)
+            case ["ok", operation_id, result, time_us]:
+                history.ok(operation_id, result, time_us=time_us)
+            case [outcome, operation_id, *_, time_us]:  # "fail" and "info" have no result
+                getattr(history, outcome)(operation_id, time_us=time_us)
+            case _:
+                raise ValueError(f"{event!r} is not a client event")
     return history
-
-
-def check_invariants(
-    trace: Iterable[Event], derive: Iterable[Derive] = ()
-) -> tuple[FactBook, Violation | None]:
-    """Check a trace's invariants. Return its facts and the first violation, if any.
-
-    A *fact* is a (key, value) claim, and two values for one key are a violation (see ``nodes.facts``). Nodes
-    state facts themselves, and the `derive` functions extract more from events.
-    """
-    facts = FactBook()
-    all_violations: list[Violation] = []
-    for index, event in enumerate(trace):
-        all_violations.extend(record_facts(facts, event, index, derive))
-
-    first_violation = all_violations[0] if all_violations else None
-    return facts, first_violation
-
-
-def record_facts(facts: FactBook, event: Event, index: int, derive: Iterable[Derive]) -> Iterator[Violation]:
-    """Add to `facts` those of the trace's event number `index`, and yield the violations that it causes."""
-    if event.kind == "error":
-        invariant = list(FAILURE_KINDS.values())[event.id]
-        yield Violation(invariant, event.data, index)
-
-    new_facts = [event.data] if event.kind == "fact" else []
-    for derive_facts in derive:
-        new_facts.extend(derive_facts(event))
-
-    for key, value in new_facts:
-        violation = facts.state(key, value, event.node, index)
-        if violation:
-            yield violation
-
-
-def lag_ms(trace: Iterable[Event]) -> float:
-    """Return the longest scheduling delay that a node logged, ignoring delays caused by a pause.
-
-    A node logs a delay as a "note" event, whose ``id`` is the delay in microseconds.
-    """
-    worst_us = 0
-    recently_paused: set[NodeId] = set()
-    for event in trace:
-        if event.kind in ("pause", "resume"):
-            recently_paused.add(event.node)
-        elif event.kind == "note" and event.node in recently_paused:
-            recently_paused.discard(event.node)  # the first delay after a pause is that pause itself
-        elif event.kind == "note":
-            worst_us = max(worst_us, event.id)
-    return worst_us / 1000
 
 
 def event_of(row: Row, decoder: Decoder, operation_ids: Mapping[int, int]) -> tuple[Any, ...]:

@@ -1,4 +1,4 @@
-"""Two patches to Ray's private code, for behaviour that Ray has no setting for. ``launch_ray`` applies them.
+"""Two patches to Ray's private code, for behaviour that Ray has no setting for. ``ray_start`` applies them.
 
 They depend on Ray's version: see ``tests/labkit/cluster/test_ray_assumptions.py``.
 """

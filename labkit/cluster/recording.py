@@ -15,8 +15,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from labkit.cluster.invariants import check_invariants
 from labkit.cluster.merge import ENDS as ENDS
-from labkit.cluster.merge import ClientEvent, check_invariants, history_of
+from labkit.cluster.merge import ClientEvent, history_of
 from labkit.loading.bundle import Bundle
 from labkit.nodes.facts import FactBook, Violation
 from labkit.nodes.history import History

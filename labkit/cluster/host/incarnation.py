@@ -9,8 +9,7 @@ handler does no I/O itself, but produces a list of *effects*, such as::
 before the message leaves, and messages leave before the next save is written. SIGKILL between any two effects
 therefore leaves the same state as a crash at that point in the simulator.
 
-A row of the log is a plain tuple, for speed. It starts with ``(time_us, kind, node, peer, data, id)``. The
-``id`` depends on the kind: it numbers the incarnation, the message or the client's operation.
+``clock`` timestamps the log's rows. ``time`` is the clock that the node itself sees, which faults can skew.
 """
 
 from __future__ import annotations
@@ -26,9 +25,11 @@ from labkit.cluster.host.clients import Calls
 from labkit.cluster.host.clock import Clock
 from labkit.cluster.host.codec import pack, unpack
 from labkit.cluster.host.config import IncarnationConfig
+from labkit.cluster.host.lag import watch_lag
+from labkit.cluster.host.log_writer import LOG_BYTES_MAX, EventLogger, IncarnationLog
 from labkit.cluster.host.machine import TaggedOutput, send_signal
 from labkit.cluster.host.node_time import NodeTime
-from labkit.cluster.host.record import LOG_BYTES_MAX, MEGABYTE, EventLogger, IncarnationLog, log_name
+from labkit.cluster.host.record import MEGABYTE, log_name
 from labkit.cluster.host.sender import MessageSender
 from labkit.cluster.host.wire import Frame
 from labkit.nodes.history import Operation
@@ -38,9 +39,6 @@ from labkit.nodes.program import Program
 from labkit.nodes.system import Call, System
 from labkit.runs.network import Network
 from labkit.runs.runtime import before_crash, count_effects
-
-LAG_CHECK_INTERVAL_S = 0.1
-LAG_THRESHOLD_S = 0.05
 
 
 class Incarnation:
@@ -91,7 +89,8 @@ class Incarnation:
         time_us = self.clock.tick()
         effects = self.handle.start(self._storage, self._settings.number, self.time.local_us())
         self.running = True
-        self._apply(effects, time_us, "start", data=pack(None), event_id=self._settings.number)
+        self._events.add_handled(time_us, "start", effects, data=pack(None), event_id=self._settings.number)
+        self._apply(effects)
 
         for source, frames in self._early_arrivals:
             self.arrived(source, frames)
@@ -99,7 +98,7 @@ class Incarnation:
         self._flush()
 
         self._schedule_next_call(delay_s=0)
-        self._watch_lag(self._loop.time())
+        watch_lag(self.id, self._events, self._flush, due=self._loop.time())
 
     def add_call(self, call: Call) -> None:
         """Append a call to the client's workload."""
@@ -146,12 +145,14 @@ class Incarnation:
             self._events.add("error", f"{source} sent {self.id} a message that cannot be decoded: {error}")
             return
         effects = self.handle.deliver(source, message, self.time.local_us())
-        self._apply(effects, time_us, "deliver", data=body, peer=source, event_id=number)
+        self._events.add_handled(time_us, "deliver", effects, data=body, peer=source, event_id=number)
+        self._apply(effects)
 
     def _fire_timer(self, name: Any) -> None:
         time_us = self.clock.tick()
         effects = self.handle.fire(name, self.time.local_us())
-        self._apply(effects, time_us, "timer", data=pack(name))
+        self._events.add_handled(time_us, "timer", effects, data=pack(name))
+        self._apply(effects)
         self._flush()
 
     def _invoke(self, operation: Operation, machine_ns: int) -> None:
@@ -159,26 +160,16 @@ class Incarnation:
         time_us = self.clock.tick()
         effects = self.handle.invoke(operation, self.time.local_us())
         call = pack((operation.f, operation.key, operation.value))
-        self._apply(effects, time_us, "invoke", data=call, event_id=operation.id, machine_ns=machine_ns)
+        self._events.add_handled(
+            time_us, "invoke", effects, data=call, event_id=operation.id, machine_ns=machine_ns
+        )
+        self._apply(effects)
         self._flush()
 
     # -- effects --------------------------------------------------------------------------------
 
-    def _apply(
-        self,
-        effects: list[Effect],
-        time_us: int,
-        kind: str,
-        *,
-        data: bytes,
-        peer: NodeId | None = None,
-        event_id: int = 0,
-        machine_ns: int | None = None,
-    ) -> None:
-        """Log the event that ran a handler, and apply its `effects`. The other arguments form the log row."""
-        row = (time_us, kind, self.id, peer, data, event_id, count_effects(effects))
-        self._log.add(row if machine_ns is None else (*row, machine_ns))
-
+    def _apply(self, effects: list[Effect]) -> None:
+        """Apply a handler's effects in order, unless an injected crash interrupts them."""
         if self.crash_after is not None:
             self._apply_and_crash(before_crash(effects, self.crash_after))
             return
@@ -235,7 +226,7 @@ class Incarnation:
         if self._halted:
             return
         self._log.write()
-        self._sender.push()
+        self._sender.write_queued()
 
         if self._log.is_full:
             limit_mb = LOG_BYTES_MAX // MEGABYTE
@@ -248,18 +239,6 @@ class Incarnation:
         self.running = False
         self._halted = True
         self.time.cancel_all_timers()
-
-    def _watch_lag(self, due: float) -> None:
-        """Periodically check how late the event loop runs a callback, and log a note if it lags."""
-        late_s = self._loop.time() - due
-        if late_s > LAG_THRESHOLD_S:
-            self._events.add(
-                "note",
-                f"{self.id} was {late_s * 1000:.0f} ms late: paused or overloaded",
-                event_id=round(late_s * 1e6),  # ``Cluster.lag_ms`` reads the microseconds from here
-            )
-        self._flush()
-        self._loop.call_later(LAG_CHECK_INTERVAL_S, self._watch_lag, self._loop.time() + LAG_CHECK_INTERVAL_S)
 
 
 def _workload_of(system: System, settings: IncarnationConfig) -> Calls:

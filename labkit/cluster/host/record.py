@@ -1,4 +1,4 @@
-"""A node's write-ahead log: an append-only file with one msgpack *row* for each event of the node.
+"""The format of a node's log, an append-only file with one msgpack *row* per event, and how to read it.
 
 The node's process writes the log, and the ``Cluster`` reads the file, even if the node is paused or dead. For
 example, n1 receives message 7 from n2, and its handler has two *effects*, a save and a send::
@@ -7,12 +7,6 @@ example, n1 receives message 7 from n2, and its handler has two *effects*, a sav
     1500     "deliver"  "n1"  "n2"  pack(Ping())       7   2
     1510     "save"     "n1"  None  pack({"seen": 1})  0
     1520     "send"     "n1"  "n2"  pack(Pong())       9
-
-The log is also the node's stable storage: a restart rebuilds the storage from the "save" rows. The recorded
-events and the storage therefore cannot disagree. A row is written before its effect leaves the process.
-
-The log survives SIGKILL, but there is no fsync, so a machine failure can lose the last rows. Only the
-simulator models the loss of unsynced writes in a node crash.
 """
 
 from __future__ import annotations
@@ -20,14 +14,10 @@ from __future__ import annotations
 import hashlib
 import os
 import re
-from collections.abc import Mapping, Sequence
-from pathlib import Path
+from collections.abc import Sequence
 from typing import Any
 
-from labkit.cluster.host.clock import Clock
-from labkit.cluster.host.codec import pack, unpack
-from labkit.nodes.message import NodeId
-from labkit.nodes.trace import DATA, KIND
+from labkit.nodes.trace import KIND
 
 Row = Sequence[Any]
 
@@ -39,7 +29,6 @@ MACHINE_NS = 7
 """The index of the machine's monotonic time, in a row that starts or ends a client's operation."""
 
 MEGABYTE = 1024 * 1024
-LOG_BYTES_MAX = 256 * MEGABYTE
 READ_BYTES = 16 * MEGABYTE
 EFFECT_KINDS = frozenset(
     (
@@ -55,7 +44,7 @@ EFFECT_KINDS = frozenset(
 URGENT_KINDS = frozenset(("start", "crash", "drop", "fact", "error", "unwritten", "storm"))
 """The kinds of rows that ``parse`` never skips, because a ``Cluster`` must notice them immediately.
 
-A "drop" is a lost message. A "storm" means that the node halted because its log exceeded ``LOG_BYTES_MAX``.
+A "drop" is a lost message. A "storm" means that the node halted because its log grew too large.
 """
 
 WINDOWS_RESERVED_NAME = r"con|prn|aux|nul|com\d|lpt\d"
@@ -72,64 +61,6 @@ def log_name(node_id: str) -> str:
         # The digest is 40 characters long, so it cannot collide with an unhashed id.
         name = hashlib.sha256(ascii(node_id).encode()).hexdigest()[:40]
     return f"{name}.log"
-
-
-class IncarnationLog:
-    """The node's log, opened by one *incarnation*: the node's process from a start to the next crash.
-
-    ``add(row)`` buffers a row in memory until ``write``.
-    """
-
-    def __init__(self, path: Path) -> None:
-        import msgpack
-
-        self.path = path
-        self._file_size = 0
-        self._buffer = msgpack.Packer(autoreset=False)
-        self.add = self._buffer.pack
-        binary = getattr(os, "O_BINARY", 0)  # otherwise Windows translates newlines
-        self._file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_APPEND | binary, 0o600)
-
-    def recover(self, classes: Mapping[str, type]) -> dict[str, Any]:
-        """Return the storage saved by earlier incarnations, and truncate any partly written last row."""
-        rows, complete_bytes = parse(self.path.read_bytes())
-        os.ftruncate(self._file, complete_bytes)
-        self._file_size = complete_bytes
-        saved: dict[str, Any] = {}
-        for row in rows:
-            if row[KIND] == "save":
-                saved.update(unpack(row[DATA], classes))
-        return saved
-
-    def write(self) -> None:
-        """Write the buffered rows to the OS, where they survive a crash of this process."""
-        remaining = memoryview(self._buffer.bytes())
-        self._buffer.reset()
-        self._file_size += len(remaining)
-        while remaining:
-            written = os.write(self._file, remaining)
-            remaining = remaining[written:]
-
-    @property
-    def is_full(self) -> bool:
-        """Whether the log exceeds its size limit, which indicates a message storm."""
-        return self._file_size > LOG_BYTES_MAX
-
-
-class EventLogger:
-    """Builds the rows for events that have no peer, and adds them to `log` with a timestamp from `clock`."""
-
-    def __init__(self, node_id: NodeId, log: IncarnationLog, clock: Clock) -> None:
-        self._node_id = node_id
-        self.log = log
-        self.clock = clock
-
-    def add(self, kind: str, data: Any, event_id: int = 0, machine_ns: int | None = None) -> None:
-        peer = None
-        row: Row = (self.clock.tick(), kind, self._node_id, peer, pack(data), event_id)
-        if machine_ns is not None:
-            row = (*row, None, machine_ns)  # None fills the place of the effect count
-        self.log.add(row)
 
 
 def parse(data: bytes, urgent_only_until: int = 0) -> tuple[list[Row], int]:

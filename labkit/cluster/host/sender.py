@@ -18,7 +18,7 @@ from typing import Any
 
 from labkit.cluster.host.codec import pack
 from labkit.cluster.host.config import IncarnationConfig
-from labkit.cluster.host.record import EventLogger
+from labkit.cluster.host.log_writer import EventLogger
 from labkit.cluster.host.wire import FRAME_BYTES_MAX, Frame, Outgoing, Receiver
 from labkit.nodes.message import NodeId
 from labkit.nodes.system import System
@@ -29,8 +29,8 @@ class MessageSender:
     """The outgoing connections of `owner`, which is one *member* (node or client) of `system`.
 
     A message must be in the log file before it leaves, so ``send`` only queues it. `flush` is the owner's
-    function that writes the log and then calls ``push``. The owner calls it after running handlers, and this
-    class calls it when a message's delay ends.
+    function that writes the log and then calls ``write_queued``. The owner calls it after running handlers,
+    and this class calls it when a message's delay ends.
     """
 
     def __init__(
@@ -68,7 +68,7 @@ class MessageSender:
         self._last_message: object = None
         self._last_body = b""
 
-    def push(self) -> None:
+    def write_queued(self) -> None:
         """Write the queued frames to their sockets."""
         connections = self.unflushed
         self.unflushed = {}
@@ -95,7 +95,7 @@ class MessageSender:
         # A "plain" link does nothing but delay messages, by up to ``most_us``.
         is_perfect_link = link.is_plain and not link.is_cut and not link.most_us
         if is_perfect_link and peer != self._id:
-            self._transmit(peer, (time_us, number, body))
+            self._enqueue(peer, (time_us, number, body))
             return
 
         # The network may lose, duplicate, delay or alter the message.
@@ -104,40 +104,40 @@ class MessageSender:
             self._log_drops(peer, [(time_us, number, body)])
         for delay_us, content in arrivals:
             arriving_body = body if content is message else pack(content)
-            self._transmit_after(peer, (time_us, number, arriving_body), delay_us * self._time_scale / 1e6)
+            self._schedule(peer, (time_us, number, arriving_body), delay_us * self._time_scale / 1e6)
 
-    def _transmit_after(self, peer: NodeId, frame: Frame, delay_s: float) -> None:
-        """Transmit a frame after a delay. A message to this node itself always waits for the event loop."""
-        must_wait_in_order = self._is_fifo and (delay_s or self._fifo_queues[peer] or peer == self._id)
-        if must_wait_in_order:
+    def _schedule(self, peer: NodeId, frame: Frame, delay_s: float) -> None:
+        """Hold a frame for its delay. A message to this node itself always waits for the event loop."""
+        would_overtake = self._is_fifo and self._fifo_queues[peer]
+        must_wait = delay_s or would_overtake or peer == self._id
+        if not must_wait:
+            self._enqueue(peer, frame)
+        elif self._is_fifo:
             self._fifo_queues[peer].append(frame)
-            self._loop.call_later(delay_s, self._release_oldest, peer, self._fifo_queues[peer])
-        elif peer == self._id:
-            self._loop.call_later(delay_s, self._owner.arrived, peer, [frame])
-        elif delay_s:
-            self._loop.call_later(delay_s, self._transmit_delayed, peer, frame)
+            self._loop.call_later(delay_s, self._release_oldest, peer)
         else:
-            self._transmit(peer, frame)
+            self._loop.call_later(delay_s, self._release, peer, frame)
 
-    def _release_oldest(self, peer: NodeId, queue: deque[Frame]) -> None:
-        """Transmit the oldest frame of a FIFO link, no matter which frame's delay has just ended."""
+    def _release_oldest(self, peer: NodeId) -> None:
+        """Release the oldest frame of a FIFO link, no matter which frame's delay has just ended."""
+        self._release(peer, self._fifo_queues[peer].popleft())
+
+    def _release(self, peer: NodeId, frame: Frame) -> None:
+        """Pass on a frame whose delay has ended, unless its link was cut in the meantime."""
         if peer == self._id:
-            self._owner.arrived(peer, [queue.popleft()])
-        else:
-            self._transmit_delayed(peer, queue.popleft())
-
-    def _transmit(self, peer: NodeId, frame: Frame) -> None:
-        connection = self.connections[peer]
-        connection.send(frame)
-        self.unflushed[connection] = None
-
-    def _transmit_delayed(self, peer: NodeId, frame: Frame) -> None:
-        """Transmit a frame whose delay has ended, unless its link was cut in the meantime."""
+            self._owner.arrived(peer, [frame])
+            return
         if self._network.is_cut(self._id, peer):
             self._log_drops(peer, [frame])
         else:
-            self._transmit(peer, frame)
+            self._enqueue(peer, frame)
         self._flush()
+
+    def _enqueue(self, peer: NodeId, frame: Frame) -> None:
+        """Queue a frame for the next ``write_queued``."""
+        connection = self.connections[peer]
+        connection.send(frame)
+        self.unflushed[connection] = None
 
     def _log_drops(self, peer: NodeId, frames: list[Frame]) -> None:
         """Log lost messages. A drop is an event of the receiver, so `peer` is the row's node."""

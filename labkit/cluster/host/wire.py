@@ -1,15 +1,7 @@
 """The transport between nodes: TCP with a challenge-response handshake, then msgpack frames.
 
-Each node opens one connection to each peer, and messages flow one way on it. Before any frame is read, the
-two ends exchange nonces. Each end then sends an HMAC of both nonces to prove that it knows the cluster's
-secret. Each direction uses its own label, to prevent reflection attacks. A frame is ``[time_us, number,
-message]``. The message has a size limit, and has already been serialized by ``codec``.
-
-The handshake has three steps:
-
-1. The listening end (``Incoming``) sends its nonce.
-2. The connecting end (``Outgoing``) sends a *greeting*: its node id, its nonce and its proof.
-3. The listening end sends its proof.
+Each node opens one connection to each peer, and messages flow one way on it. After the ``handshake``, it
+carries *frames*, ``[time_us, number, message]``. The message is already serialized, and has a size limit.
 
 There is no encryption, retransmission or acknowledgment: messages in flight are lost if a connection breaks.
 """
@@ -22,6 +14,13 @@ import secrets
 from collections.abc import Callable
 from typing import Any, Protocol
 
+from labkit.cluster.host.handshake import (
+    GREETING_LABEL_PREFIX,
+    NONCE_BYTES,
+    RESPONSE_LABEL,
+    ConnectingHandshake,
+    proof,
+)
 from labkit.nodes.message import NodeId
 
 FRAME_BYTES_MAX = 8 * 1024 * 1024
@@ -33,12 +32,6 @@ SOCKET_READ_BYTES = 256 * 1024
 
 HANDSHAKE_TIMEOUT_S = 5
 RETRY_DELAY_S = 0.1
-NONCE_BYTES = 32
-PROOF_BYTES = 32
-GREETING_LABEL_PREFIX = b"to "
-"""The proof in step 2 is labelled with this prefix and the listening end's id, as in ``b"to n2"``."""
-RESPONSE_LABEL = b"back"
-"""The label of the proof in step 3."""
 
 Frame = tuple[int, int, bytes]
 """A message in transit, as (send time in microseconds, message number, packed message)."""
@@ -55,11 +48,6 @@ class Receiver(Protocol):
 
     def arrived(self, source: NodeId, frames: list[Frame]) -> None:
         """Handle frames from `source`, in order."""
-
-
-def proof(secret: bytes, label: bytes, *parts: bytes) -> bytes:
-    """Return the HMAC-SHA256 of `label` and the nonces, which proves knowledge of `secret`."""
-    return hmac.digest(secret, b"|".join([label, *parts]), "sha256")
 
 
 class Incoming(asyncio.Protocol):
@@ -111,7 +99,7 @@ class Incoming(asyncio.Protocol):
 class Outgoing(asyncio.Protocol):
     """A connection to one peer. ``send(frame)`` queues a frame, and ``push`` writes the queue to the socket.
 
-    What ``push`` does depends on the connection's state:
+    The effect of ``push`` depends on the connection's state:
 
     - Disconnected: it starts connecting. Within ``RETRY_DELAY_S`` of a failed attempt, it drops the frames.
     - Connecting (``_connecting`` is set): the frames wait, and are dropped if the attempt fails.
@@ -137,8 +125,7 @@ class Outgoing(asyncio.Protocol):
         self._retry_at = 0.0
 
         # The state of the handshake, which ``_establish`` sets for each attempt.
-        self._nonce: bytes
-        self._received: bytes
+        self._handshake: ConnectingHandshake
         self._authenticated: asyncio.Future[bool]
 
     def locate(self, address: tuple[str, int]) -> None:
@@ -188,8 +175,7 @@ class Outgoing(asyncio.Protocol):
     async def _establish(self, address: tuple[str, int]) -> None:
         """Connect and complete the handshake, then write the queued frames."""
         self._authenticated = asyncio.get_running_loop().create_future()
-        self._received = b""
-        self._nonce = secrets.token_bytes(NONCE_BYTES)
+        self._handshake = ConnectingHandshake(self._sender.secret, self._sender.id, self._peer)
         try:
             async with asyncio.timeout(HANDSHAKE_TIMEOUT_S):
                 await asyncio.get_running_loop().create_connection(lambda: self, *address)
@@ -216,20 +202,11 @@ class Outgoing(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """Receive the peer's handshake: its nonce, then its proof. The peer sends no other data."""
-        import msgpack
-
-        self._received += data
-        peer_nonce = self._received[:NONCE_BYTES]
-        peer_proof = self._received[NONCE_BYTES:]
-
-        if len(self._received) == NONCE_BYTES:
-            our_proof = proof(
-                self._sender.secret, GREETING_LABEL_PREFIX + self._peer.encode(), peer_nonce, self._nonce
-            )
-            self._transport.write(msgpack.packb([self._sender.id, self._nonce, our_proof]))
-        elif len(self._received) >= NONCE_BYTES + PROOF_BYTES and not self._authenticated.done():
-            expected = proof(self._sender.secret, RESPONSE_LABEL, self._nonce, peer_nonce)
-            self._authenticated.set_result(hmac.compare_digest(peer_proof, expected))
+        self._handshake.receive(data)
+        if self._handshake.is_greeting_due():
+            self._transport.write(self._handshake.greeting())
+        elif self._handshake.is_complete() and not self._authenticated.done():
+            self._authenticated.set_result(self._handshake.is_peer_authentic())
 
     def connection_lost(self, error: Exception | None) -> None:
         if not self._authenticated.done():

@@ -14,8 +14,8 @@ import pytest
 
 from labkit.cluster import Cluster, load_recording
 from labkit.cluster.host.machine import send_signal, start_time
-from labkit.cluster.launch_ray import LOCAL_SETTINGS
 from labkit.cluster.launchers import launcher_for
+from labkit.cluster.ray_start import LOCAL_SETTINGS
 from labkit.cluster.session import session, users_of
 from labkit.cluster.tasks import measure
 from labkit.nodes.system import System

@@ -34,7 +34,7 @@ for name in ("http_proxy", "https_proxy", "HTTP_PROXY", "HTTPS_PROXY"):
     os.environ[name] = f"http://127.0.0.1:{{proxy.server_port}}"
 os.environ["no_proxy"] = os.environ["NO_PROXY"] = "127.0.0.1,localhost"
 
-from labkit.cluster import Cluster, launch_ray
+from labkit.cluster import Cluster, ray_start
 from labkit.nodes.system import System
 from tests.testkit.cluster_programs import Beat
 {before}
@@ -48,7 +48,7 @@ with Cluster(Beat, System.of(2, "Beat")) as cluster:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("before", "is_asked"),
-    [("", False), ("launch_ray.EXTRAS = ()", True)],
+    [("", False), ("ray_start.EXTRAS = ()", True)],
     ids=["as it is", "with Ray's own extras"],
 )
 def test_a_cluster_contacts_nothing_outside_the_machine(before: str, is_asked: bool, tmp_path: Path) -> None:

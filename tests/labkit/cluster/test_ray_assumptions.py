@@ -80,10 +80,10 @@ def test_the_socket_paths_of_ray_have_the_expected_length() -> None:
 
 INHERITED = """
 import os, subprocess, time
-from labkit.cluster import launch_ray
+from labkit.cluster import ray_start
 from labkit.cluster.launchers import launcher_for
 from tests.testkit.ray_runs import called, processes
-launch_ray.LOCAL_OPTIONS["num_cpus"] = os.cpu_count()
+ray_start.LOCAL_OPTIONS["num_cpus"] = os.cpu_count()
 launcher_for("ray", None)
 import ray
 time.sleep(3)
@@ -144,8 +144,8 @@ def test_rays_error_for_a_missing_token_is_explained() -> None:
 
 WITH_A_TPU = """
 import os
-from labkit.cluster import launch_ray
-os.environ.update(launch_ray.LOCAL_SETTINGS, RAY_AUTH_TOKEN=launch_ray.TOKEN)
+from labkit.cluster import ray_start
+os.environ.update(ray_start.LOCAL_SETTINGS, RAY_AUTH_TOKEN=ray_start.TOKEN)
 from ray._private.accelerators import tpu
 queries = []
 tpu._get_tpu_metadata = lambda key: queries.append(key)

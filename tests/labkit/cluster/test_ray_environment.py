@@ -19,11 +19,11 @@ pytestmark = [pytest.mark.ray, pytest.mark.slow]
 UNFINISHED = """
 import os, signal, time
 from pathlib import Path
-from labkit.cluster import launch_ray
+from labkit.cluster import ray_start
 from labkit.cluster.host.machine import start_time
 from labkit.cluster.tasks import on_ray
 signal.signal(signal.SIGINT, signal.default_int_handler)
-launch_ray.LOCAL_OPTIONS["num_cpus"] = 2
+ray_start.LOCAL_OPTIONS["num_cpus"] = 2
 ending, marker, kernel = sys.argv[1], Path(sys.argv[2]), os.getpid()
 
 def task(is_last):

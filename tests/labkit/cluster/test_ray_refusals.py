@@ -14,7 +14,7 @@ pytestmark = pytest.mark.ray
 def test_a_ray_version_with_unknown_internals_is_not_started() -> None:
     """EXTRAS names Ray internals. If they cannot be disabled, Ray would contact external addresses."""
     done = fresh(
-        "import labkit.cluster.launch_ray as launch; launch.EXTRAS = ('start_nothing',)\n"
+        "import labkit.cluster.ray_start as launch; launch.EXTRAS = ('start_nothing',)\n"
         "with Cluster(Beat, System.of(1, 'Beat'), launcher='either') as cluster:\n"
         "    print(cluster.is_up('n1'))"
     )
@@ -53,7 +53,7 @@ def test_a_failed_precondition_gives_a_one_line_error(before: str, sentence: str
 @pytest.mark.slow
 def test_startup_is_retried_on_a_busy_machine() -> None:
     done = fresh(
-        "import labkit.cluster.launch_ray as launch\n"
+        "import labkit.cluster.ray_start as launch\n"
         "started = launch._start_local\n"
         "def patched(session):\n"
         "    import os; os.environ.update(launch.LOCAL_SETTINGS)\n"

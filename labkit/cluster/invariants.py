@@ -1,0 +1,78 @@
+"""Check a cluster's invariants, either on a complete trace or on events as they arrive."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from labkit.nodes import stops
+from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, FactBook, Violation
+from labkit.nodes.trace import Event
+from labkit.runs.runtime import Derive
+
+FAILURE_KINDS = {"error": RAISED, "unwritten": UNWRITTEN, "storm": STORM}
+"""Maps each kind of log row that reports a failure to the name of the violated invariant.
+
+A handler raised an exception ("error") or reached an exercise that the student has not written ("unwritten"),
+or a node filled its log ("storm").
+
+In a trace, all of these become "error" events, whose ``id`` is the position of their kind in this dict.
+"""
+
+
+def check_invariants(
+    trace: Iterable[Event], derive: Iterable[Derive] = ()
+) -> tuple[FactBook, Violation | None]:
+    """Check a trace's invariants. Return its facts and the first violation, if any.
+
+    A *fact* is a (key, value) claim, and two values for one key are a violation (see ``nodes.facts``). Nodes
+    state facts themselves, and the `derive` functions extract more from events.
+    """
+    facts = FactBook()
+    all_violations: list[Violation] = []
+    for index, event in enumerate(trace):
+        all_violations.extend(record_facts(facts, event, index, derive))
+
+    first_violation = all_violations[0] if all_violations else None
+    return facts, first_violation
+
+
+def record_facts(facts: FactBook, event: Event, index: int, derive: Iterable[Derive]) -> Iterator[Violation]:
+    """Add to `facts` those of the trace's event number `index`, and yield the violations that it causes."""
+    if event.kind == "error":
+        invariant = list(FAILURE_KINDS.values())[event.id]
+        yield Violation(invariant, event.data, index)
+
+    new_facts = [event.data] if event.kind == "fact" else []
+    for derive_facts in derive:
+        new_facts.extend(derive_facts(event))
+
+    for key, value in new_facts:
+        violation = facts.state(key, value, event.node, index)
+        if violation:
+            yield violation
+
+
+class InvariantMonitor:
+    """Notices the first violation in a running cluster, without waiting for its logs to be merged."""
+
+    def __init__(self, derive: tuple[Derive, ...]) -> None:
+        self._derive = derive
+        self.facts = FactBook()
+        self.has_violation = False
+        self.unwritten_exercise = ""
+        """The id of an exercise, if the first violation was that the student has not written it yet."""
+
+    def observe(self, event: Event) -> None:
+        """Record the event's facts, and notice the first violation of the run.
+
+        The event's index in the trace is not known yet. ``check_invariants`` finds it in the merged trace.
+        """
+        new_violations = list(record_facts(self.facts, event, index=0, derive=self._derive))
+        if not new_violations or self.has_violation:
+            return
+
+        first = new_violations[0]
+        if first.exercise:
+            self.unwritten_exercise = first.exercise
+            stops.report(first.what)  # record which exercise stopped the run
+        self.has_violation = True
