@@ -31,7 +31,7 @@ from typing import Any, TypeVar
 
 from grading.authoring.edits import EditError, apply_edits, is_edit_list, without_docstrings
 from grading.content.course import CourseLab
-from grading.content.source import exercise_functions
+from grading.content.source_cells import exercise_functions
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.course.cells import Definition, parameters
 

@@ -1,45 +1,35 @@
-"""``python -m grading build``: generate a lab's notebooks and hints from its source, and verify them.
+"""``python -m grading build``: generate a lab's notebooks and hints from its source.
 
 For example, ``build`` turns the source in ``grading/09_raft/`` (``lab.own``) into the notebooks in
 ``labs/09_raft/`` (``lab.lab.folder``). The same source and saved cell ids give the same bytes everywhere.
 
-With ``--check``, ``stale`` compares the files on disk with a fresh build, and ``both_ways`` executes each
-notebook twice:
-
-- With the reference solutions, every check must pass.
-- Without any answers, every exercise must report that it is not written yet, and no cell may crash or show
-  misleading output.
-
-Both runs evaluate the *claims*, which are the author's assertions about cell outputs.
+With ``--check``, ``stale_files`` compares the files on disk with a fresh build, and ``notebook_runs``
+executes the notebooks.
 """
 
 from __future__ import annotations
 
 import inspect
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import asdict
 from pathlib import Path
 
-from grading.authoring.execute import Executed, execute
-from grading.authoring.misleading import misleading
+from grading.authoring.notebook_runs import SILENT as SILENT
+from grading.authoring.notebook_runs import as_handed_out as as_handed_out
+from grading.authoring.notebook_runs import check_cells, record_clusters, verify_notebooks
+from grading.authoring.notebook_runs import recordings as recordings
 from grading.authoring.revisions import revisions_text
 from grading.content.cell_ids import extended_history
 from grading.content.course import ROOT, CourseLab, open_lab
 from grading.content.lint import SourceError, read_checked
-from grading.content.source import SourceCell
 from grading.content.titles import ORDER_FILE, TITLES_FILE, titles_text
 from labkit.command.update.history import HISTORY_FILE, history_text
 from labkit.command.update.revisions import REVISIONS_FILE
 from labkit.judging.verdict import Check
-from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
 from labkit.notebook.course.changes import Change
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.program.project import PROJECT_FILE
-
-EXCERPT_CHARS = 200
-SILENT = (NOT_WRITTEN, WAITS_FOR)
-"""Phrases that a check cell prints instead of a verdict while an exercise is unanswered."""
 
 
 def build(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> list[Path]:
@@ -48,7 +38,7 @@ def build(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> list[
     Notebooks that are no longer in the source are deleted. `declared` has the author's classification of each
     exercise whose text was edited since the last build: reworded, relaxed or changed.
     """
-    generated = outputs(lab, declared)
+    generated = generated_files(lab, declared)
     for path in lab.lab.folder.glob("*.ipynb"):
         if path not in generated:
             path.unlink()
@@ -67,7 +57,7 @@ def require_valid_sources(labs: Iterable[CourseLab]) -> None:
             raise SourceError(f"In {lab.own}:\n{error}") from None
 
 
-def outputs(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> dict[Path, str]:
+def generated_files(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> dict[Path, str]:
     """Return a mapping from each generated file's path to its text.
 
     Raises CourseError if checks and check cells do not match, or an edited exercise is not in `declared`.
@@ -89,9 +79,9 @@ def outputs(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> dic
     return texts | {folder / "hints.json": json.dumps(hints, ensure_ascii=False, indent=1) + "\n"}
 
 
-def stale(lab: CourseLab) -> list[str]:
+def stale_files(lab: CourseLab) -> list[str]:
     """Return a message for each generated file that is out of date, missing, or no longer in the source."""
-    generated = outputs(lab)
+    generated = generated_files(lab)
     root = lab.lab.root
     problems = []
     for path, text in generated.items():
@@ -108,25 +98,6 @@ def stale(lab: CourseLab) -> list[str]:
     return problems
 
 
-def recordings(lab: CourseLab) -> list[Path]:
-    """Return the paths of the recorded runs. A cell shows its recording if it cannot start a cluster."""
-    cells = (cell for part in lab.parts for cell in part.cells)
-    return [lab.lab.folder / "recorded" / f"{cell.name}.json" for cell in cells if cell.kind == "cluster"]
-
-
-def record(lab: CourseLab) -> Iterator[str]:
-    """Run the solved notebooks on Ray and save their recordings. Yield a message for each failure.
-
-    Each notebook runs in a temporary copy of the lab, whose ``recorded/`` folder is then copied back.
-    """
-    for name, text in lab.notebooks(solved=True).items():
-        run = execute(lab, name, text, keep="recorded", strict=False, cluster="ray", bring_back="recorded")
-        yield from _failures(f"{name}, recorded", run)
-    for path in recordings(lab):
-        if not path.exists():
-            yield f"{path.name} was not recorded; its cell must start a cluster"
-
-
 def solved_notebook(id: str, root: Path = ROOT) -> list[Path]:
     """Write a lab's notebooks with the reference solutions to ``build/solved/``, and return their paths."""
     lab = open_lab(id, root)
@@ -140,65 +111,9 @@ def solved_notebook(id: str, root: Path = ROOT) -> list[Path]:
     return paths
 
 
-def both_ways(lab: CourseLab, only: str = "") -> Iterator[str]:
-    """Execute each notebook with and without the solutions, and yield a message for each problem.
-
-    If `only` is a file name, execute just that notebook.
-    """
-    for name, text in lab.notebooks(solved=True).items():
-        if only and name != only:
-            continue
-        claims = lab.claims(name, solved=True)
-        solved_run = execute(lab, name, text, keep="solved", strict=True, cluster="subprocess", claims=claims)
-        yield from _failures(f"{name}, solved", solved_run)
-
-        unsolved_run = as_handed_out(lab, name)
-        yield from _failures(f"{name}, as handed out", unsolved_run)
-        yield from _premature_verdicts(name, unsolved_run, lab)
-
-        cells = {lab.ids[cell]: cell for cell in lab.cells_by_notebook[name]}
-        for problem in misleading(cells, solved_run, unsolved_run):
-            yield f"grading/{lab.name}/{problem}"
-
-
-def as_handed_out(lab: CourseLab, name: str) -> list[Executed]:
-    """Execute a notebook as a new learner would: without any answers or solutions."""
-    text = lab.notebooks()[name]
-    claims = lab.claims(name, solved=False)
-    return execute(
-        lab, name, text, keep="released", strict=False, cluster="subprocess", new_learner=True, claims=claims
-    )
-
-
-def _failures(name: str, run: Iterable[Executed]) -> Iterator[str]:
-    for cell in run:
-        yield from (f"{claim} ({name})" for claim in cell.false_claims)
-        if cell.error:
-            yield f"{name}: cell {cell.id} raised {cell.error}"
-        if cell.stderr:
-            yield f"{name}: cell {cell.id} wrote to stderr: {_excerpt(cell.stderr)}"
-
-
-def _excerpt(output: str) -> str:
-    return output.strip()[:EXCERPT_CHARS]
-
-
-def _premature_verdicts(name: str, run: Iterable[Executed], lab: CourseLab) -> Iterator[str]:
-    """Yield a message for each check cell that gives a verdict although no exercise has been answered."""
-    # A check with should="fail" is meant to show a failure.
-    check_ids = {lab.ids[cell] for cell in _check_cells(lab).values() if 'should="fail"' not in cell.text}
-    for cell in run:
-        if cell.id not in check_ids or cell.error:
-            continue
-        says_unanswered = any(phrase in cell.text for phrase in SILENT)
-        shows_failure = "✗" in cell.text
-        if shows_failure or not says_unanswered:
-            yield f'{name}, as handed out: {cell.id} does not say "{NOT_WRITTEN}": {_excerpt(cell.text)}'
-
-
 def _require_matching_checks(lab: CourseLab) -> None:
     """Raise CourseError unless every check cell has checks, and every check has a cell."""
-    cells = _check_cells(lab)
+    cells = check_cells(lab)
     exercises_with_checks = lab.points.keys()
     if without_checks := cells.keys() - exercises_with_checks:
         name = min(without_checks)
@@ -216,11 +131,13 @@ def _require_matching_checks(lab: CourseLab) -> None:
         )
 
 
-def _check_cells(lab: CourseLab) -> dict[str, SourceCell]:
-    """Return the cells that run checks, by the id of their exercise."""
-    return {name: cell for part in lab.parts for name, cell in part.of_kind("check").items()}
-
-
 def _location_of(check: Check) -> str:
     code = inspect.unwrap(check.function).__code__
     return f"{code.co_filename}:{code.co_firstlineno}: {check.name}"
+
+
+# Released names.
+both_ways = verify_notebooks
+outputs = generated_files
+record = record_clusters
+stale = stale_files

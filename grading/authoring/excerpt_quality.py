@@ -26,8 +26,8 @@ from grading.authoring.programs import bundle_of, designs, open_project, read_pr
 from grading.authoring.project_command import LAB_HELP, positive
 from grading.content.course import CourseLab
 from labkit.judging.reproduce import reproduce
-from labkit.judging.verdict import run_check
-from labkit.nodes.counterexample import IGNORED
+from labkit.judging.verdict import Check, Verdict, run_check
+from labkit.nodes.counterexample import IGNORED, Counterexample
 from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.course.lab import CourseError
@@ -47,6 +47,12 @@ class Measured(NamedTuple):
     in_excerpt: bool
     in_text: bool
     in_diagram: bool
+
+
+class _ShownStepNumbers(NamedTuple):
+    excerpt: set[int]
+    text: set[int]
+    diagram: set[int]
 
 
 def in_sample_order(lab: CourseLab) -> list[Bug]:
@@ -75,28 +81,38 @@ def measure(lab: CourseLab, bug: Bug) -> Measured | None:
     if counterexample is None or not counterexample.summary:
         return None
 
-    # A report may also list the inputs that a node ignored. Their steps count as shown.
-    ignored_input_steps = _step_numbers(IGNORED_STEP, dict(counterexample.evidence).get(IGNORED, ""))
-    excerpt_steps = ignored_input_steps | {step.number for step in counterexample.steps if step.number}
-
-    # Repeat the failing run on `compared`, which records the excerpt's faulty steps as it goes.
-    compared = ComparedProgram(
-        wrong, right, excerpt_steps, added_attributes(wrong_file.source, right_file.source)
+    shown = _shown_steps(verdict, counterexample)
+    ignored_attributes = added_attributes(wrong_file.source, right_file.source)
+    compared = ComparedProgram(wrong, right, shown.excerpt, ignored_attributes)
+    faulty_steps = _replay_for_faulty_steps(check, wrong, counterexample, compared)
+    return Measured(
+        in_excerpt=bool(faulty_steps & shown.excerpt),
+        in_text=bool(faulty_steps & shown.text),
+        in_diagram=bool(faulty_steps & shown.diagram),
     )
+
+
+def _shown_steps(verdict: Verdict, counterexample: Counterexample) -> _ShownStepNumbers:
+    """Find the steps that a student sees. This reads the rendered report, which may omit steps."""
+    # A report may also list the inputs that a node ignored. Their steps count as shown.
+    ignored_inputs = _step_numbers(IGNORED_STEP, dict(counterexample.evidence).get(IGNORED, ""))
+    report = str(Report(verdict.check.exercise, (verdict,)))
+    return _ShownStepNumbers(
+        excerpt=ignored_inputs | {step.number for step in counterexample.steps if step.number},
+        text=ignored_inputs | _step_numbers(PRINTED_STEP, report),
+        diagram={step.number for _, step in counterexample.numbered(SHOWN) if step.number},
+    )
+
+
+def _replay_for_faulty_steps(
+    check: Check, wrong: LocalProgram, counterexample: Counterexample, compared: ComparedProgram
+) -> set[int]:
+    """Repeat the failing run on `compared`, and return the steps in which its two programs differed."""
     can_replay_without_check = "script" in counterexample.setup
     failing_run = reproduce(None if can_replay_without_check else check, wrong, counterexample)
     assert failing_run.rerun is not None
     failing_run.rerun(compared)
-    faulty_steps = set(compared.faulty)
-
-    report = str(Report(check.exercise, (verdict,)))
-    printed_steps = ignored_input_steps | _step_numbers(PRINTED_STEP, report)
-    diagram_steps = {step.number for _, step in counterexample.numbered(SHOWN)}
-    return Measured(
-        in_excerpt=bool(faulty_steps & excerpt_steps),
-        in_text=bool(faulty_steps & printed_steps),
-        in_diagram=bool(faulty_steps & diagram_steps),
-    )
+    return set(compared.faulty)
 
 
 def _step_numbers(pattern: re.Pattern[str], text: str) -> set[int]:

@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 
 from grading.authoring.execute import Executed
-from grading.content.source import SourceCell
+from grading.content.source_cells import SourceCell
 from labkit.notebook.program.dataflow import Dataflow
 from labkit.notebook.program.pending import RESULT_KINDS
 

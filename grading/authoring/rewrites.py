@@ -71,6 +71,38 @@ class Rewrite:
         raise NotImplementedError
 
 
+def rewriting(handler: Callable[..., None], rewrites: tuple[Rewrite, ...]) -> Callable[..., None]:
+    """Return a handler that calls `handler`, and applies `rewrites` to its effects in order."""
+
+    def rewritten_handler(node: Node, *arguments: Any) -> None:
+        if "_is_in_handler" in vars(node):  # one handler calls another; the outer call rewrites the step
+            handler(node, *arguments)
+            return
+
+        source = None
+        message = None
+        match arguments:
+            case [timer] if _holds_postponed_send(timer):  # on_timer; the program never sees this timer
+                _send_postponed(node, timer)
+                return
+            case [_, _]:  # on_message
+                source, message = arguments
+
+        vars(node)["_is_in_handler"] = True
+        try:
+            handler(node, *arguments)
+        finally:
+            del vars(node)["_is_in_handler"]
+
+        effects = take_effects(node)
+        _update_highest_terms(node, received=message, sent=_messages_sent_by(effects))  # for SendLate
+        for rewrite in rewrites:
+            effects = list(rewrite.apply(node, source, effects))
+        add_effects(node, effects)
+
+    return rewritten_handler
+
+
 @dataclass(frozen=True)
 class SendTwice(Rewrite):
     """Send each selected message twice. The network may duplicate it anyway."""
@@ -99,31 +131,6 @@ class OmitSends(Rewrite):
             is_omitted = self.messages.are_sent_by(effect) and node.random.random() < self.probability
             if not is_omitted:
                 yield effect
-
-
-@dataclass(frozen=True)
-class SendLate(Rewrite):
-    """Send each selected message after `delay_ms`, and with `repeat` also at once.
-
-    The network may delay and duplicate it anyway. A crash cancels the late message, which is like a loss. So
-    does a new term, because a Raft message must carry its sender's current term.
-    """
-
-    messages: Messages
-    delay_ms: float
-    repeat: bool = False
-
-    def apply(self, node: Node, source: str | None, effects: list[Effect]) -> Iterator[Effect]:
-        for effect in effects:
-            is_selected = self.messages.are_sent_by(effect)
-            if self.repeat or not is_selected:
-                yield effect
-            if is_selected:
-                # The timer's name carries the send to `_send_postponed`. Setting a timer replaces any timer
-                # of the same name, so a random number keeps equal messages apart.
-                name = (LATE_SEND, effect, _highest_terms(node), node.random.getrandbits(32))
-                delay_us = round(self.delay_ms * 1000)
-                yield "set_timer", name, delay_us, delay_us
 
 
 @dataclass(frozen=True)
@@ -183,6 +190,42 @@ class ShuffleSends(Rewrite):
             yield from sends
 
 
+@dataclass(frozen=True)
+class SendLate(Rewrite):
+    """Send each selected message after `delay_ms`, and with `repeat` also at once.
+
+    The network may delay and duplicate it anyway. A crash cancels the late message, which is like a loss. So
+    does a new term, because a Raft message must carry its sender's current term.
+    """
+
+    messages: Messages
+    delay_ms: float
+    repeat: bool = False
+
+    def apply(self, node: Node, source: str | None, effects: list[Effect]) -> Iterator[Effect]:
+        for effect in effects:
+            is_selected = self.messages.are_sent_by(effect)
+            if self.repeat or not is_selected:
+                yield effect
+            if is_selected:
+                # The timer's name carries the send to `_send_postponed`. Setting a timer replaces any timer
+                # of the same name, so a random number keeps equal messages apart.
+                name = (LATE_SEND, effect, _highest_terms(node), node.random.getrandbits(32))
+                delay_us = round(self.delay_ms * 1000)
+                yield "set_timer", name, delay_us, delay_us
+
+
+def _holds_postponed_send(timer: Any) -> bool:
+    return type(timer) is tuple and timer[:1] == (LATE_SEND,)
+
+
+def _send_postponed(node: Node, timer: tuple[Any, ...]) -> None:
+    """Handle a timer that ``SendLate`` set: send its message, unless a new term has appeared since."""
+    _, send, terms_when_postponed, _ = timer
+    if terms_when_postponed == _highest_terms(node):
+        add_effects(node, [send])
+
+
 def _highest_terms(node: Node) -> tuple[int, int]:
     """Return the highest Raft term that the node has sent or received, and the highest that it has adopted.
 
@@ -209,13 +252,6 @@ def _update_highest_terms(node: Node, received: Any, sent: list[Any]) -> None:
         vars(node)["_highest_terms"] = seen, adopted
 
 
-def _send_postponed(node: Node, timer: tuple[Any, ...]) -> None:
-    """Handle a timer that ``SendLate`` set: send its message, unless a new term has appeared since."""
-    _, send, terms_when_postponed, _ = timer
-    if terms_when_postponed == _highest_terms(node):
-        add_effects(node, [send])
-
-
 def _messages_sent_by(effects: list[Effect]) -> list[Any]:
     messages = []
     for effect in effects:
@@ -223,33 +259,3 @@ def _messages_sent_by(effects: list[Effect]) -> list[Any]:
             case ("send", _, message):
                 messages.append(message)
     return messages
-
-
-def rewriting(handler: Callable[..., None], rewrites: tuple[Rewrite, ...]) -> Callable[..., None]:
-    """Return a handler that calls `handler`, and applies `rewrites` to its effects in order."""
-
-    def rewritten_handler(node: Node, *arguments: Any) -> None:
-        if "_is_in_handler" in vars(node):  # one handler calls another; the outer call rewrites the step
-            handler(node, *arguments)
-            return
-
-        # The handler is on_start(), on_timer(timer) or on_message(source, message).
-        timer = arguments[0] if len(arguments) == 1 else None
-        source, message = arguments if len(arguments) == 2 else (None, None)
-        if type(timer) is tuple and timer[:1] == (LATE_SEND,):
-            _send_postponed(node, timer)  # the program's own handler never sees this timer
-            return
-
-        vars(node)["_is_in_handler"] = True
-        try:
-            handler(node, *arguments)
-        finally:
-            del vars(node)["_is_in_handler"]
-
-        effects = take_effects(node)
-        _update_highest_terms(node, received=message, sent=_messages_sent_by(effects))
-        for rewrite in rewrites:
-            effects = list(rewrite.apply(node, source, effects))
-        add_effects(node, effects)
-
-    return rewritten_handler

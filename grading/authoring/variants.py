@@ -1,16 +1,6 @@
 """Metamorphic tests of a lab's checks: a harmless change of a correct program must not change its verdicts.
 
-Each of a lab's correct programs is called a *design*. The lab's own ``variants.py`` lists changes that its
-specification allows:
-
-    ALLOWED = Allowed(
-        classes=["Replica"],
-        changes={
-            "replies_twice": Change(SendTwice(Messages("Reply"))),
-            "fast_pings": Change(constants={"reference": {"PING_MS": 20}}),
-        },
-    )
-
+Each of a lab's correct programs is called a *design*. The lab lists the changes that are ``Allowed``.
 A *variant* is a design with some of those changes, such as "reference+replies_twice+fast_pings". This module
 generates its source code, on which ``python -m grading variant`` and the soak test then run the checks.
 """
@@ -18,16 +8,17 @@ generates its source code, on which ``python -m grading variant`` and the soak t
 from __future__ import annotations
 
 import random
-import re
 import runpy
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from grading.authoring import rewrites
+from grading.authoring.allowed_changes import Allowed as Allowed
+from grading.authoring.allowed_changes import Change as Change
 from grading.authoring.answers import Answer
-from grading.authoring.edits import EditError, apply_edits
+from grading.authoring.edits import EditError
 from grading.authoring.programs import REFERENCE, all_checks, bundle_of, designs, is_project, read_program
 from grading.authoring.stored import answers_in
 from grading.content.course import CourseLab
@@ -36,40 +27,6 @@ from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.course.lab import CourseError
 
 HANDLERS = ("on_start", "on_message", "on_timer")
-
-
-@dataclass(frozen=True, slots=True)
-class Change:
-    """One harmless change of a correct program."""
-
-    rewrite: rewrites.Rewrite | None = None
-    """Alters what a node sends and saves, at run time. It therefore fits every design."""
-    edits: Mapping[str, Sequence[tuple[str, str]]] = field(default_factory=dict)
-    """Replacements in the source code, as {design: [(old text, new text), ...]}."""
-    constants: Mapping[str, Mapping[str, object]] = field(default_factory=dict)
-    """New values of module constants, as {design: {name: value}}."""
-    group: str = ""
-    """A label for changes that exclude each other. A random variant has at most one of them."""
-
-    def fits(self, design: str) -> bool:
-        """Whether this change can be applied to the design."""
-        return self.rewrite is not None or design in self.edits or design in self.constants
-
-
-@dataclass(frozen=True, slots=True)
-class Allowed:
-    """The changes that one lab allows."""
-
-    classes: Sequence[str] = ()
-    """The names of the node classes that rewrites apply to."""
-    changes: Mapping[str, Change] = field(default_factory=dict)
-    cost_checks: Sequence[str] = ()
-    """The names of the checks that limit a cost, such as the number of messages."""
-    costly: Sequence[str] = ()
-    """The variants that are correct but wasteful, so that the `cost_checks` may reject them.
-
-    "*+messages_twice" means every design with that change, and with any further changes.
-    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,11 +91,10 @@ class Variants:
 
     def checks(self, variant: Variant) -> list[Check]:
         """Return the public and hidden checks that the variant's design can affect."""
-        exercises = set(self._exercise_answers[variant.design].exercises if self._exercise_answers else ())
         checks = all_checks(self.lab)
-        answers_whole_lab = not exercises  # a project's program, or the reference solutions
-        if answers_whole_lab:
+        if is_project(self.lab) or variant.design == REFERENCE:  # the design answers the whole lab
             return checks
+        exercises = set(self._exercise_answers[variant.design].exercises)
         return [check for check in checks if exercises & self.lab.exercises_of(check.exercise)]
 
     def tolerated(self, variant: Variant) -> tuple[str, ...]:
@@ -152,12 +108,7 @@ class Variants:
         text = read_program(designs(self.lab)[variant.design]).source
         try:
             for change in changes:
-                if variant.design in change.edits:
-                    text = apply_edits(text, change.edits[variant.design])
-                for name, value in change.constants.get(variant.design, {}).items():
-                    if not re.search(rf"\b{name}\b", text):
-                        raise EditError(f"the design has no constant {name}")
-                    text += f"\n{name} = {value!r}\n"  # overrides the design's own assignment
+                text = change.apply_to_source(variant.design, text)
         except EditError as error:
             raise CourseError(f"lab {self.lab.id}, variant {variant}: {error}") from error
         return text + self._rewriting_code(changes)

@@ -20,8 +20,9 @@ from grading.classroom.hint_policy import HintPolicy
 from grading.classroom.settings import read_adaptation, read_hint_policy
 from grading.content.course import ROOT
 from grading.hub import cgroups
-from grading.teaching.handout import FIRST_LAB, hand_out
-from grading.teaching.handout_source import HandoutConflict
+from grading.teaching.handout import hand_out
+from grading.teaching.handout_conflicts import HandoutConflict
+from grading.teaching.handout_labs import FIRST_LAB
 from grading.teaching.withheld_hints import stored_policy
 from labkit.notebook.course.lab import CourseError
 

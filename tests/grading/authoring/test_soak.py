@@ -10,6 +10,7 @@ import pytest
 
 import labkit
 from grading.__main__ import main
+from grading.authoring import answer_runs
 from grading.authoring.soak import soak
 from grading.authoring.soak_inputs import inputs_digest
 from grading.content.course import CourseLab
@@ -63,16 +64,15 @@ def test_a_seed_dependent_check_is_reported_on_every_run(lab: CourseLab) -> None
 def test_a_check_without_randomness_runs_once_per_answer(
     lab: CourseLab, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    import grading.soak as module
 
     calls: Counter[tuple[str, int]] = Counter()
-    run = module.run_check
+    run = answer_runs.run_check
 
     def counting(check, program, **options):
         calls[check.name, id(program)] += 1
         return run(check, program, **options)
 
-    monkeypatch.setattr(module, "run_check", counting)
+    monkeypatch.setattr(answer_runs, "run_check", counting)
     list(soak(lab, 12))
     by_hand = {check.name for check in lab.checks if check.exercise == "90.2"}
     assert {times for (name, _), times in calls.items() if name in by_hand} == {1}
