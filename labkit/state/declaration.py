@@ -22,6 +22,7 @@ LOG = "log"
 
 # Limits on a declaration, which may come from untrusted code
 FIELDS_MAX = 32
+FACTS_MAX = 31
 NAME_MAX = 100
 INDEX_MAX = 1 << 53
 
@@ -125,7 +126,9 @@ class Show:
         has_valid_term = _is_name(field.term) or _is_index(field.term)
         if not has_valid_term or field.kind not in (VALUE, TABLE, LOG):
             raise ValueError(f"the term of {field.name!r} must be a field name or a position")
-        if max(len(self._fields), len(field.facts)) >= FIELDS_MAX:
+        if len(field.facts) > FACTS_MAX:
+            raise ValueError(f"declare at most {FACTS_MAX} facts for {field.name!r}")
+        if field.name not in self._fields and len(self._fields) >= FIELDS_MAX:
             raise ValueError(f"declare at most {FIELDS_MAX} fields")
         self._fields[field.name] = field._replace(agrees=bool(field.agrees))
 
