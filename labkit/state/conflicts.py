@@ -31,6 +31,10 @@ class Mark(NamedTuple):
     default, that is the end of the run. A report links to the step that set the value. If there is a `claim`,
     such as "n1 committed entry 3", it links to the step at `row` instead. The mark of a violated `fact` has
     no field: it applies to the field that declares that fact.
+
+    - ``Mark("n1", "log", key=3)`` highlights that entry, and links to the step that set it.
+    - ``Mark("n1", row=40, claim="n1 committed entry 3")`` only links to the step at row 40.
+    - ``Mark("n1", fact="leader")`` is like ``Mark("n1", "role")``, if ``role`` declares that fact.
     """
 
     node: str
@@ -76,31 +80,40 @@ class _OriginMoment(NamedTuple):
 def evidence_for(marks: Sequence[Mark], moments: Iterable[Moment]) -> ConflictEvidence:
     """Resolve `marks` in a run. A mark on an undeclared field yields no conflict, but may yield an origin."""
     moments = list(moments) if marks else []  # they may be computed lazily
-    conflicts: list[Conflict] = []
-    origins: list[_OriginMoment] = []
-    for mark in marks:
-        history = _moments_until(mark, moments)
-        if not history:
-            continue
-        latest = history[-1]
-        if mark.claim:
-            origins.append(_OriginMoment(latest, cut(mark.claim, CLAIM_MAX)))
-
-        field = _marked_field(mark, latest.state)
-        if field is None:
-            continue
-        key = None if field.kind == VALUE else mark.key
-        value = latest.state.read(field, key)
-        conflicts.append(Conflict(mark.node, field.name, key, value))
-        if not mark.claim and value is not MISSING:
-            origins.append(_origin(history, field, key, value))
-
+    conflicts = [conflict for mark in marks if (conflict := _conflict_of(mark, moments))]
     if any(mark.fact for mark in marks) and _are_equal_entries(conflicts):
         conflicts = []  # the fact is about something else, such as what the nodes have applied
+
+    origins = [origin for mark in marks if (origin := _origin_of(mark, moments))]
     origins.sort(key=lambda origin: origin.moment.row)
     return ConflictEvidence(
         conflicts, [ValueOrigin(moment.step, moment.node, text) for moment, text in origins]
     )
+
+
+def _conflict_of(mark: Mark, moments: Sequence[Moment]) -> Conflict | None:
+    """Return the cell that `mark` names, or None if the node has not declared its field."""
+    history = _moments_until(mark, moments)
+    if not history:
+        return None
+    state = history[-1].state
+    field = _marked_field(mark, state)
+    if field is None:
+        return None
+    key = None if field.kind == VALUE else mark.key
+    return Conflict(mark.node, field.name, key, state.read(field, key))
+
+
+def _origin_of(mark: Mark, moments: Sequence[Moment]) -> _OriginMoment | None:
+    """Return the moment of a mark's claim or, without a claim, the moment at which its value was set."""
+    history = _moments_until(mark, moments)
+    if history and mark.claim:
+        return _OriginMoment(history[-1], cut(mark.claim, CLAIM_MAX))
+    conflict = _conflict_of(mark, history)
+    if conflict is None or conflict.value is MISSING:
+        return None
+    field = history[-1].state.display.fields[conflict.field]
+    return _when_set(history, field, conflict.key, conflict.value)
 
 
 def _moments_until(mark: Mark, moments: Sequence[Moment]) -> list[Moment]:
@@ -118,7 +131,7 @@ def _marked_field(mark: Mark, state: Snapshot) -> Field | None:
     return fields.get(mark.field)
 
 
-def _origin(moments: Sequence[Moment], field: Field, key: Any, value: Any) -> _OriginMoment:
+def _when_set(moments: Sequence[Moment], field: Field, key: Any, value: Any) -> _OriginMoment:
     """Return the moment since which a node has had `value` without interruption."""
     first = moments[-1]
     for moment in reversed(moments):

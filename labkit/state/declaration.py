@@ -55,7 +55,7 @@ class Field(NamedTuple):
 
 
 class Display(NamedTuple):
-    """What a node has declared at one moment. `error` describes an exception in its ``__display__``."""
+    """A node's declaration at one moment. `error` describes an exception in its ``__display__``."""
 
     fields: Mapping[str, Field] = {}
     leads: bool = False

@@ -8,13 +8,15 @@ is a container that also has attributes, and MISSING stands for an absent value.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from itertools import groupby
-from typing import Any, NamedTuple
+from typing import Any
 
 from labkit.state.declaration import LOG, Field, Snapshot
-from labkit.state.text import MESSAGE_MAX, SHORT_MAX, VALUE_MAX, fits, listed, ordered, readable, text
+from labkit.state.sequence_diff import log_changes, spliced_items
+from labkit.state.state_change import StateChange as StateChange
+from labkit.state.state_change import changed_keys as changed_keys
+from labkit.state.text import MESSAGE_MAX, SHORT_MAX, VALUE_MAX, fits, ordered, readable
 from labkit.state.values import (
     MISSING,
     Attribute,
@@ -38,47 +40,6 @@ SHORT_PAIR_MAX = 2 * SHORT_MAX + len("(, )")
 """The length of two short values, formatted as a pair."""
 
 
-class StateChange(NamedTuple):
-    """A difference between two snapshots at `path`, which is displayed as `name`.
-
-    If `is_items` is true, `old` lists the removed items and `new` lists the added items.
-    """
-
-    path: Path
-    name: str
-    old: Any
-    new: Any
-    is_items: bool = False
-
-    def describe(self, limit: int = 200) -> str:
-        """Describe the change in one line, truncating each value to about `limit` characters."""
-        if self.is_items:
-            parts = []
-            if self.old:
-                parts.append(f"removed {listed(self.old, limit)}")
-            if self.new:
-                parts.append(f"added {listed(self.new, limit)}")
-            return f"{self.name}: " + "; ".join(parts)
-        if self.old is MISSING:
-            return f"{self.name} = {text(self.new, limit)}"
-        if self.new is MISSING:
-            return f"{self.name}: removed (was {text(self.old, limit)})"
-        return f"{self.name}: {text(self.old, limit)} → {text(self.new, limit)}"
-
-    def __str__(self) -> str:
-        return self.describe()
-
-
-def subscript(container: Any, key: Any) -> str:
-    """Return the Python syntax that accesses `key` in `container`: ``[3]`` or ``.term``."""
-    if isinstance(key, Attribute):
-        return f".{key.name}"
-    if is_named_tuple(container):
-        return f".{container._fields[key]}"
-    has_fields = isinstance(container, Instance) or is_message(container)
-    return f".{key}" if has_fields else f"[{readable(key, VALUE_MAX)}]"
-
-
 def differences(before: Snapshot, after: Snapshot) -> list[StateChange]:
     """Return a ``StateChange`` for each innermost value that differs. A declared log is named by its indexes.
 
@@ -92,50 +53,45 @@ def differences(before: Snapshot, after: Snapshot) -> list[StateChange]:
     for name in changed_keys(old, new):
         old_value = old.get(name, MISSING)
         new_value = new.get(name, MISSING)
-        if isinstance(new_value, LastChange):  # a shared value: other nodes may have changed it in between
+        if isinstance(new_value, LastChange):
+            # All nodes share this value. The snapshot records this node's own change, without the others'.
             changes += differ.compare((name,), name, new_value.before, new_value.after)
         else:
             changes += differ.compare((name,), name, old_value, new_value)
     return changes
 
 
-def changed_keys(old: Mapping[Any, Any], new: Mapping[Any, Any]) -> list[Any]:
-    """Return the keys that were added, changed or removed."""
-    if old is new:
-        return []
-    keys = {**new, **old}
-    return [key for key in keys if not is_unchanged(old.get(key, MISSING), new.get(key, MISSING))]
-
-
 class _Differ:
     """Compares values recursively. In each method, `path` leads to the values, and `name` is its text."""
 
     def __init__(self, before: Snapshot, after: Snapshot) -> None:
-        self._logs: dict[str, tuple[Field, Field]] = {}  # each log's declaration, before and after
+        self._logs: dict[str, tuple[Field, Field]] = {}
+        """For each attribute that the node declares as a replicated log, its indexing before and after."""
         for field in after.display.fields.values():
             if field.kind == LOG:
                 self._logs[field.name] = (before.display.fields.get(field.name, field), field)
 
     def compare(self, path: Path, name: str, old: Any, new: Any) -> Iterable[StateChange]:
+        """Return the changes of the values' parts or, if there are none to show, one change of the whole."""
         if is_unchanged(old, new):
             return []
         inner: list[StateChange] = []
         if is_same_type(old, new) and len(path) <= DEPTH_MAX:
             with suppress(Exception):  # a key or a set's member may have an __eq__ or a __hash__ that raises
-                inner = list(self._compare_inside(path, name, old, new))
+                inner = list(self._compare_inside(path, name, old, new) or ())
         return inner or [StateChange(path, name, old, new)]
 
-    def _compare_inside(self, path: Path, name: str, old: Any, new: Any) -> Iterable[StateChange]:
-        """Compare the parts of two values. If this finds nothing, the values are shown whole."""
+    def _compare_inside(self, path: Path, name: str, old: Any, new: Any) -> Iterable[StateChange] | None:
+        """Compare the parts of two values of the same type. Return None if they are clearer whole."""
         if isinstance(new, Extended):
             return self._compare_extended(path, name, old, new)
         if name in self._logs and isinstance(new, list | tuple):
             old_log, new_log = self._logs[name]
-            return _log_changes(path, old_log, new_log, old, new)
+            return log_changes(path, old_log, new_log, old, new)
         if isinstance(new, set | frozenset) and old != new:
-            return [StateChange(path, name, ordered(old - new), ordered(new - old), is_items=True)]
+            return [StateChange.of_items(path, name, removed=ordered(old - new), added=ordered(new - old))]
         if _is_clearer_whole(old, new):
-            return []
+            return None
         if isinstance(new, list | tuple) and not is_named_tuple(new):
             return self._compare_sequences(path, name, old, new)
         return self._compare_parts(path, name, old, new, changed_keys(entries(old), entries(new)))
@@ -162,14 +118,7 @@ class _Differ:
             replaced = changed_keys(entries(old), entries(new))
             if len(replaced) <= IN_PLACE_MAX:
                 return self._compare_parts(path, name, old, new, replaced)
-
-        prefix_length = _common_prefix(old, new)
-        suffix_length = _common_prefix(old[prefix_length:][::-1], new[prefix_length:][::-1])
-        removed = old[prefix_length : len(old) - suffix_length]
-        added = new[prefix_length : len(new) - suffix_length]
-        if added and suffix_length and not removed:  # name an insertion as a slice, unlike an append
-            name += f"[{prefix_length}:{prefix_length}]"
-        return [StateChange(path, name, removed, added, is_items=True)]
+        return [spliced_items(path, name, old, new)]
 
 
 def _is_clearer_whole(old: Any, new: Any) -> bool:
@@ -191,32 +140,11 @@ def _is_clearer_whole(old: Any, new: Any) -> bool:
     return is_short_message and len(changed_keys(entries(old), entries(new))) > 1
 
 
-def _log_changes(path: Path, old_log: Field, log: Field, old: Any, new: Any) -> Iterator[StateChange]:
-    """Compare a log by index. Consecutive entries that were all added, or all removed, are one change."""
-    before = old_log.entries(old)
-    after = log.entries(new)
-    changed = sorted(changed_keys(before, after))
-    for (was_there, is_there), run in groupby(changed, key=lambda index: (index in before, index in after)):
-        indexes = list(run)
-        range_name = f"{log.name}[{indexes[0]}..{indexes[-1]}]"
-        if len(indexes) == 1 or (was_there and is_there):
-            for index in indexes:
-                position = index - (log.first_index or 0)
-                entry_path = (*path, position) if is_there else path
-                old_entry = before.get(index, MISSING)
-                new_entry = after.get(index, MISSING)
-                yield StateChange(entry_path, f"{log.name}[{index}]", old_entry, new_entry)
-        elif was_there:
-            removed = [before[index] for index in indexes]
-            yield StateChange(path, range_name, removed, [], is_items=True)
-        else:
-            added = [after[index] for index in indexes]
-            yield StateChange(path, range_name, [], added, is_items=True)
-
-
-def _common_prefix(old: Any, new: Any) -> int:
-    """Return the number of items at the start of two sequences that are unchanged."""
-    shorter = min(len(old), len(new))
-    if is_unchanged(old[:shorter], new[:shorter]):
-        return shorter
-    return next((index for index in range(shorter) if not is_unchanged(old[index], new[index])), shorter)
+def subscript(container: Any, key: Any) -> str:
+    """Return the Python syntax that accesses `key` in `container`: ``[3]`` or ``.term``."""
+    if isinstance(key, Attribute):
+        return f".{key.name}"
+    if is_named_tuple(container):
+        return f".{container._fields[key]}"
+    has_fields = isinstance(container, Instance) or is_message(container)
+    return f".{key}" if has_fields else f"[{readable(key, VALUE_MAX)}]"

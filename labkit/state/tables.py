@@ -18,160 +18,15 @@ import json
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from labkit.state.text import cut, printable
+from labkit.state.cell_notation import Cell as Cell
+from labkit.state.cell_notation import legend_for
+from labkit.state.node_table import GAP as GAP
+from labkit.state.node_table import TEXT_COLUMNS as TEXT_COLUMNS
+from labkit.state.node_table import Table as Table
+from labkit.state.text import printable
 
-GAP = "⋯"
-"""The heading of a column that stands for the entries that are left out."""
-TEXT_COLUMNS = 92
-"""The width in characters that a table should fit in a terminal."""
-LEGIBLE_WIDTH = 8
-"""In a terminal, a log entry that would be cut below this width shows only its term."""
-CELL_WIDTH_MAX = 40
-CELL_WIDTH_MIN = 16
-LOG_CELL_WIDTH_MIN = 3
-"""Cells shrink to these widths at most. A table may then overflow the terminal, but it stays legible."""
-COLUMN_SEPARATOR = "  "
-SUMMARY_LINES = 3
-"""A table with more differing columns than this is printed whole, rather than summarized."""
 ESSENTIAL_MAX = 3
 """The most tables that a report shows unfolded. It prefers those with a value that violates an invariant."""
-
-
-class Cell(NamedTuple):
-    """One value, with its whole text in `detail`.
-
-    The numbers in `tag` select its colour. A tag of two words, such as "term 3", is also displayed.
-    `is_conflict` marks a value that violates an invariant.
-    """
-
-    text: str = ""
-    tag: str = ""
-    detail: str = ""
-    is_committed: bool = False
-    is_changed: bool = False
-    is_conflict: bool = False
-
-    @property
-    def short_tag(self) -> str:
-        """The tag as it is displayed: "t3" for "term 3", and nothing for a single word."""
-        name, _, number = self.tag.rpartition(" ")
-        return name[0] + number if name else ""
-
-
-class Table(NamedTuple):
-    """One field of several nodes, or their scalars side by side if there is no `title`.
-
-    Each row is a label and its cells. The first of the `columns` heads the labels, and `differing` lists
-    the positions of the cells on which replicas differ. A report folds a table unless it `is_essential`.
-    """
-
-    title: str
-    columns: Sequence[str]
-    rows: Sequence[tuple[str, Sequence[Cell]]]
-    differing: Sequence[int] = ()
-    note: str = ""
-    is_essential: bool = True
-
-    @property
-    def headings(self) -> list[str]:
-        """The column headings, with ≠ before those on which replicas differ."""
-        numbered = enumerate(self.columns, start=-1)  # the first column holds labels, not cells
-        return [f"≠ {name}" if position in self.differing else name for position, name in numbered]
-
-    @property
-    def cells(self) -> list[Cell]:
-        """The cells of all rows."""
-        return [cell for _, cells in self.rows for cell in cells]
-
-    @property
-    def tags(self) -> dict[tuple[int, str], str]:
-        """The tag of each cell, by row number and column heading."""
-        tags = {}
-        for row_number, (_, cells) in enumerate(self.rows):
-            for heading, cell in zip(self.columns[1:], cells, strict=False):
-                tags[row_number, heading] = cell.tag
-        return tags
-
-    def with_note(self, note: str) -> Table:
-        """Return the table with one more note."""
-        return self._replace(note=_join_present("; ", self.note, note))
-
-    def lines(self) -> list[str]:
-        """Format the table for a terminal, with the signs that ``Comparison.text`` explains."""
-        has_terms = any(cell.short_tag for cell in self.cells)
-        narrowest = LOG_CELL_WIDTH_MIN if has_terms else CELL_WIDTH_MIN
-        for limit in range(CELL_WIDTH_MAX, narrowest - 1, -1):  # shrink the cells until the table fits
-            rows = self._text_rows(limit)
-            widths = [max(map(len, column)) for column in zip(*rows, strict=False)]
-            if sum(widths) + len(COLUMN_SEPARATOR) * len(widths) <= TEXT_COLUMNS:
-                break
-
-        caption = _join_present(": ", self.title, self.note)
-        lines = [caption] if caption else []
-        for row in rows:
-            padded = map(str.ljust, row, widths)
-            lines.append("  " + COLUMN_SEPARATOR.join(padded).rstrip())
-        return lines
-
-    def _text_rows(self, limit: int) -> list[list[str]]:
-        """Return the headings and each row as texts, with the values cut to `limit` characters."""
-        rows = [self.headings]
-        for label, cells in self.rows:
-            texts = [_cell_text(cell, limit) for cell in cells]
-            rows.append([label, *texts])
-        return rows
-
-    def summary(self) -> list[str]:
-        """Return one line for each column that differs, or nothing if that would not replace the table."""
-        has_marks = any(cell.is_committed or cell.is_conflict for cell in self.cells)
-        is_scalar_table = not self.title
-        if len(self.differing) > SUMMARY_LINES or has_marks or is_scalar_table:
-            return []
-
-        name = _join_present(", ", self.title, self.columns[0])
-        lines = []
-        for position in self.differing:
-            heading = self.columns[position + 1]
-            values = []
-            for label, cells in self.rows:
-                text = _cell_text(cells[position], CELL_WIDTH_MAX) or "-"
-                values.append(f"{label}: {text}")
-            lines.append(f"{name} {heading}: ".lstrip() + "; ".join(values))
-        return lines
-
-
-def _cell_text(cell: Cell, limit: int) -> str:
-    """Format a cell for a terminal, with the signs that ``_legend`` explains."""
-    if cell.short_tag and limit < LEGIBLE_WIDTH:
-        text = cell.short_tag
-    else:
-        text = _join_present(" ", cell.short_tag, cut(cell.text, limit))
-
-    if cell.is_committed:
-        text = f"[{text}]"
-    if cell.is_conflict:
-        text = f"!{text}"
-    if cell.is_changed:
-        text = f"{text}*"
-    return text
-
-
-def _legend(tables: Sequence[Table]) -> str:
-    """Explain the signs that occur in the text of `tables`."""
-    cells = [cell for table in tables for cell in table.cells]
-    signs = []
-    if any(cell.is_conflict for cell in cells):
-        signs.append("!violates the rule")
-    if any(cell.is_committed for cell in cells):
-        signs.append("[committed]")
-    if any(cell.is_changed for cell in cells):
-        signs.append("changed in this step*")
-    return ", ".join(signs)
-
-
-def _join_present(separator: str, *parts: str) -> str:
-    """Join the parts that are not empty."""
-    return separator.join(filter(None, parts))
 
 
 class ValueOrigin(NamedTuple):
@@ -222,12 +77,9 @@ class Comparison(NamedTuple):
     @property
     def field_names(self) -> list[str]:
         """The labels of the fields in all tables."""
-        names = []
+        names: list[str] = []
         for table in self.tables:
-            if table.title:
-                names.append(table.title)
-            else:
-                names.extend(table.columns[1:])
+            names.extend(table.cell_columns if table.is_scalar else [table.title])
         return names
 
     def text(self, *, brief: bool = False) -> str:
@@ -242,7 +94,7 @@ class Comparison(NamedTuple):
             if not tables:
                 return ""
 
-        legend = _legend(tables)
+        legend = legend_for([cell for table in tables for cell in table.cells])
         lines = [f"{self.title} ({legend})" if legend else self.title]
         for table in tables:
             summary = table.summary() if brief else []
@@ -269,8 +121,7 @@ class Comparison(NamedTuple):
 
 def _compares_nothing(table: Table) -> bool:
     """Whether a table without conflicts has one row, or only single values that have no difference."""
-    is_scalar_table = not table.title
-    is_uninformative = len(table.rows) < 2 or (is_scalar_table and not table.differing)
+    is_uninformative = len(table.rows) < 2 or (table.is_scalar and not table.differing)
     return is_uninformative and not any(cell.is_conflict for cell in table.cells)
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from labkit import message
 from labkit.nodes.formatting import brief, changes
-from labkit.state import text as value_text
 from labkit.state.declaration import Snapshot
+from labkit.state.text import atoms as value_text
 
 DIGEST = "0123456789abcdef" * 4
 

@@ -10,9 +10,10 @@ import pytest
 from labkit import Node, message
 from labkit.nodes.node import make_node
 from labkit.nodes.node_state import snapshot_of
-from labkit.state.cells import ReplicaRow, strip
+from labkit.state.cells import ReplicaRow
 from labkit.state.declaration import TABLE, Field, Snapshot
 from labkit.state.diff import differences
+from labkit.state.keyed_table import strip
 from labkit.state.mismatch import mismatch
 from labkit.state.text import brief, readable
 from labkit.state.values import snapshot

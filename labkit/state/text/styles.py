@@ -1,0 +1,57 @@
+"""Variants of ``readable``, which formats a value within a limit, for the places where a value appears.
+
+>>> print(brief("n1"))  # in a sentence or a table cell
+n1
+>>> print(text("n1"))  # in the debugger
+'n1'
+>>> print(listed(["n1", "n2"], 20))  # after a word such as "added"
+'n1', 'n2'
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Any
+
+from labkit.state.text.atoms import abbreviate_digest, short_form_of
+from labkit.state.text.fitting import format_up_to, readable
+from labkit.state.text.groups import shown_fields
+from labkit.state.text.limits import COMMA_WIDTH, FIELD_MIN, MESSAGE_MAX, VALUE_MAX
+from labkit.state.text.strings import cut
+from labkit.state.values import is_message
+
+SUMMARY_MAX = 200
+"""A higher limit asks for *exact* text: every field of a message is named, and hashes are whole."""
+
+_BARE = re.compile(r"[\w.:#-]+( [\w.:#-]+)*|\w+: \w+\(.*\)")
+"""Matches strings that need no quotes: "n1", "not found", or a formatted operation such as "c1: get(x)"."""
+
+
+def brief(value: Any, limit: int | None = None) -> str:
+    """Like ``readable``, but without quotes around a simple string, and with a default limit of one line."""
+    if not limit:
+        limit = _message_limit(value) if is_message(value) else VALUE_MAX
+    is_bare = type(value) is str and _BARE.fullmatch(value)
+    return cut(abbreviate_digest(value), limit) if is_bare else readable(value, limit)
+
+
+def _message_limit(message: Any) -> int:
+    """Return MESSAGE_MAX, or more if a field would be omitted otherwise. Any field may be the wrong one."""
+    if short_form_of(message):
+        return MESSAGE_MAX
+    needed = len(type(message).__name__)
+    for label, value in shown_fields(message, is_exact=False):
+        value_length = min(FIELD_MIN, len(format_up_to(value, FIELD_MIN)))
+        needed += len(label) + value_length + COMMA_WIDTH
+    return min(2 * MESSAGE_MAX, max(MESSAGE_MAX, needed))
+
+
+def text(value: Any, limit: int = SUMMARY_MAX) -> str:
+    """Like ``readable``, and exact if `limit` leaves room for more than a summary."""
+    return readable(value, limit, is_exact=limit > SUMMARY_MAX)
+
+
+def listed(items: Iterable[Any], limit: int) -> str:
+    """Format items with commas between them, and no brackets around them."""
+    return readable(list(items), limit + len("[]"), is_exact=limit > SUMMARY_MAX)[1:-1]

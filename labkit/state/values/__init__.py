@@ -1,0 +1,65 @@
+"""Take, read and compare *snapshots*: deep copies of a node's state, for reports and the debugger.
+
+>>> state = {"log": ["a"]}
+>>> before = snapshot(state)
+>>> state["log"].append("b")
+>>> lookup(before, ("log", -1))
+'a'
+>>> is_unchanged(snapshot(state), before)
+False
+"""
+
+from labkit.state.values.copying import DEPTH_MAX, SCALARS, Rules, snapshot
+from labkit.state.values.equality import is_same, is_same_type, is_unchanged
+from labkit.state.values.reading import (
+    Attribute,
+    Path,
+    entries,
+    fields_of,
+    is_message,
+    is_named_tuple,
+    is_private,
+    lookup,
+    parts_of,
+)
+from labkit.state.values.snapshot_types import (
+    MISSING,
+    OMITTED,
+    Extended,
+    Instance,
+    LastChange,
+    Text,
+    as_text,
+    contents,
+    extended,
+    public,
+)
+
+__all__ = [
+    "DEPTH_MAX",
+    "MISSING",
+    "OMITTED",
+    "SCALARS",
+    "Attribute",
+    "Extended",
+    "Instance",
+    "LastChange",
+    "Path",
+    "Rules",
+    "Text",
+    "as_text",
+    "contents",
+    "entries",
+    "extended",
+    "fields_of",
+    "is_message",
+    "is_named_tuple",
+    "is_private",
+    "is_same",
+    "is_same_type",
+    "is_unchanged",
+    "lookup",
+    "parts_of",
+    "public",
+    "snapshot",
+]
