@@ -1,7 +1,7 @@
 """List and execute the debugger's what-if actions, such as dropping a message or crashing a node.
 
 An action starts or extends a *branch*: an alternative continuation of the recorded run. A ``Timeline``
-holds the steps so far, and a ``Stepper`` is the runtime that executes new ones.
+holds the steps so far, and a ``Stepper`` executes new ones.
 
 An event's ``node`` is where it happens, and its ``peer`` is the message's other end: the destination of a
 "send", or the source of a "deliver" or "drop". Its ``id`` is the message's number.
@@ -116,14 +116,14 @@ def perform(stepper: Stepper, action: Action) -> list[Step]:
 
     If the action is impossible, raise DebuggerError and leave `stepper` unchanged.
     """
-    if stepper.violation:
+    if stepper.runtime.violation:
         raise DebuggerError("the run has already violated an invariant here; go back a step, then branch")
     if action.method == "run":
         return _run(stepper, *action.arguments)
     if action.method in ("deliver", "drop"):
         return [_deliver_or_drop(stepper, action.method, *action.arguments)]
     if action.method == "heal":
-        if not stepper.has_cuts:
+        if not stepper.runtime.cut_links:
             raise DebuggerError("no link is cut at this step")
         return [stepper.take("net")]
     return _act_on_node(stepper, action.method, *action.arguments)
@@ -134,7 +134,7 @@ def _run(stepper: Stepper, count: int) -> list[Step]:
         raise DebuggerError(f"cannot run {count!r} steps; pass a whole number from 1 to {MAX_RUN_STEPS:,}")
 
     steps: list[Step] = []
-    while len(steps) < count and not stepper.violation:
+    while len(steps) < count and not stepper.runtime.violation:
         step = stepper.take_next()
         if step is None:
             break
@@ -145,23 +145,23 @@ def _run(stepper: Stepper, count: int) -> list[Step]:
 
 
 def _deliver_or_drop(stepper: Stepper, kind: str, number: int) -> Step:
-    sent = stepper.messages.get(number) if type(number) is int else None
+    sent = stepper.runtime.messages.get(number) if type(number) is int else None
     if sent is None:
         raise DebuggerError(f"no message #{number} has been sent yet; options() lists the messages in flight")
-    if number not in stepper.in_flight and (kind == "drop" or stepper.system.fifo):
+    if number not in stepper.runtime.in_flight and (kind == "drop" or stepper.setup.system.fifo):
         raise DebuggerError(f"message #{number} is no longer in flight; go back to a step at which it is")
     if kind == "drop":
         return stepper.take("drop", data=number)
 
     _expect_status(stepper, sent.peer or "", "up")
-    if stepper.system.fifo:
+    if stepper.setup.system.fifo:
         _expect_oldest_on_link(stepper, sent)
     return stepper.take("deliver", data=number)
 
 
 def _expect_oldest_on_link(stepper: Stepper, sent: Event) -> None:
     link = (sent.node, sent.peer)
-    oldest = next(other for other in stepper.in_flight.values() if (other.node, other.peer) == link)
+    oldest = next(other for other in stepper.runtime.in_flight.values() if (other.node, other.peer) == link)
     if oldest.id != sent.id:
         raise DebuggerError(f"this link is FIFO: deliver or drop message #{oldest.id} first")
 
@@ -195,8 +195,8 @@ def _fire(stepper: Stepper, node: NodeId, timer: str) -> Step:
 
 def _restart(stepper: Stepper, node: NodeId) -> list[Step]:
     steps = []
-    if stepper.system.fifo:  # a FIFO link loses the messages sent to the node while it was down
-        lost = [number for number, sent in stepper.in_flight.items() if sent.peer == node]
+    if stepper.setup.system.fifo:  # a FIFO link loses the messages sent to the node while it was down
+        lost = [number for number, sent in stepper.runtime.in_flight.items() if sent.peer == node]
         for number in lost:
             steps.append(stepper.take("drop", data=number))
     steps.append(stepper.take("start", node))

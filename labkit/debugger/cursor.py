@@ -185,7 +185,7 @@ class Cursor:
             raise DebuggerError(f"step {self.step.number} is not the delivery or loss of a message")
         if (event.peer, event.id) not in self.timeline.sends:
             raise DebuggerError("no recorded step sent this message")
-        self.position = self.timeline.sends[event.peer, event.id].position
+        self.position = self.timeline.sends[event.peer, event.id].step_index
         return self
 
     def to_delivery(self, message: int) -> Self:
@@ -199,7 +199,7 @@ class Cursor:
         if not arrivals:
             raise DebuggerError(f"message #{message} is still in flight when the run ends")
         deliveries = (arrival for arrival in arrivals if arrival.event.kind == "deliver")
-        self.position = next(deliveries, arrivals[0]).position
+        self.position = next(deliveries, arrivals[0]).step_index
         return self
 
     def last_change(self, node: NodeId, field: str, *keys: Any, storage: bool = False) -> Self:

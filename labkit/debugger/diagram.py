@@ -9,7 +9,7 @@ for each outage or period as leader. The base class ``ScenePicture`` draws it as
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import groupby
 
 from labkit.debugger.steps import Step
@@ -19,6 +19,7 @@ from labkit.figures.scene import Arrow, Scene, SceneEvent, Span
 from labkit.figures.svg import rect, text_at
 from labkit.figures.theme import HIGHLIGHT
 from labkit.nodes.formatting import brief
+from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
 
 COLUMNS = 12
@@ -67,7 +68,7 @@ class Diagram(ScenePicture):
 
 def _scene(timeline: Timeline, window: range) -> Scene:
     steps = timeline.steps[window.start : window.stop]
-    nodes = tuple(timeline.nodes_near(steps, MAX_LANES))
+    nodes = tuple(nodes_near(timeline, steps, MAX_LANES))
     lanes = {node: lane for lane, node in enumerate(nodes)}
     scene = Scene(f"Steps {steps[0].number} to {steps[-1].number}", "step", nodes or timeline.nodes[:1])
     for index, step in zip(window, steps, strict=True):
@@ -112,13 +113,13 @@ def _arrows(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterato
         for event in timeline.steps[index].events:
             if event.kind in ("deliver", "drop"):
                 send = timeline.sends.get((event.peer, event.id))
-                sent = send.position if send else index - HALF_COLUMN
+                sent = send.step_index if send else index - HALF_COLUMN
                 fate = "arrived" if event.kind == "deliver" else "lost"
                 clipped_start = max(sent, window.start - EDGE_OFFSET)
                 yield arrow(event.peer, event.node, event, sent=clipped_start, end=index, fate=fate)
             elif event.kind == "send":
                 arrivals = timeline.arrivals.get((event.node, event.id))
-                if not arrivals or arrivals[0].position >= window.stop:
+                if not arrivals or arrivals[0].step_index >= window.stop:
                     yield arrow(event.node, event.peer, event, sent=index, end=index, fate="open")
 
 
@@ -152,3 +153,21 @@ def _stretches(window: range, values: list[str]) -> Iterator[tuple[str, float, f
         overhang = HALF_COLUMN if start == window.start else 0.0
         yield value, start - overhang, min(end, window.stop - EDGE_OFFSET)
         start = end
+
+
+def nodes_near(timeline: Timeline, steps: Iterable[Step], limit: int) -> list[NodeId]:
+    """Choose the nodes to display for `steps`.
+
+    If the run has at most `limit` nodes, choose them all. Otherwise, choose the nodes involved in
+    `steps`. If the run has at most `limit` servers, every server is included.
+    """
+    if len(timeline.nodes) <= limit:
+        return list(timeline.nodes)
+
+    shown: set[NodeId | None] = set()
+    for step in steps:
+        for event in step.events:
+            shown.update((event.node, event.peer))
+    if timeline.setup and len(timeline.servers) <= limit:
+        shown.update(timeline.servers)
+    return [node for node in timeline.nodes if node in shown]

@@ -15,10 +15,10 @@ from contextlib import AbstractContextManager, nullcontext
 from copy import copy
 from typing import Any, NamedTuple, Self
 
-from labkit.debugger import recording
 from labkit.debugger.branching import Action, perform, possible_actions, timer_argument
 from labkit.debugger.cursor import Cursor, Lines
-from labkit.debugger.recording import Difference
+from labkit.debugger.replaying import stepper_at, timeline_of
+from labkit.debugger.rerun import Difference, rerun
 from labkit.debugger.run_setup import Setup
 from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import DebuggerError
@@ -141,9 +141,9 @@ class Session(Cursor):
         is_at_end = start == len(self.timeline.steps) - 1
         with self._guard(), without_collection():
             if stepper is None or not is_at_end:
-                stepper = recording.stepper_at(self.timeline, setup, start)
+                stepper = stepper_at(self.timeline, setup, start)
             steps = self.timeline.steps[: start + 1] + perform(stepper, action)
-            self.timeline = recording.timeline_of(stepper, steps, prefix=self.timeline if is_at_end else None)
+            self.timeline = timeline_of(stepper, steps, prefix=self.timeline if is_at_end else None)
         self._stepper = stepper
         self.position = len(steps) - 1
         earlier_actions = [taken for taken in self._actions if taken.start < start]
@@ -194,7 +194,7 @@ class Session(Cursor):
             raise DebuggerError("this debugger has no access to the code; open the run with debug(...)")
         setup, note = self._reload(self._setup(), classes)
         with self._guard():
-            timeline, difference = recording.rerun(self.timeline, setup)
+            timeline, difference = rerun(self.timeline, setup)
         timeline.note = f"{note} {timeline.note}".strip()
 
         class_names = ", ".join(cls.__name__ for cls in classes)

@@ -33,7 +33,7 @@ class _RowKey(NamedTuple):
 
 
 class TreeMemory:
-    """What a widget's trees keep between renderings: the expanded rows, and the texts of the values."""
+    """The expanded rows and the texts of the values, which a widget's trees keep between renderings."""
 
     def __init__(self) -> None:
         self.expanded: set[_RowKey] = set()

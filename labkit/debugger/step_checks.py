@@ -2,46 +2,70 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Any
+from collections import deque
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, Protocol
 
-from labkit.debugger.steps import NodeState, Numbering, split, with_logged_states
+from labkit.debugger.numbering import Numbering
+from labkit.debugger.steps import NodeState, Step
 from labkit.debugger.timeline import Timeline
+from labkit.debugger.trace_steps import split, with_logged_states
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import HANDLERS, Trace
+from labkit.state.declaration import Snapshot
 
 READ_ONLY = "This check injects the messages itself, so you cannot branch off this run."
 
 
+class InjectedCall(Protocol):
+    """A handler call that a check made. ``labkit.judging``, which this package may not import, records it."""
+
+    @property
+    def step(self) -> ScheduleStep:
+        """The handler's input."""
+
+    @property
+    def state(self) -> Snapshot:
+        """The node's state after the call."""
+
+    @property
+    def storage_after(self) -> Mapping[str, Any]:
+        """The node's storage after the call."""
+
+
 def record_step_check(
-    trace: Trace, history: History, taken: Sequence[Any], violation: Violation | None
+    trace: Trace, history: History, taken: Sequence[InjectedCall], violation: Violation | None
 ) -> Timeline:
-    """Build the timeline of a step check's `trace`.
+    """Build the timeline of a step check's `trace`. `taken` has its handler calls, in order."""
+    bare_steps, _ = split(trace, fault_details={})
+    logged_steps = with_logged_states(bare_steps, initial_states={})
+    steps = list(_with_recorded_states(logged_steps, taken))
+    return Timeline(trace.nodes, steps, history, violation=violation, note=READ_ONLY)
 
-    `taken` contains one ``HarnessStep`` per handler call. Each ``HarnessStep`` records the event and the
-    node's resulting state. The class belongs to ``labkit.judging``, which this package may not import.
-    """
-    steps, _ = split(trace, details={})
-    steps = with_logged_states(steps, known={})
 
-    handler_calls = iter(taken)
+def _with_recorded_states(steps: Sequence[Step], calls: Sequence[InjectedCall]) -> Iterator[Step]:
+    """Add the attributes, which a trace lacks, and number the steps as the check's report does."""
+    remaining_calls = deque(calls)
     numbering = Numbering()
     states: dict[NodeId, NodeState] = {}
     for step in steps:
-        step.before = states.get(step.node, NodeState())
+        before = states.get(step.node, NodeState())
         if step.event.kind in HANDLERS:
-            call = next(handler_calls)
+            call = remaining_calls.popleft()
             attributes, display = call.state
-            step.after = step.after._replace(
-                attributes=attributes, storage=call.storage_after, display=display
-            )
-            # The data of a "start" is the initial storage: () if that is empty, and None for a restart.
-            is_boot_from_scratch = call.step.kind == "start" and call.step.data == ()
-            step.number = numbering.count(is_numbered=not is_boot_from_scratch)
+            after = step.after._replace(attributes=attributes, storage=call.storage_after, display=display)
+            is_numbered = not _is_boot_from_scratch(call.step)
         else:  # a crash
-            step.after = step.before._replace(status="down", timers={})
-            step.number = numbering.count(is_numbered=False)
-        states[step.node] = step.after
-    return Timeline(trace.nodes, steps, history, violation=violation, note=READ_ONLY)
+            after = before._replace(status="down", timers={})
+            is_numbered = False
+        states[step.node] = after
+        yield replace(step, number=numbering.count(is_numbered), before=before, after=after)
+
+
+def _is_boot_from_scratch(handler_input: ScheduleStep) -> bool:
+    """The data of a "start" is the initial storage: () if that is empty, and None for a restart."""
+    return handler_input.kind == "start" and handler_input.data == ()

@@ -1,7 +1,10 @@
-"""The steps of a trace (see ``nodes/steps.py``) as the debugger shows them: numbered, and with node states.
+"""``Step``: one event with its effects and its node's state, as a user of the debugger inspects it.
 
-Steps that run a handler are numbered as in a check's report. Faults and lost messages between
-steps 120 and 121 are numbered 120a, 120b and so on.
+>>> before = NodeState("up", attributes={"term": 2})
+>>> after = NodeState("up", attributes={"term": 3})
+>>> step = Step(7, Event(1_500, "timer", "n1", data="election"), before=before, after=after)
+>>> list(step.details())
+['term: 2 → 3']
 
 A *given log* is a replicated log that a lab supplies. Its own messages, timers and state are a step's
 *background*, which is hidden by default. The rest is the *foreground*: the student's protocol.
@@ -9,23 +12,27 @@ A *given log* is a replicated log that a lab supplies. Its own messages, timers 
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import cached_property, partial
 from typing import Any, NamedTuple
 
 from labkit.nodes.background import Background, Foreground, own_effects
 from labkit.nodes.formatting import brief
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import Ends, NetworkChange
-from labkit.nodes.steps import steps_in
+from labkit.nodes.network_change import Ends
 from labkit.nodes.system import Call
-from labkit.nodes.trace import FAULTS, HANDLERS, Event, Trace
+from labkit.nodes.trace import FAULTS, Event
 from labkit.nodes.wording import CRASHES_IN_HANDLER, Wording, background_left_out
+from labkit.runs.disk import Damage
 from labkit.state.declaration import Display, Snapshot
 from labkit.state.diff import StateChange, differences
 from labkit.state.text import UNLIMITED, text
+
+NetworkSettings = tuple[frozenset[Ends], Mapping[NodeId, tuple[int, int]]]
+"""The links that are cut, and the (skew, drift) of each node's clock."""
+FaultDetail = Damage | NetworkSettings | None
+"""The data for replaying a fault: a crash's damage to the disk, or the settings after a network change."""
 
 
 class DebuggerError(ValueError):
@@ -58,12 +65,12 @@ class NodeState(NamedTuple):
 
 
 class StepResults(NamedTuple):
-    """The results of a step. `background` counts a given log's changes and effects that are left out."""
+    """The results of a step. `hidden_count` counts a given log's changes and effects that are left out."""
 
     changes: Sequence[StateChange]
     storage_changes: Sequence[StateChange]
     effects: Sequence[Event]
-    background: int
+    hidden_count: int
 
 
 @dataclass(repr=False)
@@ -71,10 +78,10 @@ class Step:
     """An `event` with its `effects`, and the state of its node `before` and `after` it."""
 
     number: int | str
+    """Such as 120 for a handler call, or "120a" for a fault after it."""
     event: Event
     effects: list[Event] = field(default_factory=list)
-    detail: Any = None
-    """Data for replaying a fault: a crash's disk damage, or a network change's cuts and clock settings."""
+    detail: FaultDetail = None
     row: int = 0
     """The event's index in the original trace."""
     before: NodeState = NodeState()  # noqa: RUF009 - immutable
@@ -141,6 +148,8 @@ class Step:
         """Whether a message was lost in this step."""
         return any(event.kind == "drop" for event in self.events)
 
+    # -- without the background of a given log --------------------------------------------------
+
     @property
     def foreground(self) -> Foreground:
         """The step without a given log's own events.
@@ -164,7 +173,7 @@ class Step:
         storage_changes = self.storage_changes
         background = self.background
         if background is None or with_background:
-            return StepResults(changes, storage_changes, self.effects, background=0)
+            return StepResults(changes, storage_changes, self.effects, hidden_count=0)
         attributes = self.after.snapshot.attributes
         shown_changes = [change for change in changes if not background.owns_path(attributes, change.path)]
         shown_storage_changes = [
@@ -173,6 +182,8 @@ class Step:
         event, effects, hidden_count = self.foreground
         hidden_count += len(changes) - len(shown_changes)
         return StepResults(shown_changes, shown_storage_changes, own_effects(event, effects), hidden_count)
+
+    # -- as text --------------------------------------------------------------------------------
 
     def title(self, limit: int | None = None) -> str:
         """Describe the event in one line.
@@ -197,8 +208,8 @@ class Step:
         yield from (change.describe(limit) for change in results.changes)
         yield from (f"storage {change.describe(limit)}" for change in results.storage_changes)
         yield from (self.describe_effect(event, limit) for event in results.effects)
-        if results.background:
-            yield background_left_out(results.background)
+        if results.hidden_count:
+            yield background_left_out(results.hidden_count)
 
     @cached_property
     def full_text(self) -> str:
@@ -217,119 +228,3 @@ class Step:
 def _wording(limit: int) -> Wording:
     formatted = partial(text, limit=limit)
     return Wording(message=formatted, value=formatted)
-
-
-class Numbering:
-    """Numbers the steps of one run, in order."""
-
-    def __init__(self) -> None:
-        self._last_number = 0
-        self._lettered_count = 0  # the steps since the last one with an integer number
-        self._interrupted: NodeId | None = None  # the node that crashed inside the previous step
-
-    def next(self, step: Step) -> int | str:
-        """Return the number of `step`. Call this once for each step, in order."""
-        event = step.event
-        # Without a clock, a report does not count first boots, or the restart after a crash in a handler.
-        is_implied_boot = event.kind == "start" and (event.id == 1 or self._interrupted == event.node)
-        is_uncounted = is_implied_boot and event.time_us is None
-        self._interrupted = event.node if step.crash else None
-        return self.count(is_numbered=event.kind in HANDLERS and not is_uncounted)
-
-    def count(self, is_numbered: bool) -> int | str:
-        """Advance the numbering: after 120, return 121 if `is_numbered`, and otherwise "120a"."""
-        if is_numbered:
-            self._last_number = self._last_number + 1
-            self._lettered_count = 0
-            return self._last_number
-        self._lettered_count += 1
-        return f"{self._last_number}{_letters(self._lettered_count)}"
-
-
-def _letters(count: int) -> str:
-    """Count with letters, as a spreadsheet's columns do.
-
-    >>> [_letters(count) for count in (1, 26, 27)]
-    ['a', 'z', 'aa']
-    """
-    letters = ""
-    while count:
-        count, index = divmod(count - 1, 26)
-        letters = chr(ord("a") + index) + letters
-    return letters
-
-
-def split(trace: Trace, details: Mapping[int, Any]) -> tuple[list[Step], list[int]]:
-    """Split `trace` into steps without node states. Also return the step index of each trace event.
-
-    `details` has the ``Step.detail`` of each fault, by the index of its event.
-    """
-    steps: list[Step] = []
-    step_of_row = [0] * len(trace)
-    numbering = Numbering()
-    for index, grouped in enumerate(steps_in(trace)):
-        step = Step(
-            number=0,
-            event=grouped.event,
-            effects=grouped.effects,
-            detail=details.get(grouped.row),
-            row=grouped.row,
-        )
-        step.number = numbering.next(step)
-        steps.append(step)
-        for row in grouped.rows:
-            step_of_row[row] = index
-    _add_cuts(steps, trace.unlogged_heals)
-    return steps, step_of_row
-
-
-def _add_cuts(steps: list[Step], unlogged_heals: Mapping[int, list[Event]]) -> None:
-    """Set ``Step.cuts`` wherever the set of cut links may have changed.
-
-    A direct call of ``network.heal`` logs no event, so it has no step. `unlogged_heals` has those calls by
-    trace index, and each one shows in the step that follows it.
-    """
-    heal_rows = deque(sorted(unlogged_heals))
-    cuts: frozenset[Ends] = frozenset()
-    for step in steps:
-        while heal_rows and heal_rows[0] <= step.row:
-            for heal in unlogged_heals[heal_rows.popleft()]:
-                still_cut = NetworkChange(text="", action="cut", links=cuts).after(heal.data)
-                cuts = frozenset() if still_cut is None else still_cut.links
-                step.cuts = cuts
-        if step.event.kind == "net" and step.detail:
-            cuts, _clocks = step.detail
-            step.cuts = cuts
-
-
-def with_logged_states(steps: list[Step], known: Mapping[NodeId, NodeState]) -> list[Step]:
-    """Return `steps` with the node states that can be derived from events: status, storage and timers."""
-    states = dict(known)
-    new_steps = []
-    for step in steps:
-        before = states.get(step.node, NodeState())
-        after = _logged_state_after(step, before)
-        states[step.node] = after
-        new_steps.append(replace(step, before=before, after=after))
-    return new_steps
-
-
-def _logged_state_after(step: Step, before: NodeState) -> NodeState:
-    status = before.status
-    storage = before.storage
-    timers = dict(before.timers)
-    for event in step.events:
-        status = _STATUS_AFTER.get(event.kind, status)
-        if event.kind == "save":
-            storage = {**storage, **event.data}
-        elif event.kind == "set_timer":
-            timer_name = event.data[0]
-            timers[timer_name] = None
-        elif event.kind in ("timer", "cancel_timer"):
-            timers.pop(event.data, None)
-        elif event.kind in ("crash", "start"):
-            timers = {}
-    return NodeState(status, attributes=None, storage=storage, timers=timers)
-
-
-_STATUS_AFTER = {"start": "up", "resume": "up", "pause": "paused", "crash": "down"}

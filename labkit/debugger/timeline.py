@@ -2,7 +2,7 @@
 
 A *step* is one event with its effects. There are three ways to refer to one:
 
-- Its *index* (or position) is its place in ``Timeline.steps``.
+- Its *index* is its place in ``Timeline.steps``.
 - Its *number* is the label that the user sees, such as 120, or "120a" for a fault after step 120.
 - Its *row* is the place of its event in the trace, where each effect has a row too.
 
@@ -13,15 +13,16 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
-from dataclasses import InitVar, dataclass, field
 from functools import cached_property
 from itertools import chain
-from typing import NamedTuple
 
 from labkit.debugger.run_setup import Setup
+from labkit.debugger.step_lookup import StepLookup
 from labkit.debugger.steps import DebuggerError, NodeState, Step
-from labkit.diagnosis.excerpt_steps import timing_notes
-from labkit.diagnosis.step_recorder import annotate, linked_steps
+from labkit.diagnosis.given_log import hide_given_log
+from labkit.diagnosis.step_links import linked_steps
+from labkit.diagnosis.step_marks import mark_late
+from labkit.diagnosis.step_notes import timing_notes
 from labkit.nodes.background import Background, background_of
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
@@ -31,87 +32,53 @@ from labkit.runs.runtime import Ends
 from labkit.state.conflicts import ConflictEvidence, Moment, evidence_for
 from labkit.state.values import MISSING, Path, is_unchanged, lookup
 
-MessageKey = tuple[NodeId | None, int]
-"""A message's sender and number. In a real cluster, each sender numbers its own messages."""
 
-
-class LocatedEvent(NamedTuple):
-    """An `event`, and the index of the step that contains it."""
-
-    position: int
-    event: Event
-
-
-class _CutsChange(NamedTuple):
-    """The `links` that are cut from the step at index `position` on."""
-
-    position: int
-    links: frozenset[Ends]
-
-
-@dataclass(eq=False)
 class Timeline:
     """A finished sequence of steps. Methods address a step by its index in ``steps``.
 
     If the run cannot be re-executed, ``setup`` is None and ``note`` gives the reason.
     ``failed_at`` is the index of the step that violated an invariant. It is None if the violation was found
     only at the end of the run.
+
+    Two arguments are only for steps that the debugger has executed itself. `prefix` is a timeline that
+    `steps` extends, whose lookup tables are reused. `rows` has each step's row in the new trace, to which
+    `violation` then refers.
     """
 
-    nodes: tuple[NodeId, ...]
-    steps: list[Step]
-    history: History
-    setup: Setup | None = None
-    violation: Violation | None = None
-    failed_at: int | None = None
-    note: str = ""
-    sends: dict[MessageKey, LocatedEvent] = field(init=False, default_factory=dict)
-    arrivals: dict[MessageKey, tuple[LocatedEvent, ...]] = field(init=False, default_factory=dict)
-    """The deliveries and losses of each message."""
-    prefix: InitVar[Timeline | None] = None
-    """A timeline that is a prefix of this one. Its lookup tables are copied instead of being rebuilt."""
-    rows: Sequence[int] = ()
-    """Each step's row, if the steps were executed again and ``violation`` refers to that new trace."""
-
-    def __post_init__(self, prefix: Timeline | None) -> None:
-        if not self.steps:
+    def __init__(
+        self,
+        nodes: tuple[NodeId, ...],
+        steps: list[Step],
+        history: History,
+        setup: Setup | None = None,
+        violation: Violation | None = None,
+        failed_at: int | None = None,
+        note: str = "",
+        prefix: Timeline | None = None,
+        rows: Sequence[int] = (),
+    ) -> None:
+        if not steps:
             raise DebuggerError("this run has no steps yet; advance it first, as in run.run(1_000)")
+        self.nodes = nodes
+        self.steps = steps
+        self.history = history
+        self.setup = setup
+        self.violation = violation
+        self.failed_at = failed_at
+        self.note = note
+        self.rows = rows
 
-        self._by_node: dict[NodeId, list[int]] = {node: [] for node in ("", *self.nodes)}  # "" is the network
-        self._by_number: dict[str, int] = {"0": 0}  # a report calls the boot step 0
-        self._cuts: list[_CutsChange] = []
-        first_new = 0
-        if prefix:
-            self._copy_tables(prefix)
-            first_new = len(prefix.steps)
+        known = prefix._lookup if prefix else StepLookup()
+        new_steps = steps[known.count :]
+        self._lookup: StepLookup = known.extended(new_steps)
+        self.sends = self._lookup.sends
+        self.arrivals = self._lookup.arrivals
+        """Each message's sending, and its deliveries and losses, by (sender, message number)."""
 
-        new_steps = self.steps[first_new:]
         self.background: Background | None = _background(prefix, new_steps)
         """If the run uses a replicated log that the lab supplies, this identifies the log's own events."""
-        for index, step in enumerate(new_steps, first_new):
+        for step in new_steps:  # a step needs it to describe itself without those events
             step.background = self.background
-            self._add_to_tables(index, step)
-
-    def _copy_tables(self, prefix: Timeline) -> None:
-        self._by_node = {node: list(indexes) for node, indexes in prefix._by_node.items()}
-        self._by_number = dict(prefix._by_number)
-        self._cuts = list(prefix._cuts)
-        self.sends = dict(prefix.sends)
-        self.arrivals = dict(prefix.arrivals)
-
-    def _add_to_tables(self, index: int, step: Step) -> None:
-        self._by_number[str(step.number)] = index
-        self._by_node.setdefault(step.node, []).append(index)
-        if step.cuts is not None:
-            self._cuts.append(_CutsChange(index, step.cuts))
-
-        for event in step.events:
-            if event.kind == "send":
-                self.sends[event.node, event.id] = LocatedEvent(index, event)
-            elif event.kind in ("deliver", "drop"):
-                key = event.peer, event.id
-                earlier = self.arrivals.get(key, ())
-                self.arrivals[key] = (*earlier, LocatedEvent(index, event))
 
     @property
     def trace(self) -> Trace:
@@ -139,7 +106,7 @@ class Timeline:
 
     def index(self, number: int | str) -> int:
         """Return the index in ``steps`` of the step numbered `number`."""
-        index = self._by_number.get(str(number).strip().replace(",", ""))
+        index = self._lookup.by_number.get(str(number).strip().replace(",", ""))
         if index is None:
             first = self.steps[0].number
             last = self.steps[-1].number
@@ -152,25 +119,9 @@ class Timeline:
 
     def cuts(self, index: int) -> frozenset[Ends]:
         """Return the links that are down after step `index`. The set is empty if cuts were not recorded."""
-        count = bisect_right(self._cuts, index, key=lambda change: change.position)
-        return self._cuts[count - 1].links if count else frozenset()
-
-    def nodes_near(self, steps: Iterable[Step], limit: int) -> list[NodeId]:
-        """Choose the nodes to display for `steps`.
-
-        If the run has at most `limit` nodes, choose them all. Otherwise, choose the nodes involved in
-        `steps`. If the run has at most `limit` servers, every server is included.
-        """
-        if len(self.nodes) <= limit:
-            return list(self.nodes)
-
-        shown: set[NodeId | None] = set()
-        for step in steps:
-            for event in step.events:
-                shown.update((event.node, event.peer))
-        if self.setup and len(self.servers) <= limit:
-            shown.update(self.servers)
-        return [node for node in self.nodes if node in shown]
+        changes = self._lookup.cut_changes
+        count = bisect_right(changes, index, key=lambda change: change.step_index)
+        return changes[count - 1].links if count else frozenset()
 
     def notes_on(self, step: Step) -> list[str]:
         """If the lab supplies a replicated log, say whether the entries in `step` came late or twice."""
@@ -181,7 +132,9 @@ class Timeline:
         if not (self.background and self.setup and self.setup.is_timed):
             return {}
         steps = linked_steps(self.trace)
-        annotate(steps, self.trace)
+        mark_late(steps)
+        if background := background_of(self.trace):
+            hide_given_log(steps, background, entry_states={})
         return {
             step.number: list(timing_notes(step, limit=len(step.applied))) for step in steps if step.applied
         }
@@ -190,7 +143,7 @@ class Timeline:
         """Return the indexes of the steps that happened at `node`."""
         if node not in self.nodes:
             raise DebuggerError(f"there is no node {node!r}; the nodes are {', '.join(self.nodes)}")
-        return self._by_node[node]
+        return self._lookup.by_node.get(node, [])
 
     def state(self, node: NodeId, index: int) -> NodeState:
         """Return the state of `node` after the step at `index`."""
@@ -202,10 +155,10 @@ class Timeline:
         """Return the ``send`` events of the messages that are in flight after the step at `index`."""
         in_flight = []
         for key, send in self.sends.items():
-            if send.position > index:
+            if send.step_index > index:
                 continue
             arrivals = self.arrivals.get(key)
-            if not arrivals or arrivals[0].position > index:
+            if not arrivals or arrivals[0].step_index > index:
                 in_flight.append(send.event)
         return in_flight
 

@@ -6,6 +6,7 @@ index in the run, and its *number* is the label that the user sees, such as "120
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import TypedDict
 
 from labkit.figures.replicas import Element
@@ -93,3 +94,7 @@ class DebuggerPage(TypedDict):
     replicas: Element | None  # tables that compare the servers
     nodes: list[NodePanel]
     list: StepList
+
+
+RegisterCallback = Callable[[Callable[[], object]], CallbackId]
+"""Takes the function that a click should call, and returns an id for the browser."""

@@ -1,8 +1,13 @@
 """Locate a failure in its run: which operations, servers and steps (handler calls) it involves.
 
-``Excerpt`` starts from these facts when it chooses the steps for a report. Suppose that a check complains
-that client c1's put never returned, and that the request reached only server n1. Then that put is the
-failing operation, n1 is the suspect, and the symptom is the last step in which n1 worked on the put.
+``Excerpt`` starts from these facts when it chooses the steps for a report. A failure may offer several clues.
+From the strongest to the weakest, they are:
+
+    clue                     example                    last symptom
+    a violated invariant     two leaders in one term    the step that violated it
+    an operation             c1's put never returned    the last step that worked on the put
+    a value                  'c1-3' was lost            the last step in which a node gained or lost it
+    only nodes, or nothing   n2 never caught up         n2's last change of state
 """
 
 from __future__ import annotations
@@ -11,27 +16,32 @@ from collections.abc import Sequence
 from functools import cached_property
 from itertools import chain
 
+from labkit.diagnosis.failing_operations import end_of_overlapping, stalled_operations
 from labkit.diagnosis.fault_steps import FaultSteps
-from labkit.diagnosis.operation_paths import ends_operation, operation_path, server_steps
+from labkit.diagnosis.operation_paths import operation_path, server_steps
 from labkit.diagnosis.run_step import RunStep, in_order, step_at_row
-from labkit.diagnosis.subject_moves import SubjectMoves
+from labkit.diagnosis.subject_moves import SubjectMoves, find_rare_moves
 from labkit.diagnosis.subjects import Subjects
 from labkit.nodes.history import Operation
 from labkit.runs.scripted import ScriptedSimulation
 
-UNKNOWN_OUTCOME = "info"
-"""The outcome of an operation whose client never learned the result. The name comes from Jepsen."""
-
 
 class FailureSite:
-    """Where a failure appears among a run's `steps`. `subjects` says what the failure is about."""
+    """Where a failure appears among a run's `steps`.
+
+    `subjects` has the nodes, operations and values that the failure names. Its values are narrowed here to
+    those that are rare enough in the run to be a clue.
+    """
 
     def __init__(self, run: ScriptedSimulation, steps: Sequence[RunStep], subjects: Subjects) -> None:
         self.run = run
         self.steps = steps
         self.subjects = subjects
         self.servers = _analyzed_nodes(run, steps)
-        self.moves = SubjectMoves(run, steps, self.servers, subjects)
+
+        rare_values, moving_steps = find_rare_moves(steps, self.servers, subjects)
+        subjects.restrict_to(rare_values)
+        self.moves = SubjectMoves(run, moving_steps, self.servers, subjects)
         """The steps in which a node gains or loses a value that the failure is about."""
         self.faults = FaultSteps(run, steps, self.moves)
         """The steps that a crash, a partition or a message fault affected directly."""
@@ -61,16 +71,7 @@ class FailureSite:
             return self.subjects.operations
         if self.run.violation or self.moves.steps:
             return []
-        return self._stalled_operations()[:1]
-
-    def _stalled_operations(self) -> list[Operation]:
-        """Return each client's last operation, if it got no result.
-
-        If the failure names clients, only their operations are considered.
-        """
-        latest = {operation.client: operation for operation in self.run.history}
-        clients = [node for node in self.subjects.nodes if node in latest] or list(latest)
-        return [latest[client] for client in clients if latest[client].outcome == UNKNOWN_OUTCOME]
+        return stalled_operations(self.run.history, self.subjects.nodes)[:1]
 
     @cached_property
     def operation_paths(self) -> list[list[RunStep]]:
@@ -86,7 +87,9 @@ class FailureSite:
         last_steps = [path[-1] for path in self.operation_paths] + self.moves.steps[-1:]
         if last_steps:
             return in_order(last_steps)[-1]
+        return self._last_change_of_state()
 
+    def _last_change_of_state(self) -> RunStep:
         changes = [step for step in self.steps if step.changes_state and step.node in self.servers]
         on_named_nodes = [step for step in changes if step.node in self.subjects.nodes]
         candidates = on_named_nodes or changes or self.steps
@@ -108,20 +111,12 @@ class FailureSite:
         return last_change_us < last_quarter_us
 
     def last_possible_cause(self) -> RunStep:
-        """Return the last step that can have contributed to the failure.
-
-        A wrong result may depend on an operation that overlaps with it, and that ends much later.
-        """
+        """Return the last step that can have contributed to the failure."""
         if self.invariant_violation:
             return self.invariant_violation
-        return_times = [operation.returned for operation in self.operations if operation.returned is not None]
-        if not return_times or not self.subjects.is_safety:
-            return self.steps[-1]
-
-        last_return = max(return_times)
-        overlapping = {operation.id for operation in self.run.history if operation.invoked < last_return}
-        endings = (step for step in reversed(self.steps) if ends_operation(step, overlapping))
-        return next(endings, self.steps[-1])
+        if self.subjects.is_safety:  # a wrong result
+            return end_of_overlapping(self.operations, self.run.history, self.steps)
+        return self.steps[-1]
 
     def suspects(self) -> frozenset[str]:
         """Return the servers that the failure names, and those that worked on the operations involved."""

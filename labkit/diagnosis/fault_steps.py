@@ -1,7 +1,13 @@
 """Find the steps (handler calls) that the faults of a failed run affected directly.
 
-For a crash, these are the node's last change of state and its restart. A failure report shows such steps if
-they are *relevant*: they involve a *subject value*, one that the failure is about, such as a lost write.
+    fault                          affected steps, the most telling first
+    crash                          the node's last change of state; its restart
+    partition                      the first step that loses a message, if possible with a subject value
+    lost or duplicated message     its arrivals, the last one first; its sending
+    late message                   the same, and then the receiver's step that overtook it
+
+A *subject value* is one that the failure is about, such as a lost write. A report shows the affected steps if
+they are *relevant*, which means that they involve such a value. ``SubjectMoves`` tests that.
 """
 
 from __future__ import annotations
@@ -23,15 +29,13 @@ STEPS_PER_FAULT = 2
 
 
 class FaultSteps:
-    """The steps around a run's faults. Of several simultaneous faults, only the last one counts."""
+    """The steps around the faults that ``_faults_to_explain`` selects."""
 
     def __init__(self, run: ScriptedSimulation, steps: Sequence[RunStep], moves: SubjectMoves) -> None:
         self._trace = run.trace
         self._steps = steps
         self._moves = moves
-
-        faults_by_time = {fault.time_us: fault for fault in run.injected_of(FAULTS)}
-        self._faults = list(faults_by_time.values()) if len(faults_by_time) <= FEW_FAULTS else []
+        self._faults = _faults_to_explain(run)
 
         affected = self._affected_by(self._faults[-1]) if self._faults else []
         self.affected_by_last_fault = affected if any(map(moves.is_relevant, affected)) else []
@@ -60,10 +64,16 @@ class FaultSteps:
         if fault.kind == "crash":
             return _affected_by_crash(self._trace[fault.row].node, earlier, later)
         if fault.kind == "partition":
-            losses = [step for step in later if step.lost]
-            subject_losses = [step for step in losses if self._moves.carried_by(step.lost)]
-            return subject_losses[:1] or losses[:1]
+            return self._affected_by_partition(later)
         return []
+
+    def _affected_by_partition(self, later: Sequence[RunStep]) -> list[RunStep]:
+        senders_of_lost_messages = [step for step in later if step.lost]
+        for step in senders_of_lost_messages:
+            lost_subject_values = self._moves.carried_by(step.lost)
+            if lost_subject_values:
+                return [step]
+        return senders_of_lost_messages[:1]
 
     def _affected_by_message_fault(self, fault: Injected) -> list[RunStep]:
         """Return a message's arrivals, its sending and, if it was late, the steps that overtook it."""
@@ -75,6 +85,12 @@ class FaultSteps:
         if fault.kind == "late":
             steps += [arrival.previous for arrival in arrivals if arrival.previous]
         return steps
+
+
+def _faults_to_explain(run: ScriptedSimulation) -> list[Injected]:
+    """Return the last fault of each instant, or nothing if there are more than FEW_FAULTS of those."""
+    faults_by_time = {fault.time_us: fault for fault in run.injected_of(FAULTS)}
+    return list(faults_by_time.values()) if len(faults_by_time) <= FEW_FAULTS else []
 
 
 def _affected_by_crash(node: str, earlier: Sequence[RunStep], later: Sequence[RunStep]) -> list[RunStep]:

@@ -12,32 +12,54 @@ acknowledgement is only counted.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
-from itertools import repeat
+from collections.abc import Mapping, Sequence
 from typing import Any
 
-from labkit.diagnosis.run_step import Applied, RunStep
+from labkit.diagnosis.log_entry_links import EntryLinker, LogPosition
+from labkit.diagnosis.run_step import RunStep
 from labkit.nodes.background import Background
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
-from labkit.state.diff import changed_keys
+from labkit.state.declaration import Snapshot
 from labkit.state.values import Instance
 
 DEPTH_MAX = 3
 """How deep in a node's objects the log is looked for."""
 
 
-def hide_given_log(steps: Sequence[RunStep], background: Background) -> None:
-    """Remove the log's own effects and state, and link each application of an entry to its submission."""
-    entries = _Entries(background)
+def hide_given_log(
+    steps: Sequence[RunStep], background: Background, entry_states: Mapping[int, Sequence[Snapshot]]
+) -> None:
+    """Remove the log's own effects and state, and link each application of an entry to its submission.
+
+    `entry_states` has the node's state after each applied entry, by step number, where it was recorded.
+    """
+    log_ends = _log_ends(steps, background)  # this needs the log's saves, which are hidden next
     for step in steps:
-        entries.add_saves(step)
         _hide_background(step, background)
-        entries.link(step)
+
+    linker = EntryLinker()
+    for step in steps:
+        recorded = entry_states.get(step.number, ())
+        states = [_without_log(state.attributes, background, DEPTH_MAX) for state in recorded]
+        linker.link(step, log_ends[step], states)
+
+
+def _log_ends(steps: Sequence[RunStep], background: Background) -> dict[RunStep, LogPosition]:
+    """Return the last position in the node's log after each step, as its storage shows it."""
+    storage: dict[NodeId, dict[str, Any]] = defaultdict(dict)
+    log_ends = {}
+    for step in steps:
+        for effect in step.effects:
+            if effect.kind == "save":
+                storage[step.node].update(effect.data)
+        log_ends[step] = LogPosition(*background.position(step.node, storage[step.node]))
+    return log_ends
 
 
 def _hide_background(step: RunStep, background: Background) -> None:
     """Strip the log's own events and state from `step`. If nothing remains, mark it as background."""
+    step.snapshot_save = _snapshot_save(step.effects, background)
     step.visible_event, step.effects, step.background_effect_count = background.foreground(
         step.event, step.effects
     )
@@ -55,67 +77,13 @@ def _hide_background(step: RunStep, background: Background) -> None:
         step.is_background = not step.effects and step.keeps_state
 
 
-class _Entries:
-    """Follows each entry from the step that submits it to the steps that apply it."""
-
-    def __init__(self, background: Background) -> None:
-        self._background = background
-        self._storage: dict[NodeId, dict[str, Any]] = defaultdict(dict)
-        self._submitters: dict[tuple[str, int, Any], RunStep] = {}
-        """Maps (group, log index, entry) to the step that submitted the entry."""
-        self._first_applied: dict[tuple[str, Any], tuple[int, RunStep]] = {}
-        """Maps (group, entry) to the log index and the step at which the entry first took effect."""
-
-    def add_saves(self, step: RunStep) -> None:
-        """Track the node's storage, which shows the log's last index, and note a saved snapshot on `step`."""
-        for effect in step.effects:
-            if effect.kind != "save":
-                continue
-            self._storage[step.node].update(effect.data)
-            if saved := effect.data.get(self._background.snapshot):
-                step.snapshot_save = effect._replace(data={"snapshot": getattr(saved, "state", saved)})
-
-    def link(self, step: RunStep) -> None:
-        """Record the entries that `step` submits, and link those that it applies to their submissions."""
-        group, last_index = self._background.position(step.node, self._storage[step.node])
-        submitted = [effect.data for effect in step.effects if effect.kind == "submit"]
-        # The step has appended these entries, so they are the last ones in the log.
-        first_index = last_index - len(submitted) + 1
-        for index, entry in enumerate(submitted, first_index):
-            self._submitters[group, index, entry] = step
-
-        applications = [effect for effect in step.effects if effect.kind == "apply"]
-        keeps_state_flags = self._whether_entries_keep_state(step)
-        for application, keeps_state in zip(applications, keeps_state_flags, strict=False):
-            self._link_application(step, group, application, keeps_state)
-
-    def _whether_entries_keep_state(self, step: RunStep) -> Iterator[bool]:
-        """Yield, for each entry that a step applies, whether it is known to change no state."""
-        before = step.attributes_before
-        for state in step.entry_states:
-            after = _without_log(state.attributes, self._background, DEPTH_MAX)
-            yield not changed_keys(before, after)
-            before = after
-        # Without a state for each entry, only the effect of the whole step is known.
-        yield from repeat(bool(step.attributes_before) and step.keeps_state)
-
-    def _link_application(self, step: RunStep, group: str, application: Event, keeps_state: bool) -> None:
-        """Add an entry to ``step.applied``, and make its submission the cause of `step`."""
-        (entry,) = application.data
-        index = application.id
-        if not keeps_state:  # the retry of a rejected entry is no repetition
-            self._first_applied.setdefault((group, entry), (index, step))
-        first_index, first_step = self._first_applied.get((group, entry), (index, step))
-        is_repetition = first_index < index  # at the same index, it is only another replica's application
-        earlier = first_step if is_repetition else None
-
-        submitter = self._submitters.get((group, index, entry))
-        step.applied.append(Applied(entry, submitter, earlier, keeps_state))
-        if submitter is None:
-            return
-        step.cause = submitter
-        if submitter.node == step.node and step not in submitter.deliveries:
-            submitter.deliveries.append(step)
+def _snapshot_save(effects: Sequence[Event], background: Background) -> Event | None:
+    """Return the log's last save of a snapshot, reduced to the student's state in that snapshot."""
+    for effect in reversed(effects):
+        if effect.kind == "save" and (saved := effect.data.get(background.snapshot)):
+            save: Event = effect._replace(data={"snapshot": getattr(saved, "state", saved)})
+            return save
+    return None
 
 
 def _without_log(value: Any, background: Background, depth: int) -> Any:

@@ -1,22 +1,25 @@
 """Choose the *key steps*, the few handler calls that a failure report shows first.
 
 They are the *symptom*, which is the step in which the failure became visible, and its likeliest causes.
+For a get that misses an appended value, they might be:
+
+    1. n2 answers the get with "a;"         the symptom
+    2. n2 replaces "a;b;" with "a;"         the sign of a lost append
+    3. n2 becomes the primary               the highest score from ``Suspicion``, which favours rare steps
+    4. n1 sends n2 its state                the next highest score
+    5. n1 restarts with a different state   the sign of state that was not persisted
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from itertools import islice
+from collections.abc import Sequence
 
+from labkit.diagnosis.bug_signs import first_lost_append, last_lossy_restart, origin_of_changed_value
 from labkit.diagnosis.run_step import RunStep
 from labkit.diagnosis.step_selection import StepSelection
 from labkit.diagnosis.suspicion import Suspicion
-from labkit.state.diff import StateChange, differences
-from labkit.state.values import MISSING, Path, lookup
 
 KEY_STEPS_MAX = 5
-SHARED_PREFIX_MIN = 3
-"""A string that keeps this many of its first characters is a version of the old one, not a new value."""
 
 
 def key_steps(symptom: RunStep | None, suspicion: Suspicion, others: Sequence[RunStep]) -> list[RunStep]:
@@ -26,15 +29,13 @@ def key_steps(symptom: RunStep | None, suspicion: Suspicion, others: Sequence[Ru
     """
     selection = StepSelection(suspicion.queue(), capacity=KEY_STEPS_MAX, accepts=_is_informative)
     if symptom:
-        selection.chosen.append(symptom)
-        # Alternate between the general ranking and the signs of three particular bugs: a lost append,
-        # a faulty state transfer, and state that was not persisted.
-        first_lost_append = islice(filter(_loses_appended_text, suspicion.steps), 1)
-        selection.add(first_lost_append, quota=1)
+        selection.require([symptom])
+        # Alternate between the signs of particular bugs and the highest scores.
+        selection.add(first_lost_append(suspicion.candidates), quota=1)
         selection.add_suspicious(quota=1)
-        selection.add(_origin_of_changed_value(symptom), quota=1)
+        selection.add(origin_of_changed_value(symptom), quota=1)
         selection.add_suspicious(quota=1)
-        selection.add(_last_lossy_restart(suspicion.steps), quota=1)
+        selection.add(last_lossy_restart(suspicion.candidates), quota=1)
     selection.add_suspicious(quota=KEY_STEPS_MAX)
     selection.add(others, quota=KEY_STEPS_MAX)
     return [step if step is symptom else _at_leader(step) for step in selection.chosen]
@@ -43,43 +44,6 @@ def key_steps(symptom: RunStep | None, suspicion: Suspicion, others: Sequence[Ru
 def _is_informative(step: RunStep, chosen: Sequence[RunStep]) -> bool:
     """Skip timers that only update counters, and steps that repeat a chosen one on another replica."""
     return not step.is_tick and not any(step.is_replica_of(other) for other in chosen)
-
-
-def _loses_appended_text(step: RunStep) -> bool:
-    """Whether a step replaces a string by an older version of it, or by one that has diverged from it."""
-    if step.is_restart or step.keeps_state:
-        return False
-    return any(map(_is_reverted, differences(step.state_before, step.state_after)))
-
-
-def _is_reverted(change: StateChange) -> bool:
-    """True for "a;b;c;" to "a;b;" or to "a;b;d;". False for an append, or for an unrelated string."""
-    if type(change.old) is not str or type(change.new) is not str:
-        return False
-    begins_alike = change.new.startswith(change.old[:SHARED_PREFIX_MIN])
-    return begins_alike and not change.new.startswith(change.old)
-
-
-def _origin_of_changed_value(step: RunStep) -> Iterator[RunStep]:
-    """Yield the node's latest step that created a value that `step` changes, as a state transfer does."""
-    paths = [change.path for change in differences(step.state_before, step.state_after)]
-    earlier = step.previous
-    while earlier and not earlier.is_first_boot:
-        if any(_creates(earlier, path) for path in paths):
-            yield earlier
-            return
-        earlier = earlier.previous
-
-
-def _creates(step: RunStep, path: Path) -> bool:
-    return (
-        lookup(step.attributes_before, path) is MISSING and lookup(step.attributes_after, path) is not MISSING
-    )
-
-
-def _last_lossy_restart(steps: Sequence[RunStep]) -> list[RunStep]:
-    """Return the last restart that did not restore the node's state, in a list of at most one."""
-    return [step for step in steps if step.is_restart and not step.keeps_state][-1:]
 
 
 def _at_leader(step: RunStep) -> RunStep:

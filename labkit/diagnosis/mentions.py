@@ -10,7 +10,8 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from labkit.diagnosis.subjects import COLLECTIONS, NO_VALUES, SearchCache, Subjects, quoted_values, strings_in
+from labkit.diagnosis.subjects import Subjects, quoted_values, strings_in
+from labkit.diagnosis.value_matcher import COLLECTIONS, NO_VALUES, SearchCache
 from labkit.nodes.message import is_message
 from labkit.state.text import readable
 

@@ -11,25 +11,22 @@ entries, and every replica of the group *applies* them. The log's own messages, 
 
 from __future__ import annotations
 
-import re
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import chain, zip_longest
 from typing import Any, NamedTuple
 
+from labkit.diagnosis.event_names import kind_of, shape_of
 from labkit.nodes.counterexample import ScheduleStep
-from labkit.nodes.message import NodeId, is_message
+from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.nodes.trace import Event
 from labkit.state.declaration import Snapshot
 from labkit.state.diff import changed_keys, differences
-from labkit.state.values import fields_of
 
 State = Mapping[str, Any]
 """A node's attributes, by name."""
-SEARCHED_FIELDS_MAX = 4
-"""How many of a value's first fields are searched for nested messages."""
 
 
 class Applied(NamedTuple):
@@ -53,44 +50,49 @@ class RunStep:
     row: int
     """The index of `event` in the trace."""
     event: Event
+    """The input: a message, a timer, a client operation or a boot."""
+
+    # The results
     requested_effects: list[Effect]
     """All effects (sends, saves, ...) that the handler returned, even those that a crash prevented."""
     state_after: Snapshot
     """Empty unless the step `has_state`."""
+    has_state: bool = False
+    """Whether node states were recorded in this run."""
+    effects: list[Event] = field(default_factory=list)
+    """The effects that took place."""
+    is_tick: bool = False
+    """Whether this is a *tick*: a periodic timer that does nothing but change numbers."""
+    leaders_before: tuple[NodeId, ...] = ()
+    leaders_after: tuple[NodeId, ...] = ()
+    """The running nodes that call themselves leader, before and after the step."""
+
+    # The causal links
     cause: RunStep | None = None
     """The step that sent the message, or set the timer, that triggered this step."""
     previous: RunStep | None = None
     """The same node's preceding step."""
-    effects: list[Event] = field(default_factory=list)
-    """The effects that took place."""
     deliveries: list[RunStep] = field(default_factory=list)
     """The steps that received this step's messages."""
     timeouts: list[RunStep] = field(default_factory=list)
     """The steps in which this step's timers fired."""
+
+    # The faults
     lost: list[Event] = field(default_factory=list)
     """The drop events of the messages that were sent in this step and never arrived."""
     is_duplicate: bool = False
     """Whether the step's message has been delivered before."""
-    is_tick: bool = False
-    """Whether this is a *tick*: a periodic timer that does nothing but change numbers."""
+    is_late: bool = False
+    """Whether the step's message took much longer than most."""
     crash_after_effects: int | None = None
     """If the node crashed in this step, the number of effects that took place."""
     effects_lost_in_crash: Sequence[Event] = ()
-    leaders_before: tuple[NodeId, ...] = ()
-    leaders_after: tuple[NodeId, ...] = ()
-    """The running nodes that call themselves leader, before and after the step."""
-    has_state: bool = False
-    """Whether node states were recorded in this run."""
-    is_late: bool = False
-    """Whether the step's message took much longer than most."""
 
     # On a given log, the fields above leave out its background, and an entry's submission is the cause of its
     # application.
     visible_event: Event = field(init=False)
     """The `event` or, if the step applies entries, an "apply" event."""
     applied: list[Applied] = field(default_factory=list)
-    entry_states: Sequence[Snapshot] = ()
-    """The node's state after each applied entry, if it was recorded."""
     background_effect_count: int = 0
     is_background: bool = False
     """Whether the step consists of nothing but background."""
@@ -100,6 +102,28 @@ class RunStep:
     def __post_init__(self) -> None:
         self.visible_event = self.event
 
+    # -- the input ------------------------------------------------------------------------------
+
+    @property
+    def node(self) -> NodeId:
+        """The node that took this step."""
+        return self.event.node
+
+    @property
+    def time_us(self) -> int:
+        """The step's time."""
+        return self.event.time_us or 0
+
+    @property
+    def at_ms(self) -> float:
+        """The step's time, to a tenth of a millisecond."""
+        return round(self.time_us / 1000, 1)
+
+    @property
+    def message_id(self) -> int:
+        """The id of the message that the step delivers, or 0."""
+        return self.event.id if self.event.kind == "deliver" else 0
+
     @property
     def trigger(self) -> str:
         """The kind of the step's input without its values, such as "Ping" or "(timer election)"."""
@@ -108,26 +132,14 @@ class RunStep:
         return kind_of(self.visible_event)
 
     @property
-    def main_entries(self) -> list[Applied]:
-        """The applied entries that may have changed the state or, if none did, all of them."""
-        return [applied for applied in self.applied if not applied.keeps_state] or self.applied
+    def is_first_boot(self) -> bool:
+        """Whether this is its node's first step."""
+        return self.previous is None
 
     @property
-    def arrivals(self) -> list[RunStep]:
-        """The steps in which the input first arrived: this one or, for log entries, their submissions."""
-        if not self.applied:
-            return [self]
-        return [applied.submitted for applied in self.main_entries if applied.submitted]
-
-    @property
-    def only_submits(self) -> bool:
-        """Whether the step does no more than to pass entries to a given log."""
-        return {effect.kind for effect in self.effects} == {"submit"} and self.keeps_state
-
-    @property
-    def time_us(self) -> int:
-        """The step's time."""
-        return self.event.time_us or 0
+    def is_restart(self) -> bool:
+        """Whether this step restarts the node after a crash. The id of a ``start`` event counts boots."""
+        return self.event.kind == "start" and self.event.id > 1
 
     @property
     def schedule_step(self) -> ScheduleStep:
@@ -137,20 +149,14 @@ class RunStep:
         data = () if is_first_boot else event.data
         return ScheduleStep(event.kind, event.node, event.peer, data, self.crash_after_effects)
 
-    @property
-    def message_id(self) -> int:
-        """The id of the message that the step delivers, or 0."""
-        return self.event.id if self.event.kind == "deliver" else 0
+    def causes(self) -> Iterator[RunStep]:
+        """Yield this step, its cause, the cause of that step, and so on."""
+        step: RunStep | None = self
+        while step is not None:
+            yield step
+            step = step.cause
 
-    @property
-    def at_ms(self) -> float:
-        """The step's time, to a tenth of a millisecond."""
-        return round(self.time_us / 1000, 1)
-
-    @property
-    def node(self) -> NodeId:
-        """The node that took this step."""
-        return self.event.node
+    # -- the results ----------------------------------------------------------------------------
 
     @property
     def state_before(self) -> Snapshot:
@@ -173,25 +179,16 @@ class RunStep:
         return not changed_keys(self.attributes_before, self.attributes_after)
 
     @property
+    def changed(self) -> frozenset[str]:
+        """The names of the attributes that this step changed."""
+        names = changed_keys(self.attributes_before, self.attributes_after)
+        return frozenset(name for name in names if name in self.attributes_after)
+
+    @property
     def changes_only_numbers(self) -> bool:
         """Whether every change of the state replaces a number by another."""
         changes = differences(self.state_before, self.state_after)
         return all({type(change.old), type(change.new)} <= {int, float} for change in changes)
-
-    @property
-    def crashes(self) -> bool:
-        """Whether the node crashed in this step."""
-        return self.crash_after_effects is not None
-
-    @property
-    def is_first_boot(self) -> bool:
-        """Whether this is its node's first step."""
-        return self.previous is None
-
-    @property
-    def is_restart(self) -> bool:
-        """Whether this step restarts the node after a crash. The id of a ``start`` event counts boots."""
-        return self.event.kind == "start" and self.event.id > 1
 
     @property
     def changes_state(self) -> bool:
@@ -201,59 +198,38 @@ class RunStep:
         return not self.keeps_state or any(effect.kind == "save" for effect in self.effects)
 
     @property
-    def changed(self) -> frozenset[str]:
-        """The names of the attributes that this step changed."""
-        names = changed_keys(self.attributes_before, self.attributes_after)
-        return frozenset(name for name in names if name in self.attributes_after)
+    def crashes(self) -> bool:
+        """Whether the node crashed in this step."""
+        return self.crash_after_effects is not None
 
     def sets_timer(self, name: Any) -> bool:
         """Whether this step sets the timer called `name`."""
         settings = (effect.data for effect in self.effects if effect.kind == "set_timer")
         return any(timer == name for timer, *_delays in settings)
 
+    # -- the entries of a given log -------------------------------------------------------------
+
+    @property
+    def main_entries(self) -> list[Applied]:
+        """The applied entries that may have changed the state or, if none did, all of them."""
+        return [applied for applied in self.applied if not applied.keeps_state] or self.applied
+
+    @property
+    def arrivals(self) -> list[RunStep]:
+        """The steps in which the input first arrived: this one or, for log entries, their submissions."""
+        if not self.applied:
+            return [self]
+        return [applied.submitted for applied in self.main_entries if applied.submitted]
+
+    @property
+    def only_submits(self) -> bool:
+        """Whether the step does no more than to pass entries to a given log."""
+        return {effect.kind for effect in self.effects} == {"submit"} and self.keeps_state
+
     def is_replica_of(self, other: RunStep) -> bool:
         """Whether this is the `other` step, or applies the same submitted entries with the same changes."""
         is_same_entry = bool(self.applied) and self.arrivals == other.arrivals and bool(other.applied)
         return self is other or (is_same_entry and self.changed == other.changed)
-
-    def causes(self) -> Iterator[RunStep]:
-        """Yield this step, its cause, the cause of that step, and so on."""
-        step: RunStep | None = self
-        while step is not None:
-            yield step
-            step = step.cause
-
-    def causal_past(self) -> Iterator[RunStep]:
-        """Yield this step, then the steps that precede it in Lamport's happens-before order, breadth first.
-
-        An earlier step is included only if it changed state, sent a message that was lost, or was a restart.
-        """
-        reached = [self]
-        seen = {self}
-        for step in reached:
-            if step is self or _is_notable(step):
-                yield step
-
-            # Skip back to the node's last change of state: the steps since then cannot have affected it.
-            previous = step.previous
-            while previous and previous not in seen and not _begins_new_state(previous):
-                seen.add(previous)
-                previous = previous.previous
-
-            for earlier in (step.cause, previous):
-                if earlier and earlier not in seen:
-                    seen.add(earlier)
-                    reached.append(earlier)
-
-
-def _begins_new_state(step: RunStep) -> bool:
-    return step.changes_state or step.is_restart
-
-
-def _is_notable(step: RunStep) -> bool:
-    if step.is_first_boot:
-        return False
-    return _begins_new_state(step) or bool(step.lost)
 
 
 def in_order(steps: Iterable[RunStep]) -> list[RunStep]:
@@ -271,35 +247,3 @@ def interleaved(lists: Iterable[Iterable[RunStep]]) -> Iterator[RunStep]:
     """Yield the first step of each list, then the second step of each list, and so on."""
     padded = chain.from_iterable(zip_longest(*lists))
     return (step for step in padded if step is not None)
-
-
-def shape_of(value: Any) -> str:
-    """Name the kind of a message or a log entry. Messages inside it are named too, as in "Forward Put".
-
-    >>> shape_of(("commit", 7))
-    'commit'
-    """
-    if is_message(value):
-        name = type(value).__name__
-        parts = list(fields_of(value).values())
-    else:
-        parts = list(value) if isinstance(value, tuple) else [value]
-        name = _tag(value)
-    contents = [type(part).__name__ for part in parts[:SEARCHED_FIELDS_MAX] if is_message(part)]
-    return " ".join([name, *contents])
-
-
-def _tag(value: Any) -> str:
-    """Return a timer's name or a tuple's first item, without numbers: ("retry3", 7) gives "retry"."""
-    first = value[0] if type(value) is tuple and value else value
-    return re.sub(r"[0-9]+", "", first) if type(first) is str else type(first).__name__
-
-
-def kind_of(event: Event) -> str:
-    """Return the kind of a message, a timer's name without arguments, or the event's kind."""
-    match event.kind:
-        case "deliver" | "send":
-            return type(event.data).__name__
-        case "timer":
-            return f"(timer {_tag(event.data)})"
-    return f"({event.kind})"

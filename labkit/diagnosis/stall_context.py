@@ -7,6 +7,7 @@ time from 600 ms on.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -18,6 +19,10 @@ from labkit.diagnosis.run_step import RunStep
 from labkit.diagnosis.subjects import strings_in
 from labkit.nodes.history import Operation
 from labkit.runs.scripted import ScriptedSimulation
+from labkit.state.text import readable
+
+SEARCHED_MAX = 400
+"""How much of a value's text is searched for the keys and clients of the stuck operations."""
 
 
 @dataclass(frozen=True)
@@ -73,6 +78,11 @@ def stall_context(run: ScriptedSimulation, excerpt: Excerpt, given_nodes: Collec
         blocked_servers=blocked_servers,
         suspects=blocked_servers | active_servers.intersection(excerpt.subjects.nodes),
     )
+
+
+def mentions_any(value: Any, words: set[str]) -> bool:
+    """Whether the text of `value` contains one of `words`, such as the keys of the stuck operations."""
+    return not words.isdisjoint(re.findall(r"\w+", readable(value, SEARCHED_MAX)))
 
 
 def _held_since(since_us: int, nodes: Collection[str], leftovers: Sequence[Leftover]) -> list[Leftover]:

@@ -15,11 +15,12 @@ that the lab supplies (see ``given_log``).
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from statistics import median
 from typing import Any
 
 from labkit.diagnosis.given_log import hide_given_log
 from labkit.diagnosis.run_step import RunStep as RunStep
+from labkit.diagnosis.step_links import linked_steps
+from labkit.diagnosis.step_marks import mark_late, mark_leaders, mark_ticks
 from labkit.nodes.background import ATTRIBUTE, background_of
 from labkit.nodes.effect_lines import skipped_effects
 from labkit.nodes.handle import Handle
@@ -29,12 +30,25 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.program import Program
-from labkit.nodes.steps import steps_in
-from labkit.nodes.trace import EFFECTS, Event, Trace
+from labkit.nodes.trace import Trace
 from labkit.state.declaration import Snapshot
 
-LATE_FACTOR = 5
-"""A message is late if it took this many times as long as the median message."""
+
+def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
+    """Build the steps of a run from its trace and the handler calls that `watched` recorded."""
+    steps = linked_steps(trace, len(watched.calls))  # the last handler may not have returned
+    for step, (requested_effects, state) in zip(steps, watched.calls, strict=False):
+        step.requested_effects = requested_effects
+        step.effects_lost_in_crash = skipped_effects(requested_effects, step.crash_after_effects, step.node)
+        step.state_after = state
+        step.has_state = watched.with_states
+
+    mark_late(steps)
+    if background := background_of(trace):  # the program runs on a given log
+        hide_given_log(steps, background, watched.entry_states)
+    mark_ticks(steps)
+    mark_leaders(steps, trace)
+    return steps
 
 
 class Watched:
@@ -47,7 +61,7 @@ class Watched:
         self.calls: list[tuple[list[Effect], Snapshot]] = []
         """The effects of each handler call, and the node's state after it."""
         self.entry_states: dict[int, list[Snapshot]] = {}
-        """For nodes in this process, the state after each entry of a given log, by index in ``calls``."""
+        """For nodes in this process, the state after each entry of a given log, by step number."""
         self.final: dict[NodeId, Snapshot] = {}
         """Each node's latest recorded state."""
 
@@ -96,13 +110,10 @@ class _Recorder:
     def _record_entry_state(self, report: object) -> None:
         """Take a snapshot inside a handler, when a given log reports that it has applied an entry."""
         watched = self._watched
-        if not watched.with_states:
-            return
-        is_from_given_log = hasattr(report, ATTRIBUTE)
-        if is_from_given_log:
+        if watched.with_states and _is_from_given_log(report):
             state = snapshot_of(self._handle, watched.final.get(self._node))
-            current_call = len(watched.calls)
-            watched.entry_states.setdefault(current_call, []).append(state)
+            step_number = len(watched.calls) + 1
+            watched.entry_states.setdefault(step_number, []).append(state)
 
     def _record(self, handler: Callable[..., list[Effect]], *arguments: Any) -> list[Effect]:
         token = report_observer.set(self._record_entry_state)
@@ -119,116 +130,6 @@ class _Recorder:
         return effects
 
 
-def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
-    """Build the steps of a run from its trace and the handler calls that `watched` recorded."""
-    steps = linked_steps(trace, len(watched.calls))  # the last handler may not have returned
-    for step, (requested_effects, state) in zip(steps, watched.calls, strict=False):
-        step.requested_effects = requested_effects
-        step.effects_lost_in_crash = skipped_effects(requested_effects, step.crash_after_effects, step.node)
-        step.state_after = state
-        step.entry_states = watched.entry_states.get(step.number - 1, ())
-        step.has_state = watched.with_states
-    annotate(steps, trace)
-    for step in steps:
-        step.is_tick = _is_tick(step)
-    _add_leaders(steps, trace)
-    return steps
-
-
-def linked_steps(trace: Trace, count: int | None = None) -> list[RunStep]:
-    """Return the first `count` handler calls of a simulation with their causes and losses, but no states."""
-    calls = [call for call in steps_in(trace) if call.runs_handler][:count]
-    unknown_state = Snapshot()
-    links = _Links()
-    steps = []
-    for number, call in enumerate(calls, 1):
-        effects = [event for event in call.effects if event.kind in EFFECTS and event.kind != "print"]
-        step = RunStep(
-            number,
-            call.row,
-            call.event,
-            requested_effects=[],
-            state_after=unknown_state,
-            effects=effects,
-            crash_after_effects=call.cut,
-        )
-        links.add(step)
-        steps.append(step)
-    for drop in trace.of_kind("drop"):
-        links.add_loss(drop)
-    return steps
-
-
-class _Links:
-    """Links each step to its node's previous step, and to the step that caused it."""
-
-    def __init__(self) -> None:
-        self._latest: dict[NodeId, RunStep] = {}
-        self._senders: dict[int, RunStep] = {}
-        self._timer_setters: dict[tuple[NodeId, Any], RunStep] = {}
-        self._delivered: set[int] = set()
-
-    def add(self, step: RunStep) -> None:
-        event = step.event
-        step.previous = self._latest.get(event.node)
-        self._latest[event.node] = step
-        if event.kind == "deliver":
-            step.cause = self._senders[event.id]
-            step.cause.deliveries.append(step)
-            step.is_duplicate = event.id in self._delivered
-            self._delivered.add(event.id)
-        elif event.kind == "timer":
-            step.cause = self._timer_setters[event.node, event.data]
-            step.cause.timeouts.append(step)
-        for effect in step.effects:
-            if effect.kind == "send":
-                self._senders[effect.id] = step
-            elif effect.kind == "set_timer":
-                timer_name = effect.data[0]
-                self._timer_setters[event.node, timer_name] = step
-
-    def add_loss(self, drop: Event) -> None:
-        """Note a lost message, unless a copy of it arrived."""
-        if drop.id in self._senders and drop.id not in self._delivered:
-            self._senders[drop.id].lost.append(drop)
-
-
-def annotate(steps: list[RunStep], trace: Trace) -> None:
-    """Mark the late messages among the ``linked_steps`` of `trace`, and hide a given log's own work."""
-    _mark_late(steps)
-    if background := background_of(trace):
-        hide_given_log(steps, background)
-
-
-def _mark_late(steps: list[RunStep]) -> None:
-    deliveries = (step for step in steps if step.message_id)
-    delays = {step: step.time_us - step.cause.time_us for step in deliveries if step.cause}
-    limit_us = LATE_FACTOR * median(delays.values() or [0])
-    for step, delay_us in delays.items():
-        step.is_late = delay_us > limit_us
-
-
-def _is_tick(step: RunStep) -> bool:
-    """Whether the step is a tick: a timer that sets itself again, and otherwise only changes numbers."""
-    if step.event.kind != "timer" or step.crashes or len(step.effects) != 1:
-        return False
-    return step.sets_timer(step.event.data) and step.changes_only_numbers
-
-
-def _add_leaders(steps: list[RunStep], trace: Trace) -> None:
-    """Note on each step which running nodes declare themselves leaders, before and after it."""
-    steps_by_row = {step.row: step for step in steps}
-    leaders: tuple[NodeId, ...] = ()
-    for row, (_, kind, node, *_) in enumerate(trace.rows):
-        if step := steps_by_row.get(row):
-            step.leaders_before = leaders
-            leaders = _without(leaders, node)
-            if step.state_after.display.leads:
-                leaders = (*leaders, node)
-            step.leaders_after = leaders
-        elif kind == "crash":
-            leaders = _without(leaders, node)
-
-
-def _without(nodes: tuple[NodeId, ...], removed: NodeId) -> tuple[NodeId, ...]:
-    return tuple(node for node in nodes if node != removed)
+def _is_from_given_log(report: object) -> bool:
+    """A given log marks the objects that it reports with a special attribute."""
+    return hasattr(report, ATTRIBUTE)

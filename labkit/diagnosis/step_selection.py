@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 
 from labkit.diagnosis.run_step import RunStep
-from labkit.diagnosis.suspicion import SuspiciousSteps
+from labkit.diagnosis.suspicious_steps import SuspiciousSteps
 
 StepFilter = Callable[[RunStep, Sequence[RunStep]], bool]
 """Takes a candidate and the steps chosen so far, and says whether to choose the candidate."""
@@ -19,6 +19,10 @@ class StepSelection:
         self._suspicious = suspicious
         self._capacity = capacity
         self._accepts = accepts
+
+    def require(self, steps: Iterable[RunStep]) -> None:
+        """Choose `steps` unconditionally."""
+        self.chosen.extend(steps)
 
     def add(self, candidates: Iterable[RunStep], quota: int, only_if: StepFilter | None = None) -> None:
         """Choose the first `quota` acceptable candidates."""

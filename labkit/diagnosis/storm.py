@@ -15,7 +15,8 @@ from dataclasses import replace
 from itertools import islice, takewhile
 from typing import NamedTuple
 
-from labkit.diagnosis.step_recorder import RunStep, linked_steps
+from labkit.diagnosis.run_step import RunStep
+from labkit.diagnosis.step_links import linked_steps
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import is_message
 from labkit.nodes.trace import Trace

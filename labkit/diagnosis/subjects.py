@@ -16,26 +16,16 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
-from labkit.nodes.counterexample_summary import names_in, naming
+from labkit.diagnosis.value_matcher import ValueMatcher
+from labkit.nodes.counterexample_summary import names_in
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.message import is_message
 from labkit.runs.runtime import Runtime
 from labkit.state.conflicts import Mark
 
-NO_VALUES: frozenset[Any] = frozenset()
-"""The result of a search that finds no value."""
-COLLECTIONS = (dict, list, tuple, set, frozenset)
-WORD_MAX = 16
-"""Strings up to this length match only as whole words, so that "c1-1" does not match "c1-12"."""
-SUBSTRING_MIN = 3
-"""A shorter string is not searched for inside other strings."""
 SAMPLED_ROWS = 2_000
 """How much of a trace is read to guess which message fields hold request numbers."""
-
-
-SearchCache = dict[int, tuple[Any, frozenset[Any]]]
-"""Maps ``id(value)`` to the value and the result of searching it. Holding the value keeps its id unique."""
 
 
 class Subjects:
@@ -53,37 +43,24 @@ class Subjects:
         self.marked_rows = [mark.row for mark in violation.marks]
         """The trace indexes at which the conflicting values were set, where known."""
         self.operations = [subject for subject in violation.about if isinstance(subject, Operation)]
-        self.values = _subject_values(violation, run.trace.nodes)
+        self._matcher = ValueMatcher(
+            _subject_values(violation, run.trace.nodes), ignored_fields=_request_counters(run)
+        )
 
-        self._value_set = frozenset(self.values)
-        strings = [value for value in self.values if isinstance(value, str)]
-        self._word_patterns = {word: naming([word]) for word in strings if len(word) >= SUBSTRING_MIN}
-        self._request_counters = _request_counters(run)
-        self._cache: SearchCache = {}
+    @property
+    def values(self) -> list[Any]:
+        """The subject values."""
+        return self._matcher.values
 
     def restrict_to(self, values: Iterable[Any]) -> None:
         """Restrict the subject values to `values`."""
-        self._value_set = frozenset(values)
-        self.values = [value for value in self.values if value in self._value_set]
-        self._word_patterns = {
-            word: pattern for word, pattern in self._word_patterns.items() if word in self._value_set
-        }
-        self._cache.clear()
+        allowed = frozenset(values)
+        kept = [value for value in self.values if value in allowed]
+        self._matcher = ValueMatcher(kept, self._matcher.ignored_fields)
 
     def within(self, value: Any) -> frozenset[Any]:
         """Return the subject values that occur anywhere in `value`."""
-        kind = type(value)
-        if not self._value_set or kind in (bool, float):
-            return NO_VALUES
-        if kind is str:
-            return self._within_string(value)
-        if kind in (int, bytes):
-            return self._value_set.intersection((value,))
-
-        if id(value) not in self._cache:
-            self._cache[id(value)] = value, self._search(value)
-        _, matches = self._cache[id(value)]
-        return matches
+        return self._matcher.within(value)
 
     def held_in(self, state: Mapping[str, Any]) -> dict[str, frozenset[Any]]:
         """Map each attribute name to the subject values that the attribute contains.
@@ -92,40 +69,6 @@ class Subjects:
         """
         matches = ((name, self.within(value)) for name, value in state.items() if type(value) is not int)
         return {name: values for name, values in matches if values}
-
-    def _within_string(self, text: str) -> frozenset[str]:
-        if text in self._value_set:
-            return frozenset((text,))
-        matches = []
-        for word, whole_word in self._word_patterns.items():
-            if word in text and (len(word) > WORD_MAX or whole_word.search(text)):
-                matches.append(word)
-        return frozenset(matches)
-
-    def _search(self, value: Any) -> frozenset[Any]:
-        if type(value) is tuple and self._is_subject_tuple(value):
-            return frozenset((value,))
-        parts = self._parts_of(value)
-        has_only_integers = set(map(type, parts)) <= {int}
-        if has_only_integers:  # a shortcut with the same result
-            return self._value_set.intersection(parts)
-        return NO_VALUES.union(*map(self.within, parts))
-
-    def _is_subject_tuple(self, value: tuple[Any, ...]) -> bool:
-        """Compare by equality, because `value` may be unhashable."""
-        return any(type(subject) is tuple and subject == value for subject in self.values)
-
-    def _parts_of(self, value: Any) -> Collection[Any]:
-        if is_message(value):
-            fields = [name for name in value.__message_fields__ if name not in self._request_counters]
-            return [getattr(value, name) for name in fields]
-        if isinstance(value, dict):
-            return [*value, *value.values()]
-        if isinstance(value, COLLECTIONS):
-            return value
-        if isinstance(value, Operation):
-            return [value.key, value.value]
-        return ()
 
 
 def _subject_nodes(violation: Violation, nodes: Collection[str]) -> list[str]:

@@ -15,7 +15,7 @@ import pytest
 from grading.classroom.explanation import counterexample_of
 from grading.oral.results import results_of
 from labkit import Node, Simulation, System, checks, debug, expect, message, node_harness, scenarios
-from labkit.debugger.steps import split
+from labkit.debugger.trace_steps import split
 from labkit.diagnosis.step_recorder import Watched, steps_of
 from labkit.figures.failure import failure_html
 from labkit.figures.reading import scene_of

@@ -1,0 +1,94 @@
+"""Build the debugger's *steps*, each an event with its effects, from a trace alone.
+
+``split`` groups and numbers the events. ``with_logged_states`` then adds as much of each node's state as the
+events reveal: a "save" shows its storage, for example, but no event shows its attributes.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from labkit.debugger.numbering import Numbering
+from labkit.debugger.steps import NodeState, Step
+from labkit.nodes.message import NodeId
+from labkit.nodes.network_change import Ends, NetworkChange
+from labkit.nodes.steps import steps_in
+from labkit.nodes.trace import Event, Trace
+
+_STATUS_AFTER = {"start": "up", "resume": "up", "pause": "paused", "crash": "down"}
+
+
+def split(trace: Trace, fault_details: Mapping[int, Any]) -> tuple[list[Step], list[int]]:
+    """Split `trace` into steps without node states. Also return the step index of each trace event.
+
+    `fault_details` has the ``Step.detail`` of each fault, by the index of its event.
+    """
+    steps: list[Step] = []
+    step_of_row = [0] * len(trace)
+    numbering = Numbering()
+    for index, grouped in enumerate(steps_in(trace)):
+        step = Step(
+            number=0,
+            event=grouped.event,
+            effects=grouped.effects,
+            detail=fault_details.get(grouped.row),
+            row=grouped.row,
+        )
+        step.number = numbering.next(step)
+        steps.append(step)
+        for row in grouped.rows:
+            step_of_row[row] = index
+    _add_cuts(steps, trace.unlogged_heals)
+    return steps, step_of_row
+
+
+def _add_cuts(steps: list[Step], unlogged_heals: Mapping[int, list[Event]]) -> None:
+    """Set ``Step.cuts`` wherever the set of cut links may have changed.
+
+    A direct call of ``network.heal`` logs no event, so it has no step. `unlogged_heals` has those calls by
+    trace index, and each one shows in the step that follows it.
+    """
+    heal_rows = deque(sorted(unlogged_heals))
+    cuts: frozenset[Ends] = frozenset()
+    for step in steps:
+        while heal_rows and heal_rows[0] <= step.row:
+            for heal in unlogged_heals[heal_rows.popleft()]:
+                still_cut = NetworkChange(text="", action="cut", links=cuts).after(heal.data)
+                cuts = frozenset() if still_cut is None else still_cut.links
+                step.cuts = cuts
+        if step.event.kind == "net" and isinstance(step.detail, tuple):
+            cuts, _clocks = step.detail
+            step.cuts = cuts
+
+
+def with_logged_states(steps: list[Step], initial_states: Mapping[NodeId, NodeState]) -> list[Step]:
+    """Return `steps` with the node states that can be derived from events: status, storage and timers."""
+    states = dict(initial_states)
+    new_steps = []
+    for step in steps:
+        before = states.get(step.node, NodeState())
+        after = _logged_state_after(step, before)
+        states[step.node] = after
+        new_steps.append(replace(step, before=before, after=after))
+    return new_steps
+
+
+def _logged_state_after(step: Step, before: NodeState) -> NodeState:
+    status = before.status
+    storage = before.storage
+    timers = dict(before.timers)
+    for event in step.events:
+        status = _STATUS_AFTER.get(event.kind, status)
+        if event.kind == "save":
+            storage = {**storage, **event.data}
+        elif event.kind == "set_timer":
+            timer_name = event.data[0]
+            timers[timer_name] = None
+        elif event.kind in ("timer", "cancel_timer"):
+            timers.pop(event.data, None)
+        elif event.kind in ("crash", "start"):
+            timers = {}
+    return NodeState(status, attributes=None, storage=storage, timers=timers)
