@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import random
+
 import pytest
 
 from labkit import Node, System, message
@@ -155,3 +157,9 @@ def test_an_aliased_list_is_rejected():
     shared = [1]
     with pytest.raises(NotComparable, match="b holds a list that is also referenced elsewhere"):
         freeze({"a": shared, "b": shared}, object())
+
+
+def test_an_object_is_restored_with_its_setstate():
+    generator = random.Random(1)
+    restored = thaw(freeze({"generator": generator}, owner=None))
+    assert restored["generator"].random() == generator.random()
