@@ -128,40 +128,47 @@ def _search_in_stages(space: Space, bounds: Bounds, stages: Sequence[Stage]) -> 
         return Found(violation, schedule=(), states=1, handlers=space.handlers, is_complete=False)
 
     work_max = WORK_PER_STATE * bounds.states_max
-    searches: list[Search] = []
+    totals = _Totals()
     path: tuple[ScheduleStep, ...] = ()
     for stage in stages:
-        states_left = bounds.states_max - _state_count(searches)
         current = _search_from(space, state, bounds, path)
-        reached = current.run(states_left, stage.goal, stage.only, work_max)
-        searches.append(current)
+        reached = current.run(bounds.states_max - totals.states, stage.goal, stage.only, work_max)
+        totals.add(current)
         if current.violation:
-            return _result(searches)
+            return _result(current, totals)
         if not reached:
             number = stages.index(stage) + 1
-            raise LookupError(f"stage {number} did not reach its goal in {_state_count(searches):,} states")
+            raise LookupError(f"stage {number} did not reach its goal in {totals.states:,} states")
         state = current.states[current.end]
         path = current.schedule()
 
-    exhaustive = _search_from(space, state, bounds, path)
-    exhaustive.run(bounds.states_max - _state_count(searches), work_max=work_max)
-    return _result([*searches, exhaustive])
+    current = _search_from(space, state, bounds, path)
+    current.run(bounds.states_max - totals.states, work_max=work_max)
+    totals.add(current)
+    return _result(current, totals)
 
 
-def _state_count(searches: list[Search]) -> int:
-    return sum(len(finished.states) for finished in searches)
+@dataclass
+class _Totals:
+    """The statistics of the finished stages. Their states are not kept, to save memory."""
+
+    states: int = 0
+    edges_out_of_bounds: int = 0
+
+    def add(self, finished: Search) -> None:
+        self.states += len(finished.states)
+        self.edges_out_of_bounds += finished.edges_out_of_bounds
 
 
-def _result(searches: list[Search]) -> Found:
+def _result(last: Search, totals: _Totals) -> Found:
     """Combine the outcome of the last search with the statistics of all."""
-    last = searches[-1]
     return Found(
         violation=last.violation,
         schedule=last.schedule() if last.violation else (),
-        states=_state_count(searches),
+        states=totals.states,
         handlers=last.space.handlers,
         is_complete=last.is_complete,
-        bounded=sum(finished.edges_out_of_bounds for finished in searches),
+        bounded=totals.edges_out_of_bounds,
     )
 
 
@@ -178,7 +185,13 @@ def stuck(
     LookupError if any of these searches exceeds ``bounds.states_max`` states, or finds a safety violation.
     """
     bounds = bounds or Bounds()
-    space = _space(experiment, bounds)
+    with closing(_space(experiment, bounds)) as space:
+        return _schedule_to_dead_state(space, goal, bounds, only)
+
+
+def _schedule_to_dead_state(
+    space: Space, goal: Goal, bounds: Bounds, only: Sequence[NodeId]
+) -> tuple[ScheduleStep, ...] | None:
     start, violation = space.start()
     _require_safe(violation)
     reachable = _search_from(space, start, bounds)

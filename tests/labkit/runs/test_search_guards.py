@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import weakref
 
 import pytest
 
@@ -12,8 +13,8 @@ from labkit.nodes.facts import RAISED
 from labkit.nodes.program import LocalProgram
 from labkit.runs.explorer import Experiment
 from labkit.runs.frozen import NotComparable, freeze, thaw
-from labkit.runs.search import Bounds, search
-from labkit.runs.states import REPEATABLE
+from labkit.runs.search import Bounds, Search, Stage, search, stuck
+from labkit.runs.states import REPEATABLE, Space
 
 
 @message
@@ -163,3 +164,25 @@ def test_an_object_is_restored_with_its_setstate():
     generator = random.Random(1)
     restored = thaw(freeze({"generator": generator}, owner=None))
     assert restored["generator"].random() == generator.random()
+
+
+def test_a_search_for_dead_states_closes_its_space(monkeypatch):
+    closed = []
+    monkeypatch.setattr(Space, "close", lambda space: closed.append(space))
+    with pytest.raises(LookupError):
+        stuck(Experiment(Divides, System.of(1, "Divides")), goal=bool)
+    assert len(closed) == 1
+
+
+def test_a_finished_stage_is_freed(monkeypatch):
+    alive = weakref.WeakSet()
+    counts = []
+
+    def run(self, *_arguments, **_options):
+        alive.add(self)
+        counts.append(len(alive))
+        return True
+
+    monkeypatch.setattr(Search, "run", run)
+    search(Experiment(Rolls, System.of(1, "Rolls")), stages=[Stage(bool), Stage(bool)])
+    assert counts == [1, 1, 1]
