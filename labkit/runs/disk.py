@@ -59,6 +59,8 @@ class Disk:
             unsynced.append(_torn(first_lost))
         self.sync()
         self.fields = dict(self._synced)
+        if lost_count == 1:
+            return f"its last unsynced save is {damage}"
         return f"its last {lost_count} unsynced saves are {damage}"
 
 
