@@ -151,7 +151,7 @@ def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[Wor
     choose = _strategy(rng, limits)
     world = experiment.seeded(seed).world()
     nodes = experiment.system.node_ids
-    timers_left = rng.between(1, limits.timers)
+    timers_left = rng.between(1, limits.timers) if limits.timers else 0
     restarts_left = limits.restarts
     handler_crashes_left = limits.cuts
 

@@ -6,9 +6,9 @@ import pytest
 from bugs import raft
 from bugs.bank import PAXOS, RAFT, RPC
 
-from labkit import Simulation, System, Walk
+from labkit import Node, Simulation, System, Walk
 from labkit.nodes.counterexample import ScheduleStep
-from labkit.runs.explorer import Experiment, random_walk, schedule_of
+from labkit.runs.explorer import Experiment, Walk, random_walk, schedule_of
 
 
 def experiment(protocol, bug=""):
@@ -124,3 +124,13 @@ def test_a_crash_inside_a_handler_is_one_step_of_the_schedule():
     cuts = [step for step in schedule_of(run.trace) if step.cut is not None]
     assert [(step.node, step.cut) for step in cuts] == [("n1", 1)]
     assert not [step for step in schedule_of(run.trace) if step.kind == "start"]
+
+
+def test_no_timer_fires_in_a_walk_that_allows_none():
+    class Sleeper(Node):
+        def on_start(self):
+            self.set_timer("wake", 1)
+
+    world, schedule = random_walk(Experiment(Sleeper, System.of(1, "Sleeper")), 0, Walk(timers=0))
+    world.close()
+    assert schedule == []
