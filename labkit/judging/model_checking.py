@@ -65,7 +65,9 @@ def model_check(
     except NotComparable as reason:
         current.evidence.append(search_skipped(reason))
         return
-    except LookupError as reason:  # a stage's goal is unreachable
+    except LookupError as reason:
+        # A stage's goal is unreachable. This deliberately includes KeyError and IndexError: goals such as
+        # ``views["n1"]["promised"]`` read attributes that a correct answer need not expose.
         if unreached is None:
             raise CheckViolation(f"the scenario cannot make progress: {reason}") from reason
         current.evidence.append(unreached or search_skipped(reason))

@@ -259,7 +259,7 @@ def on_leaders(run: Simulation, until_ms: float, *, target: Target = busiest) ->
 
 
 def calm(run: Simulation, only: Sequence[NodeId] = ()) -> None:
-    """End all faults: heal the links, zero their fault rates, and resume or restart the nodes.
+    """Heal the links, zero their fault rates, and resume or restart the nodes. Clock errors remain.
 
     If `only` lists any nodes, recover those nodes and crash all others. This tests that a system stays live
     with just a majority.
@@ -279,7 +279,7 @@ def calm(run: Simulation, only: Sequence[NodeId] = ()) -> None:
 def recovers(
     run: Simulation, goal: Callable[[], bool], within_ms: float, *, only: Sequence[NodeId] = ()
 ) -> bool:
-    """End all faults, and return whether `goal` is reached within `within_ms` of virtual time.
+    """End the faults with ``calm``, and return whether `goal` is reached within `within_ms` of virtual time.
 
     Also return True after an invariant violation, so that the violation is not reported as a liveness
     failure.

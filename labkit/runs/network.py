@@ -164,7 +164,7 @@ class Network:
     def set_link(
         self, source: NodeId | None = None, destination: NodeId | None = None, **changes: Any
     ) -> None:
-        """Change the settings of one directed link, or of all links if no nodes are given.
+        """Change the settings of one directed link, or of all links unless both nodes are given.
 
         The keyword arguments are fields of ``Link``, such as ``loss=0.1``.
         """

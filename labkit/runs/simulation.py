@@ -216,7 +216,10 @@ class Simulation(Interception):
         self._record_fault("slow", network_change.slow(id, delay_ms))
 
     def set_link(self, *ends: NodeId, **changes: Any) -> None:
-        """Change one directed link or all links: ``set_link("n1", "n2", loss=0.1, delay_ms=(5, 9))``."""
+        """Change one directed link or all links: ``set_link("n1", "n2", loss=0.1, delay_ms=(5, 9))``.
+
+        Unless two nodes are given, all links change: a single node does not select its own links.
+        """
         self.network.set_link(*ends, **changes)
         self._record_fault("link", network_change.set_link(ends, changes))
 
