@@ -45,8 +45,8 @@ from labkit.nodes.program import Program
 from labkit.nodes.system import System
 from labkit.runs.explorer import Judge
 from labkit.runs.interception import Predicate, Rule
+from labkit.runs.judge_view import JudgeWithView
 from labkit.runs.network import Link, Stream
-from labkit.runs.replica_state import JudgeWithView
 from labkit.runs.simulation import Simulation
 from labkit.state.declaration import Display
 from labkit.state.replicas import ProtocolView

@@ -27,15 +27,8 @@ from typing import NamedTuple
 
 from labkit.judging.watchdog import NeverReturned
 from labkit.nodes.facts import Violation
-from labkit.runs.scripted import (
-    FAULTS,
-    FOREVER,
-    MESSAGE_FAULTS,
-    OPERATIONS,
-    Injected,
-    Omission,
-    ScriptedSimulation,
-)
+from labkit.runs.injections import FAULTS, FOREVER, MESSAGE_FAULTS, OPERATIONS, Injected, Omission
+from labkit.runs.scripted import ScriptedSimulation
 from labkit.runs.simulation import LATE_COPY
 
 EVENTS = {"public": 400_000, "small": 6_000, "hidden": 0, "soak": 0}

@@ -37,8 +37,8 @@ from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.program import LocalProgram, Program, Unwritten
 from labkit.runs.duplicates import duplicates_of
 from labkit.runs.explorer import Experiment, schedule_of
+from labkit.runs.injections import FAULTS, OPERATIONS, group_of
 from labkit.runs.network import Link
-from labkit.runs.scripted import FAULTS, OPERATIONS, group_of
 from labkit.runs.shrink import STEPS_MAX, counterexample
 from labkit.runs.simulation import Simulation
 from labkit.runs.timing_feasibility import pace_of

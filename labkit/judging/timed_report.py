@@ -32,8 +32,9 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.node_state import is_given_class
 from labkit.nodes.plain import NotPlainData, counted
 from labkit.nodes.program import LocalProgram
-from labkit.runs.replica_state import final_comparison
-from labkit.runs.scripted import FAULTS, OPERATIONS, ScriptedSimulation
+from labkit.runs.injections import FAULTS, OPERATIONS
+from labkit.runs.replica_state import FailingStep, final_comparison
+from labkit.runs.scripted import ScriptedSimulation
 from labkit.state.conflicts import Moment
 
 SCRIPT_CALLS_MAX = 5_000
@@ -81,7 +82,9 @@ def with_report(
     all_steps = excerpt.all  # including those that the report does not show
     last_step = all_steps[-1]
     failing_step = (
-        (shown_steps[-1].step, last_step.state_before) if last_step is excerpt.invariant_violation else None
+        FailingStep(shown_steps[-1].step, last_step.state_before)
+        if last_step is excerpt.invariant_violation
+        else None
     )
     states_over_time = (Moment(step.number, step.row, step.node, step.state_after) for step in all_steps)
     replica_table = final_comparison(

@@ -30,8 +30,9 @@ from labkit.nodes.handle import explain, origin
 from labkit.nodes.legacy_text import read_exception
 from labkit.nodes.program import Program
 from labkit.runs.explorer import Experiment
+from labkit.runs.injections import Omission
 from labkit.runs.network import Link
-from labkit.runs.scripted import Omission, ScriptedSimulation
+from labkit.runs.scripted import ScriptedSimulation
 from labkit.runs.simulation import Simulation
 
 Play = Callable[[Simulation], None]

@@ -9,22 +9,18 @@ An effect is a tuple that begins with its kind, such as ``("save", {"term": 3})`
 
 from __future__ import annotations
 
-import sys
-from collections.abc import Iterator
-from contextlib import suppress
-from types import CodeType, FunctionType
 from typing import Any, NamedTuple
 
 from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.handle import LocalHandle
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
-from labkit.nodes.namespaces import namespaces_of
 from labkit.nodes.node import Effect, own_attributes, set_own_attributes
 from labkit.nodes.program import Program
 from labkit.nodes.system import System
 from labkit.nodes.trace import ENDS
 from labkit.runs.frozen import freeze, thaw
+from labkit.runs.random_usage import may_use_random
 
 NO_CLOCK = None
 """The time that is passed to a handler: the model checker orders events, but gives them no times."""
@@ -53,9 +49,9 @@ class ActorState(NamedTuple):
 
 
 class StepResult(NamedTuple):
-    """The result of a step: the new local state (`key`), and the effects that were applied."""
+    """The result of a step: the new local state, and the effects that were applied."""
 
-    key: ActorState
+    state: ActorState
     effects: list[Effect]
 
 
@@ -71,26 +67,22 @@ class Actor:
         self.calls = system.calls(id)  # a client's operations, in order
         self.handle = handle  # it holds the node and calls its handlers
         self.may_crash = id in system.node_ids
-        self._uses_random = _may_use_random(handle.role)
+        self._uses_random = may_use_random(handle.role)
 
-    def run(self, key: ActorState | None, step: ScheduleStep) -> StepResult:
-        """Run `step` in the state `key`, which is None before the first boot.
+    def run(self, state: ActorState | None, step: ScheduleStep) -> StepResult:
+        """Run `step` in the state `state`, which is None before the first boot.
 
         If ``step.cut`` is set, the node crashes after that many effects and restarts.
         """
-        before = key or ActorState(can_invoke=bool(self.calls))
+        before = state or ActorState(can_invoke=bool(self.calls))
         draft = _Draft(before)
         if step.kind == "start":
-            effects = self._start(draft, is_restart=key is not None)
+            effects = self._start(draft, is_restart=state is not None)
         else:
             effects = self._handle_event(before, step, draft)
 
         if step.cut is not None:
-            effects = effects[: step.cut]
-            draft.apply(effects, len(self.calls))
-            restart_effects = self._start(draft, is_restart=True)
-            draft.apply(restart_effects, len(self.calls))
-            effects += restart_effects
+            effects = self._crash_and_restart(draft, effects[: step.cut])
         elif effects:
             draft.apply(effects, len(self.calls))
 
@@ -107,7 +99,15 @@ class Actor:
         )
         return StepResult(after, effects)
 
+    def _crash_and_restart(self, draft: _Draft, effects_before_crash: list[Effect]) -> list[Effect]:
+        """Apply these effects to `draft`, and then those of a restart. Return all of them."""
+        draft.apply(effects_before_crash, len(self.calls))
+        restart_effects = self._start(draft, is_restart=True)
+        draft.apply(restart_effects, len(self.calls))
+        return effects_before_crash + restart_effects
+
     def _start(self, draft: _Draft, is_restart: bool) -> list[Effect]:
+        """Begin a new incarnation in `draft`. Return the effects of ``on_start``, not yet applied."""
         draft.timers = ()
         if is_restart and self._uses_random:
             draft.incarnation += 1
@@ -115,7 +115,10 @@ class Actor:
         return _without_prints(self.handle.start(dict(draft.storage), draft.incarnation, NO_CLOCK))
 
     def _handle_event(self, state: ActorState, step: ScheduleStep, draft: _Draft) -> list[Effect]:
-        """Restore the node from `state`, and call its handler for a message, a timer or an operation."""
+        """Restore the node from `state`, and call its handler for a message, a timer or an operation.
+
+        The timer or operation is used up in `draft`. The returned effects are not yet applied.
+        """
         handle = self.handle
         handle.forget()
         node = handle.place(dict(state.storage), draft.incarnation)  # a new node, without ``on_start``
@@ -128,10 +131,10 @@ class Actor:
             draft.remove_timer(step.data)
             return _without_prints(handle.fire(step.data, NO_CLOCK))
 
-        function, operation_key, value = step.data
+        function, key, value = step.data
         draft.next_call += 1
         draft.can_invoke = False
-        operation = Operation(draft.next_call, self.id, self.id, function, operation_key, value)
+        operation = Operation(draft.next_call, self.id, self.id, function, key, value)
         return _without_prints(handle.invoke(operation, NO_CLOCK))
 
 
@@ -176,55 +179,3 @@ def _without_prints(effects: list[Effect]) -> list[Effect]:
     if not effects:  # fast path: most messages are ignored
         return effects
     return [effect for effect in effects if effect[0] != "print"]
-
-
-def _may_use_random(role: type) -> bool:
-    """Whether the name ``random`` occurs in a class, or in the functions and classes that it refers to."""
-    pending: list[Any] = [role]
-    seen: set[Any] = set()
-    while pending:
-        value = _underlying_function(pending.pop())
-        if not isinstance(value, type | FunctionType) or value in seen or _is_library(value):
-            continue
-        seen.add(value)
-
-        if isinstance(value, type):
-            pending += [*value.__bases__, *vars(value).values()]
-        elif "random" in _names_in(value.__code__):
-            return True
-        else:
-            pending += _references_of(value)
-    return False
-
-
-def _underlying_function(value: Any) -> Any:
-    """Unwrap a property, a class method or a static method. Return any other value unchanged."""
-    if isinstance(value, property):
-        return value.fget
-    return getattr(value, "__func__", value)
-
-
-def _references_of(function: FunctionType) -> list[Any]:
-    """Return the globals that a function names, the function that it wraps, and its closure's values."""
-    names = list(_names_in(function.__code__))
-    references: list[Any] = []
-    for scope in namespaces_of(function.__globals__):
-        references += [scope.get(name) for name in names]
-    references.append(getattr(function, "__wrapped__", None))
-    for cell in function.__closure__ or ():  # a decorator keeps the wrapped function in its closure
-        with suppress(ValueError):  # the variable is unassigned
-            references.append(cell.cell_contents)
-    return references
-
-
-def _is_library(value: type | FunctionType) -> bool:
-    package = str(value.__module__).partition(".")[0]
-    return package == "labkit" or package in sys.stdlib_module_names
-
-
-def _names_in(code: CodeType) -> Iterator[str]:
-    """Yield the global and attribute names that `code` uses, including in its lambdas and comprehensions."""
-    yield from code.co_names
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _names_in(constant)

@@ -6,7 +6,7 @@ node's state and the handler's *effects*, such as sends and saves. A *row* is an
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
 from typing import Any, NamedTuple
@@ -15,11 +15,14 @@ from labkit.nodes.counterexample import FormattedStep, ScheduleStep
 from labkit.nodes.effect_lines import Describer, effect_lines, skipped_effects, skipped_note
 from labkit.nodes.facts import Violation
 from labkit.nodes.formatting import state_changes
+from labkit.nodes.node import Effect
 from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.printing import bounded
 from labkit.nodes.steps import steps_in
+from labkit.nodes.system import System
+from labkit.nodes.trace import Trace
 from labkit.runs.explorer import Experiment
-from labkit.runs.replica_state import final_comparison
+from labkit.runs.replica_state import FailingStep, final_comparison
 from labkit.runs.world import World
 from labkit.state.conflicts import Moment
 from labkit.state.declaration import Snapshot
@@ -39,35 +42,62 @@ class AnnotatedReplay(NamedTuple):
 def annotated_replay(experiment: Experiment, schedule: Sequence[ScheduleStep]) -> AnnotatedReplay:
     """Replay `schedule`, and annotate each step with its state changes, messages and output."""
     world = experiment.world()
-    states = {node: _state(world, node, Snapshot()) for node in world.trace.nodes}
-    # The history of all states, in which the report looks up where conflicting values came from.
-    moments = [Moment(step=0, row=0, node=node, state=state) for node, state in states.items()]
-    formatted: list[FormattedStep] = []
-    last = None  # the latest step, and its node's state before it
-
-    for step in schedule:
-        if world.violation:
-            break
-        before = states[step.node]
-        leaders = _leaders(states)
-        first_row = len(world.trace)
-        storage_before = world.storage(step.node)
-
-        taken = world.perform(step)
-        if not taken:
-            continue
-
-        after = _state(world, step.node, before)
-        states[step.node] = after
-        described = _formatted_step(world, taken, first_row, storage_before, before, after)
-        formatted.append(replace(described, leaders_before=leaders, leaders_after=_leaders(states)))
-        moments.append(Moment(step=len(formatted), row=first_row, node=step.node, state=after))
-        last = (taken, before)
+    initial_states = {node: _state(world, node, Snapshot()) for node in world.trace.nodes}
+    steps = list(_replay(world, schedule, initial_states))
+    formatted = [_formatted_step(replayed, world.system) for replayed in steps]
 
     violation = experiment.verdict(world)
-    replicas = final_comparison(world, experiment.judge, violation, states, moments, last)
+    final_states = steps[-1].states_after if steps else initial_states
+    failing_step = FailingStep(steps[-1].step, steps[-1].before) if steps else None
+    history = _state_history(initial_states, steps)
+    replicas = final_comparison(world, experiment.judge, violation, final_states, history, failing_step)
     world.close()
     return AnnotatedReplay(formatted, violation, replicas)
+
+
+class _ReplayedStep(NamedTuple):
+    """A step that was taken, with the states of all nodes and clients around it."""
+
+    step: ScheduleStep
+    first_row: int
+    trace: Trace  # only the events of this step
+    interrupted: list[Effect]  # if the node crashed in the handler, all the effects that it intended
+    storage_before: Mapping[str, Any]
+    states_before: Mapping[str, Snapshot]
+    states_after: Mapping[str, Snapshot]
+
+    @property
+    def before(self) -> Snapshot:
+        return self.states_before[self.step.node]
+
+    @property
+    def after(self) -> Snapshot:
+        return self.states_after[self.step.node]
+
+
+def _replay(
+    world: World, schedule: Sequence[ScheduleStep], states: Mapping[str, Snapshot]
+) -> Iterator[_ReplayedStep]:
+    """Perform the steps that are possible, until the first violation."""
+    for step in schedule:
+        if world.violation:
+            return
+        before = states[step.node]
+        first_row = len(world.trace)
+        storage = world.storage(step.node)
+        if taken := world.perform(step):
+            states_after = {**states, step.node: _state(world, step.node, before)}
+            trace = world.trace.last(len(world.trace) - first_row)
+            yield _ReplayedStep(taken, first_row, trace, world.interrupted, storage, states, states_after)
+            states = states_after
+
+
+def _state_history(initial_states: Mapping[str, Snapshot], steps: list[_ReplayedStep]) -> list[Moment]:
+    """List every state in order, so that the report can look up where conflicting values came from."""
+    history = [Moment(step=0, row=0, node=node, state=state) for node, state in initial_states.items()]
+    for number, replayed in enumerate(steps, start=1):
+        history.append(Moment(number, replayed.first_row, replayed.step.node, replayed.after))
+    return history
 
 
 def _state(world: World, member_id: str, previous: Snapshot) -> Snapshot:
@@ -79,31 +109,31 @@ def _leaders(states: Mapping[str, Snapshot]) -> tuple[str, ...]:
     return tuple(member_id for member_id, state in states.items() if state.display.leads)
 
 
-def _formatted_step(
-    world: World,
-    step: ScheduleStep,
-    first_row: int,
-    storage_before: Mapping[str, Any],
-    before: Snapshot,
-    after: Snapshot,
-) -> FormattedStep:
-    """Describe the step that begins at `first_row`. After a crash in the handler, it includes the restart."""
-    step_trace = world.trace.last(len(world.trace) - first_row)
-    handler_calls = [call for call in steps_in(step_trace) if call.runs_handler]
+def _formatted_step(replayed: _ReplayedStep, system: System) -> FormattedStep:
+    """Describe a step. After a crash in the handler, it includes the restart."""
+    step = replayed.step
+    handler_calls = [call for call in steps_in(replayed.trace) if call.runs_handler]
     events = chain.from_iterable(call.effects for call in handler_calls)
     effects = [event for event in events if event.kind != "drop"]
 
-    if step.node in world.system.client_ids:
-        changes = state_changes(before, after, is_hidden=_is_bookkeeping, received=step.message)
+    if step.node in system.client_ids:
+        changes = state_changes(
+            replayed.before, replayed.after, is_hidden=_is_bookkeeping, received=step.message
+        )
     else:
-        changes = state_changes(before, after, received=step.message)
+        changes = state_changes(replayed.before, replayed.after, received=step.message)
 
-    lines = effect_lines(effects, Describer(storage_before, after.attributes))
+    lines = effect_lines(effects, Describer(replayed.storage_before, replayed.after.attributes))
     message_id = handler_calls[0].event.id if step.kind == "deliver" else 0
     printed = bounded(effect.data for effect in effects if effect.kind == "print")
-    lost_in_crash = skipped_effects(intended=world.interrupted, cut=handler_calls[0].cut, node=step.node)
-    note = skipped_note(lost_in_crash)
-    return replace(FormattedStep.of(step, lines, changes, message_id), note=note, printed=printed)
+    lost_in_crash = skipped_effects(intended=replayed.interrupted, cut=handler_calls[0].cut, node=step.node)
+    return replace(
+        FormattedStep.of(step, lines, changes, message_id),
+        note=skipped_note(lost_in_crash),
+        printed=printed,
+        leaders_before=_leaders(replayed.states_before),
+        leaders_after=_leaders(replayed.states_after),
+    )
 
 
 def _is_bookkeeping(change: StateChange) -> bool:

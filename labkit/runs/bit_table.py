@@ -5,24 +5,25 @@ reserved: they count the remaining restarts, one bit for each. Everything else g
 is first seen:
 
 >>> table = BitTable(["n1", "n2"], restarts=2)
->>> bin(table.restarts), bin(table.add_message("n1", "n2", "ping")), bin(table.add_fact("leader", "n1", "n2"))
-('0b11', '0b100', '0b1000')
+>>> bin(table.restart_mask)
+'0b11'
+>>> bin(table.add_message("n1", "n2", "ping")), bin(table.add_fact("leader", "n1", "n2"))
+('0b100', '0b1000')
 
 So 0b0101 means that the ping was sent, that no leader was claimed, and that one restart remains.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from labkit.nodes.counterexample import ScheduleStep
-from labkit.nodes.events import Row, row_of
 from labkit.nodes.facts import FactBook, Violation
 from labkit.nodes.message import NodeId
-from labkit.nodes.node import Effect
-from labkit.nodes.trace import ENDS, event_of
-from labkit.runs.runtime import Derive, by_kind
+
+BitSet = int
+"""A set of messages, facts and remaining restarts."""
 
 RESTART_BIT = 1
 """The lowest bit of a bit set. If restarts are allowed, it is set as long as any remain."""
@@ -37,26 +38,22 @@ class _StatedFact(NamedTuple):
 
 
 class BitTable:
-    """The meaning of each bit in one search. `member_ids` lists the nodes and clients.
+    """The meaning of each bit in one search. `member_ids` lists the nodes and clients."""
 
-    The `derive` functions infer further facts from events, such as a vote from the message that grants it.
-    """
-
-    def __init__(self, member_ids: Sequence[NodeId], restarts: int, derive: Iterable[Derive] = ()) -> None:
+    def __init__(self, member_ids: Sequence[NodeId], restarts: int) -> None:
         self._member_indexes = {member_id: index for index, member_id in enumerate(member_ids)}
-        self._derive = by_kind(derive)
 
         self._next_position = restarts
         self._bits: dict[tuple[Any, ...], int] = {}  # by (source, destination, message) or (key, value)
         self._delivery_at: dict[int, ScheduleStep] = {}  # by bit position
         self._fact_at: dict[int, _StatedFact] = {}  # by bit position
 
-        # Masks: ``bit_set & self.facts``, for example, selects the facts in a bit set.
-        self.restarts = (1 << restarts) - 1
-        self.facts = 0
+        # Masks: ``bit_set & self.fact_mask``, for example, selects the facts in a bit set.
+        self.restart_mask = (1 << restarts) - 1
+        self.fact_mask = 0
         self._facts_by_key: dict[Any, int] = {}
         restart_input = RESTART_BIT if restarts else 0
-        self.inputs = [restart_input] * len(member_ids)  # for each member: a restart, and the messages to it
+        self.input_masks = [restart_input] * len(member_ids)  # by member: a restart, and its messages
 
     def add_message(self, source: NodeId, destination: NodeId, message: Any) -> int:
         """Return a message's bit, which is assigned on first use."""
@@ -66,7 +63,7 @@ class BitTable:
             bit = self._bits[envelope] = 1 << self._next_position
             self._delivery_at[self._next_position] = ScheduleStep("deliver", destination, source, message)
             self._next_position += 1
-            self.inputs[self._member_indexes[destination]] |= bit
+            self.input_masks[self._member_indexes[destination]] |= bit
         return bit
 
     def add_fact(self, key: Any, value: Any, node: NodeId) -> int:
@@ -77,48 +74,18 @@ class BitTable:
             self._fact_at[self._next_position] = _StatedFact(key, value, node)
             self._next_position += 1
             self._facts_by_key[key] = self._facts_by_key.get(key, 0) | bit
-            self.facts |= bit
+            self.fact_mask |= bit
         return bit
 
-    def add_step(self, member_id: NodeId, step: ScheduleStep, effects: list[Effect]) -> int:
-        """Add the messages that a step sends, and the facts that it states or implies. Return their bits.
-
-        `effects` are the handler's actions: tuples that begin with their kind. The kinds in ENDS end a
-        client operation.
-        """
-        emitted = 0
-        derive_by_kind = self._derive
-        if step.kind in derive_by_kind:
-            trace_row: Row = (None, step.kind, member_id, step.source, step.data, 0)  # no time and no id
-            emitted = self._add_derived_facts(trace_row)
-        for effect in effects:
-            if effect[0] == "send":
-                _, destination, message = effect
-                emitted |= self.add_message(member_id, destination, message)
-            elif effect[0] == "fact":
-                _, key, value = effect
-                emitted |= self.add_fact(key, value, member_id)
-            if effect[0] in derive_by_kind and effect[0] in ("send", "save", *ENDS):
-                emitted |= self._add_derived_facts(row_of(effect, member_id))
-        return emitted
-
-    def _add_derived_facts(self, row: Row) -> int:
-        facts = 0
-        event = event_of(row)
-        for derive in self._derive[event.kind]:
-            for key, value in derive(event):
-                facts |= self.add_fact(key, value, event.node)
-        return facts
-
-    def deliveries(self, bit_set: int) -> Iterator[tuple[int, ScheduleStep]]:
+    def deliveries(self, bit_set: BitSet) -> Iterator[tuple[int, ScheduleStep]]:
         """Yield the bit of each message in a `bit_set` without facts, and the step that delivers it."""
-        messages = bit_set & ~self.restarts
+        messages = bit_set & ~self.restart_mask
         while messages:
             lowest_bit = messages & -messages
             messages ^= lowest_bit
             yield lowest_bit, self._delivery_at[lowest_bit.bit_length() - 1]
 
-    def contradiction(self, new_facts: int, bit_set: int) -> Violation | None:
+    def contradiction(self, new_facts: BitSet, bit_set: BitSet) -> Violation | None:
         """Return a violation if one of `new_facts` has the same key as another fact in `bit_set`."""
         while new_facts:
             lowest_bit = new_facts & -new_facts

@@ -5,6 +5,11 @@ int used as a set: it has a bit for each message sent, each remaining restart, a
 "the leader of term 3 is n1". Contradicting facts are a violation. A ``Space`` supplies the *edges*: the steps
 that a member can take, each with the member's next state and the bits that it adds.
 
+    search = Search(space, start)
+    reached = search.run(states_max=10_000, goal=has_leader)
+    if reached or search.violation:
+        search.schedule()  # the steps that lead there
+
 Suppose that two global states have the same local states, and that one has emitted {a} and the other {a, b}.
 The second can do all that the first can, because it need never deliver b. It *subsumes* the first, which is
 therefore not explored. With bit sets, ``x | y == x`` tests whether x includes y.
@@ -20,22 +25,18 @@ from typing import Any
 from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
-from labkit.runs import fifo
-from labkit.runs.fifo import FifoSpace
+from labkit.runs.bit_table import BitSet
 from labkit.runs.states import Edge, Global, Local, Space
 
 StatePredicate = Callable[[Mapping[NodeId, Mapping[str, Any]]], bool]
 """A predicate on a global state. It receives each node's and client's observable state, by id."""
 
 
-Covers = dict[int, int]
-"""The ``emitted`` sets seen with one tuple of local states, each with its index in ``Search.states``.
+SeenSets = dict[BitSet, int]
+"""The ``emitted`` sets seen with one tuple of local states, each with its index in ``Search.states``."""
 
-Each of them *covers* its subsets: a new state with such a subset is subsumed.
-"""
-
-COVERS_MAX = 32
-"""The size at which a ``Covers`` stops growing, since each new state scans one. It affects only speed."""
+SEEN_SETS_MAX = 32
+"""The size at which a ``SeenSets`` stops growing, since each new state scans one. It affects only speed."""
 
 
 class Search:
@@ -50,7 +51,7 @@ class Search:
         self.states: list[Global] = [start]
         self._parents: list[tuple[int, Edge | None]] = [(-1, None)]  # each state's (parent index, edge)
 
-        self._covers: dict[tuple[Local, ...], Covers] = defaultdict(dict)
+        self._seen_by_locals: dict[tuple[Local, ...], SeenSets] = defaultdict(dict)
         self._subsumed: set[int] = set()  # the indexes of the states that need not be expanded
 
         # The results of ``run``
@@ -107,7 +108,7 @@ class Search:
         This is the model checker's inner loop, so its two stages are not separate functions.
         """
         local_states, emitted = state
-        covers_by_locals = self._covers
+        seen_by_locals = self._seen_by_locals
 
         # Collect the enabled edges. A *loop*, such as a heartbeat, leaves its member's state unchanged. If it
         # emits anything new, its successor subsumes this state, so only that successor is explored.
@@ -117,7 +118,7 @@ class Search:
             for edge in loops:
                 emitted_after = emitted | edge.emitted
                 if emitted_after != emitted:
-                    is_new = self._register_unless_subsumed(covers_by_locals[local_states], emitted_after)
+                    is_new = self._register_unless_subsumed(seen_by_locals[local_states], emitted_after)
                     if not is_new:
                         return False
                     return self._add_successor(index, edge, (local_states, emitted_after), goal)
@@ -139,7 +140,7 @@ class Search:
                 locals_after = tuple(draft)
                 emitted_after = edge.emitted | (after_restart if edge.restarts_used else emitted)
 
-                covers = covers_by_locals[locals_after]
+                covers = seen_by_locals[locals_after]
                 if emitted_after in covers and not edge.violation:
                     continue  # fast path: most revisited states are exact duplicates
                 is_new = self._register_unless_subsumed(covers, emitted_after)
@@ -165,7 +166,7 @@ class Search:
             return True
         return goal is not None and goal(self._observable_states(self.end))
 
-    def _register_unless_subsumed(self, covers: Covers, emitted: int) -> bool:
+    def _register_unless_subsumed(self, covers: SeenSets, emitted: BitSet) -> bool:
         """Add `emitted` to `covers` and return True, unless a set in `covers` already includes it.
 
         The states that it subsumes are marked to be skipped. After True, the caller must add the new state
@@ -181,7 +182,7 @@ class Search:
 
         for known in subsets:
             self._subsumed.add(covers.pop(known))
-        if len(covers) > COVERS_MAX:
+        if len(covers) > SEEN_SETS_MAX:
             covers.popitem()
         covers[emitted] = len(self.states)
         return True
@@ -193,44 +194,3 @@ class Search:
             member.id: local_states[member_index].view
             for member_index, member in enumerate(self.space.members)
         }
-
-
-class FifoSearch(Search):
-    """The search for FIFO links. The queues are the last element of each tuple of local states."""
-
-    space: FifoSpace
-    queue_max = 0  # the most messages that a link may hold; set it before ``run``
-
-    def _expand(
-        self, index: int, state: Global, active_members: list[int], goal: StatePredicate | None
-    ) -> bool:
-        local_states, emitted = state
-        queues: Any = local_states[-1]
-        restarts = emitted & self.space.restarts
-        after_restart = (emitted ^ restarts) | (restarts >> 1)  # as in ``Search._expand``
-
-        for member_index in active_members:
-            for edge in self.space.enabled_edges(member_index, local_states[member_index], queues):
-                if edge.restarts_used and not restarts:
-                    continue
-                queues_after: Any = fifo.queues_after(queues, edge.step, edge.queued)
-                if not edge.after.is_in_bounds or any(
-                    len(queue) > self.queue_max for _, queue in queues_after
-                ):
-                    self.edges_out_of_bounds += 1
-                    continue
-
-                locals_after = (
-                    *local_states[:member_index],
-                    edge.after,
-                    *local_states[member_index + 1 : -1],
-                    queues_after,
-                )
-                emitted_after = edge.emitted | (after_restart if edge.restarts_used else emitted)
-                is_new = self._register_unless_subsumed(self._covers[locals_after], emitted_after)
-                if not is_new and not edge.violation:
-                    continue
-                should_stop = self._add_successor(index, edge, (locals_after, emitted_after), goal)
-                if should_stop:
-                    return True
-        return False

@@ -7,10 +7,11 @@ the message types and node ids, but not the protocol's weak points, and it canno
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
 from typing import Any, cast
 
-from labkit.nodes.events import Send
 from labkit.nodes.handle import Handle
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
@@ -19,7 +20,6 @@ from labkit.runs.network import Stream, corrupted
 
 TAMPER_RATE = 0.5
 """The probability that a Byzantine node tampers with a send."""
-HANDLERS = ("start", "deliver", "fire", "invoke")
 
 
 class Byzantine:
@@ -46,8 +46,8 @@ class Byzantine:
         behaviour = self._behaviours.get(id)
         if behaviour is None:
             return correct
-        wrapper = _ByzantineHandle(correct, behaviour, Stream(seed, f"{id} lies"), system)
-        return cast(Handle, wrapper)  # it has a handle's methods through ``__getattr__``
+        adversary = _BEHAVIOURS[behaviour](Stream(seed, f"{id} lies"), tuple(system))
+        return cast(Handle, _ByzantineHandle(correct, adversary))
 
     def call(self, function: str, *given: Any) -> Any:
         """Call the named top-level function of the program. Its result is never altered."""
@@ -61,59 +61,88 @@ class _ByzantineHandle:
     ``("send", peer, message)``. A "fault" effect only adds to the run's count of faults.
     """
 
-    def __init__(self, correct: Handle, behaviour: str, rng: Stream, system: Iterable[NodeId]) -> None:
+    def __init__(self, correct: Handle, behaviour: _Behaviour) -> None:
         self._correct = correct
-        self._behaviour = _BEHAVIOURS[behaviour]
-        self.rng = rng
-        self.system = tuple(system)  # the ids of all nodes and clients
-        self.sent: list[Effect] = []  # the sends that it can replay
-        self.versions: dict[Any, Any] = {}  # what it sends in place of each message, in this handler call
+        self._behaviour = behaviour
+
+    def start(self, *arguments: Any) -> list[Effect]:
+        return self._behaviour.tamper(self._correct.start(*arguments))
+
+    def deliver(self, *arguments: Any) -> list[Effect]:
+        return self._behaviour.tamper(self._correct.deliver(*arguments))
+
+    def fire(self, *arguments: Any) -> list[Effect]:
+        return self._behaviour.tamper(self._correct.fire(*arguments))
+
+    def invoke(self, *arguments: Any) -> list[Effect]:
+        return self._behaviour.tamper(self._correct.invoke(*arguments))
 
     def __getattr__(self, name: str) -> Any:
-        """Delegate to the correct node's handle, and rewrite the effects that its handlers return."""
-        attribute = getattr(self._correct, name)
-        if name not in HANDLERS:
-            return attribute
-        return lambda *arguments: self._tamper_with(attribute(*arguments))
+        return getattr(self._correct, name)  # the other methods run no handler
 
-    def _tamper_with(self, effects: list[Effect]) -> list[Effect]:
-        self.versions = {}
+
+@dataclass
+class _Behaviour(ABC):
+    """One node's way of misbehaving."""
+
+    rng: Stream
+    member_ids: tuple[NodeId, ...]
+
+    def tamper(self, effects: list[Effect]) -> list[Effect]:
+        """Rewrite the effects of one handler call."""
         changed: list[Effect] = []
         for effect in effects:
             if effect[0] == "send":
-                changed += self._behaviour(self, effect)
+                _, peer, message = effect
+                changed += self.send(peer, message)
             elif effect[0] != "fact":  # do not check invariants against a Byzantine node's claims
                 changed.append(effect)
         return changed
 
+    @abstractmethod
+    def send(self, peer: NodeId, message: Any) -> list[Effect]:
+        """Return the effects that replace a correct send."""
 
-def _silent(_: _ByzantineHandle, _effect: Send) -> list[Effect]:
-    return [("fault", "byzantine: silent")]
-
-
-def _lying(sender: _ByzantineHandle, effect: Send) -> list[Effect]:
-    """Possibly corrupt a message. All its recipients in one handler call get the same version."""
-    _, peer, message = effect
-    if message not in sender.versions:
-        lies = sender.rng.chance(TAMPER_RATE)
-        sender.versions[message] = corrupted(message, sender.rng, sender.system) if lies else message
-    return _send_effects(peer, message, sender.versions[message], "lying")
+    def maybe_corrupted(self, message: Any) -> Any:
+        return corrupted(message, self.rng, self.member_ids) if self.rng.chance(TAMPER_RATE) else message
 
 
-def _equivocating(sender: _ByzantineHandle, effect: Send) -> list[Effect]:
-    _, peer, message = effect
-    version = corrupted(message, sender.rng, sender.system) if sender.rng.chance(TAMPER_RATE) else message
-    return _send_effects(peer, message, version, "equivocating")
+class _Silent(_Behaviour):
+    def send(self, peer: NodeId, message: Any) -> list[Effect]:
+        return [("fault", "byzantine: silent")]
 
 
-def _replaying(sender: _ByzantineHandle, effect: Send) -> list[Effect]:
-    """Send the message, and possibly repeat an earlier send."""
-    effects: list[Effect] = [effect]
-    if sender.sent and sender.rng.chance(TAMPER_RATE):
-        effects.append(sender.rng.choice(sender.sent))
-        effects.append(("fault", "byzantine: replaying"))
-    sender.sent.append(effect)
-    return effects
+@dataclass
+class _Lying(_Behaviour):
+    versions: dict[Any, Any] = field(default_factory=dict)  # each message's substitute in this handler call
+
+    def tamper(self, effects: list[Effect]) -> list[Effect]:
+        self.versions = {}
+        return super().tamper(effects)
+
+    def send(self, peer: NodeId, message: Any) -> list[Effect]:
+        if message not in self.versions:
+            self.versions[message] = self.maybe_corrupted(message)
+        return _send_effects(peer, message, self.versions[message], "lying")
+
+
+class _Equivocating(_Behaviour):
+    def send(self, peer: NodeId, message: Any) -> list[Effect]:
+        return _send_effects(peer, message, self.maybe_corrupted(message), "equivocating")
+
+
+@dataclass
+class _Replaying(_Behaviour):
+    earlier_sends: list[Effect] = field(default_factory=list)
+
+    def send(self, peer: NodeId, message: Any) -> list[Effect]:
+        correct: Effect = ("send", peer, message)
+        effects: list[Effect] = [correct]
+        if self.earlier_sends and self.rng.chance(TAMPER_RATE):
+            effects.append(self.rng.choice(self.earlier_sends))
+            effects.append(("fault", "byzantine: replaying"))
+        self.earlier_sends.append(correct)
+        return effects
 
 
 def _send_effects(peer: NodeId, correct: Any, version: Any, name: str) -> list[Effect]:
@@ -124,4 +153,9 @@ def _send_effects(peer: NodeId, correct: Any, version: Any, name: str) -> list[E
     return effects
 
 
-_BEHAVIOURS = {"silent": _silent, "lying": _lying, "equivocating": _equivocating, "replaying": _replaying}
+_BEHAVIOURS: dict[str, type[_Behaviour]] = {
+    "silent": _Silent,
+    "lying": _Lying,
+    "equivocating": _Equivocating,
+    "replaying": _Replaying,
+}

@@ -37,3 +37,31 @@ def saved_duplicates(setup: Mapping[str, Any]) -> Duplicates | None:
     if rows is None:
         return None
     return tuple((source, destination, type_name, count) for source, destination, type_name, count in rows)
+
+
+class DuplicateBudget:
+    """Limits a replay to `total_max` duplicates, and to the `listed` ones unless that is None.
+
+    Each duplicate is counted in the run's `faults`.
+    """
+
+    def __init__(self, faults: Counter[str], total_max: float, listed: Duplicates | None) -> None:
+        self._faults = faults
+        self._total_max = total_max
+        self._left: dict[tuple[NodeId, NodeId, str], int] | None = None
+        if listed is not None:
+            self._left = {
+                (source, destination, type_name): count for source, destination, type_name, count in listed
+            }
+
+    def allows(self, source: NodeId, destination: NodeId, type_name: str) -> bool:
+        """Whether another message of this type may be duplicated on this link."""
+        if self._left is not None and not self._left.get((source, destination, type_name)):
+            return False
+        return self._faults.get("duplication", 0) < self._total_max
+
+    def spend(self, source: NodeId, destination: NodeId, type_name: str) -> None:
+        """Count one duplicate."""
+        self._faults["duplication"] += 1
+        if self._left is not None:
+            self._left[source, destination, type_name] -= 1

@@ -1,7 +1,7 @@
-"""Randomized schedule exploration: random walks and schedule replay.
+"""Random walks: run a system with its events in a random order.
 
 A *schedule* is a sequence of deliveries, timeouts, client invocations and restarts, without timestamps.
-Checks run many random ones, and replay those that fail::
+Checks run many random ones::
 
     experiment = Experiment(program, System.of(3, "Raft"))
     world, schedule = random_walk(experiment, seed=0, limits=Walk(restarts=1))
@@ -17,22 +17,17 @@ event chains of known length. Nodes give no such guarantee, so here PCT is only 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Collection
+from dataclasses import dataclass
 from math import inf
 from typing import Any
 
 from labkit.nodes.counterexample import ScheduleStep
-from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
-from labkit.nodes.node import Node
-from labkit.nodes.program import Program
-from labkit.nodes.system import System
-from labkit.nodes.trace import HANDLERS, Trace
-from labkit.runs.duplicates import Duplicates
-from labkit.runs.network import DRAW_BITS, DRAW_RANGE, Stream
-from labkit.runs.runtime import Derive, Runtime
-from labkit.runs.timing_feasibility import Pace
+from labkit.runs.experiment import Experiment as Experiment
+from labkit.runs.experiment import Judge as Judge
+from labkit.runs.experiment import schedule_of as schedule_of
+from labkit.runs.random_stream import DRAW_BITS, DRAW_RANGE, Stream
 from labkit.runs.world import Option, World
 
 # The probability of each fault at a step of a walk, while the walk's limits allow that fault.
@@ -43,80 +38,6 @@ HANDLER_CRASH_RATE = 0.1  # a crash inside the step's handler
 CRASH_EFFECTS_MAX = 4
 """Such a crash comes after fewer than this many of the handler's effects, such as sends and saves."""
 PRIORITY_RANGE = 1 << 30
-
-Judge = Callable[[Runtime], Violation | None]
-"""A check on a finished run, usually on its history. It returns a violation or None."""
-
-
-@dataclass(frozen=True, slots=True)
-class Experiment:
-    """The setup of a test that controls the order of events and has no clock.
-
-    The ``derive`` functions extract facts from events for invariant checking (see ``nodes.facts``), and
-    ``judge`` checks the finished run.
-
-    The last four fields restrict the replay of a failure from the timed simulator. ``pace`` contains the
-    original run's timing bounds, which a shrunk schedule must satisfy. ``copies_max`` limits the number of
-    duplicate deliveries. With ``duplicates``, only the listed messages may be duplicated. With ``gaps``, a
-    FIFO link may skip messages.
-    """
-
-    program: Program | type[Node]
-    system: System
-    derive: tuple[Derive, ...] = ()
-    judge: Judge | None = None
-    seed: object = 0
-    pace: Pace | None = None
-    copies_max: float = inf
-    duplicates: Duplicates | None = None
-    gaps: bool = False
-
-    def __post_init__(self) -> None:
-        if not isinstance(self.system, System):
-            raise TypeError(f'expected a system such as System.of(3, "Server"), but got {self.system!r}')
-
-    def verdict(self, run: Runtime) -> Violation | None:
-        """Return the violation that occurred during the run, or else the result of ``judge``."""
-        if run.violation:
-            return run.violation
-        return self.judge(run) if self.judge else None
-
-    def world(self) -> World:
-        """Start a run of this experiment, and return a ``World`` in which the caller chooses each step."""
-        return World(
-            self.program,
-            self.system,
-            seed=self.seed,
-            derive=self.derive,
-            copies_max=self.copies_max,
-            duplicates=self.duplicates,
-            gaps=self.gaps,
-        )
-
-    def seeded(self, seed: object) -> Experiment:
-        """Return a copy with another seed."""
-        return replace(self, seed=seed)
-
-    def replay(self, schedule: Iterable[ScheduleStep]) -> tuple[World, list[ScheduleStep], Violation | None]:
-        """Replay `schedule`. Return the finished run, the steps taken and any violation.
-
-        If a step's message is not in flight, a similar one is delivered (see ``World.perform``). Steps that
-        match nothing are skipped.
-        """
-        world = self.world()
-        taken = list(_perform_steps(world, schedule))
-        verdict = self.verdict(world)
-        world.close()
-        return world, taken, verdict
-
-
-def _perform_steps(world: World, schedule: Iterable[ScheduleStep]) -> Iterator[ScheduleStep]:
-    for step in schedule:
-        if world.violation:
-            return
-        taken = world.perform(step)
-        if taken:
-            yield taken
 
 
 @dataclass(frozen=True, slots=True)
@@ -235,23 +156,3 @@ class _Priorities:
             priorities[best_chain] = self._lowest
         self._steps_taken += 1
         return best
-
-
-def schedule_of(trace: Trace) -> list[ScheduleStep]:
-    """Extract the untimed schedule of a trace: its handler calls in order, without times or drops."""
-    steps: list[ScheduleStep] = []
-    latest_step: dict[NodeId, int] = {}
-    crashed_in_handler: set[NodeId] = set()
-    for event in trace:
-        is_first_boot = event.kind == "start" and event.id <= 1  # the id of a start is the incarnation
-        if event.kind == "crash" and event.data == "within":  # inside a handler
-            if event.node in latest_step:
-                index = latest_step[event.node]
-                steps[index] = replace(steps[index], cut=event.id)  # the number of effects before the crash
-            crashed_in_handler.add(event.node)
-        elif event.kind == "start" and event.node in crashed_in_handler:
-            crashed_in_handler.discard(event.node)  # the step that crashed includes the restart
-        elif event.kind in HANDLERS and not is_first_boot:
-            latest_step[event.node] = len(steps)
-            steps.append(ScheduleStep(event.kind, event.node, event.peer, event.data))
-    return steps

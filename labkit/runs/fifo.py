@@ -1,8 +1,13 @@
-"""The model checker's state space for a system with FIFO links, where each link is a queue.
+"""Model checking for a system with FIFO links, where each link is a queue.
 
-In ``states.Space``, a global state is a tuple of the nodes' local states, plus a bit set that includes every
-message ever sent. Here the messages are in queues instead, which form one more element of that tuple. The bit
-set holds only the asserted facts (see ``nodes.facts``) and the remaining restarts.
+``Space`` computes the *edges* (handler calls) of each node's ``Local`` states, and ``Search`` combines them
+into ``Global`` states. Both treat the network as a set. Their subclasses here keep messages in order instead:
+
+    Space:      ((n1's state, n2's state),         bit set of restarts, facts and messages)
+    FifoSpace:  ((n1's state, n2's state, queues), bit set of restarts and facts)
+
+The queues go with the local states because ``Search`` merges two states only if those parts are equal.
+A *fact* is a node's claim, against which invariants are checked.
 """
 
 from __future__ import annotations
@@ -13,11 +18,10 @@ from typing import Any
 from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
-from labkit.runs.runtime import Ends, is_disconnected
-from labkit.runs.states import Edge, Global, Local, SentMessages, Space
-
-Queues = tuple[tuple[Ends, tuple[Any, ...]], ...]
-"""The messages in flight on each non-empty link, sorted by link: ``((("n1", "n2"), (oldest, newest)),)``."""
+from labkit.runs.breadth_first import Search, StatePredicate
+from labkit.runs.link_queues import Queues, enqueue, queues_after
+from labkit.runs.member_graph import SentMessages
+from labkit.runs.states import Edge, Global, Local, Space
 
 
 class FifoSpace(Space):
@@ -25,34 +29,34 @@ class FifoSpace(Space):
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
-        self._edges: dict[tuple[Local, NodeId | None, Any], list[Edge]] = {}
-        """A cache by (local state, source, message). The last two are None for edges that need no message."""
+        self._edges_without_message: dict[Local, list[Edge]] = {}
+        self._delivery_edges: dict[tuple[Local, NodeId, Any], list[Edge]] = {}  # by (state, source, message)
 
     def _state_after(self, boots: list[Edge]) -> Global:
         """Return the initial state, with the nodes' first messages queued."""
         local_states, emitted = super()._state_after(boots)
         first_messages = [sent for edge in boots for sent in edge.queued]
-        queues: Any = _enqueue({}, first_messages)
+        queues: Any = enqueue({}, first_messages)
         return (*local_states, queues), emitted
 
-    def enabled_edges(self, member_index: int, local: Local, queues: Queues) -> Iterator[Edge]:
+    def edges_with_queues(self, member_index: int, local: Local, queues: Queues) -> Iterator[Edge]:
         """Yield the possible transitions of a node or client whose state is `local`.
 
         A transition fires a timer, invokes an operation, restarts the node, or delivers the head of a queue.
         """
-        if (local, None, None) not in self._edges:
-            self._edges[local, None, None] = self._spontaneous_edges(member_index, local)
-        yield from self._edges[local, None, None]
+        if local not in self._edges_without_message:
+            self._edges_without_message[local] = self._spontaneous_edges(member_index, local)
+        yield from self._edges_without_message[local]
 
         member_id = self.members[member_index].id
         for (source, destination), messages in queues:
             if destination != member_id:
                 continue
             oldest = messages[0]
-            if (local, source, oldest) not in self._edges:
+            if (local, source, oldest) not in self._delivery_edges:
                 delivery = ScheduleStep("deliver", member_id, source, oldest)
-                self._edges[local, source, oldest] = self._edges_for(member_index, local, delivery)
-            yield from self._edges[local, source, oldest]
+                self._delivery_edges[local, source, oldest] = self._edges_for(member_index, local, delivery)
+            yield from self._delivery_edges[local, source, oldest]
 
     def _emit(self, member_id: NodeId, step: ScheduleStep, effects: list[Effect]) -> tuple[int, SentMessages]:
         """Return the bit set of a step's facts, and its messages.
@@ -69,30 +73,52 @@ class FifoSpace(Space):
             if is_before_crash and destination == member_id:
                 continue  # the crash loses the node's messages to itself
             sent.append(((member_id, destination), message))
-        facts = self.bits.add_step(member_id, step, effects) & self.bits.facts
+        facts = self._encoder.encode(member_id, step, effects) & self.bits.fact_mask
         return facts, sent
 
 
-def queues_after(queues: Queues, step: ScheduleStep, sent: SentMessages) -> Queues:
-    """Return the queues after `step`, which sends the messages in `sent`."""
-    links = dict(queues)
-    if step.kind == "deliver" and step.source is not None:
-        links[step.source, step.node] = links[step.source, step.node][1:]
+class FifoSearch(Search):
+    """The search for FIFO links. It skips a step that leaves over `queue_max` messages on one link."""
 
-    crashes = step.kind == "start" or step.cut is not None
-    if crashes:
-        is_within_handler = step.kind != "start"
-        links = {
-            ends: queue
-            for ends, queue in links.items()
-            if not is_disconnected(ends, step.node, is_within_handler=is_within_handler)
-        }
+    space: FifoSpace
 
-    return _enqueue(links, sent)
+    def __init__(
+        self, space: FifoSpace, start: Global, path: tuple[ScheduleStep, ...] = (), *, queue_max: int
+    ) -> None:
+        super().__init__(space, start, path)
+        self._queue_max = queue_max
 
+    def _expand(
+        self, index: int, state: Global, active_members: list[int], goal: StatePredicate | None
+    ) -> bool:
+        """Add the successors of a state. Return whether the search should stop."""
+        local_states, emitted = state
+        queues: Any = local_states[-1]
+        restarts = emitted & self.space.restarts
+        after_restart = (emitted ^ restarts) | (restarts >> 1)  # one bit fewer: 0b111 becomes 0b011
 
-def _enqueue(links: dict[Ends, tuple[Any, ...]], sent: SentMessages) -> Queues:
-    """Append `sent` to the queues in `links`, and return those in their hashable form."""
-    for ends, message in sent:
-        links[ends] = (*links.get(ends, ()), message)
-    return tuple((ends, links[ends]) for ends in sorted(links) if links[ends])
+        for member_index in active_members:
+            for edge in self.space.edges_with_queues(member_index, local_states[member_index], queues):
+                if edge.restarts_used and not restarts:
+                    continue
+                next_queues: Any = queues_after(queues, edge.step, edge.queued)
+                if not edge.after.is_in_bounds or any(
+                    len(queue) > self._queue_max for _, queue in next_queues
+                ):
+                    self.edges_out_of_bounds += 1
+                    continue
+
+                locals_after = (
+                    *local_states[:member_index],
+                    edge.after,
+                    *local_states[member_index + 1 : -1],
+                    next_queues,
+                )
+                emitted_after = edge.emitted | (after_restart if edge.restarts_used else emitted)
+                is_new = self._register_unless_subsumed(self._seen_by_locals[locals_after], emitted_after)
+                if not is_new and not edge.violation:
+                    continue
+                should_stop = self._add_successor(index, edge, (locals_after, emitted_after), goal)
+                if should_stop:
+                    return True
+        return False

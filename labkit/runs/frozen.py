@@ -44,10 +44,17 @@ class _Flat(NamedTuple):
 
 
 class _Nested(NamedTuple):
-    """The snapshot of any other value with mutable content: its constructor and its frozen parts."""
+    """The snapshot of a built-in container of the type `kind`, whose `parts` are themselves snapshots."""
 
     kind: Any
     parts: Any
+
+
+class _Reduced(NamedTuple):
+    """The snapshot of any other object: its pickle recipe, as the arguments of ``_rebuild_object``."""
+
+    constructor: Any
+    parts: tuple[Any, ...]
 
 
 def freeze(attributes: dict[str, Any], owner: object) -> tuple[Any, ...]:
@@ -67,7 +74,7 @@ def thaw(frozen: Iterable[tuple[str, Any]]) -> dict[str, Any]:
         kind = type(value)
         if kind is _Flat:
             attributes[name] = value.kind(value.parts)
-        elif kind is _Nested:
+        elif kind is _Nested or kind is _Reduced:
             attributes[name] = _thaw(value)
         else:
             attributes[name] = value
@@ -77,13 +84,13 @@ def thaw(frozen: Iterable[tuple[str, Any]]) -> dict[str, Any]:
 def _freeze(value: Any, name: str, seen: dict[int, object]) -> Any:
     """Freeze a part of the attribute `name`. `seen` holds the mutable objects met so far, by address."""
     kind = type(value)
-    if kind not in _MUTABLE_CONTAINERS:
-        if kind is tuple or kind is frozenset:
-            if _are_immutable(value):
-                return value
-            return _Nested(kind, kind(_freeze_all(value, name, seen)))
-        if _are_immutable((value,)):
+    if kind is tuple or kind is frozenset:
+        if _are_immutable(value):
             return value
+        return _Nested(kind, kind(_freeze_all(value, name, seen)))
+    is_container = kind in _MUTABLE_CONTAINERS
+    if not is_container and _are_immutable((value,)):  # such as a message or an enum
+        return value
 
     address = id(value)
     if address in seen:
@@ -92,14 +99,14 @@ def _freeze(value: Any, name: str, seen: dict[int, object]) -> Any:
         )
     seen[address] = value
 
+    if not is_container:
+        return _freeze_object(value, name, seen)
     if kind is dict:
         if not value or (_are_immutable(value.values()) and _are_immutable(value)):
             return _new_record(_Flat, (dict, tuple(value.items())))
         keys = _freeze_all(value, name, seen)
         values = _freeze_all(value.values(), name, seen)
         return _new_record(_Nested, (dict, tuple(zip(keys, values, strict=True))))
-    if kind not in _MUTABLE_CONTAINERS:
-        return _freeze_object(value, name, seen)
 
     immutable_type = tuple if kind is list else frozenset
     if _are_immutable(value):
@@ -129,7 +136,7 @@ def _are_immutable(values: Iterable[Any]) -> bool:
     return True
 
 
-def _freeze_object(value: Any, name: str, seen: dict[int, object]) -> _Nested:
+def _freeze_object(value: Any, name: str, seen: dict[int, object]) -> _Reduced:
     """Freeze any other object through ``__reduce_ex__``, the protocol that ``copy`` and ``pickle`` use."""
     try:
         recipe = value.__reduce_ex__(_PICKLE_PROTOCOL)
@@ -143,20 +150,20 @@ def _freeze_object(value: Any, name: str, seen: dict[int, object]) -> _Nested:
     parts = (tuple(arguments), state, list(items or ()), list(pairs or ()))
     if not callable(constructor):
         raise NotComparable(f"{name} holds {value!r}. Use numbers, strings, tuples, lists, sets or dicts.")
-    return _Nested(constructor, tuple(_freeze_all(parts, name, seen)))
+    return _Reduced(constructor, tuple(_freeze_all(parts, name, seen)))
 
 
 def _thaw(value: Any) -> Any:
     kind = type(value)
     if kind is _Flat:
         return value.kind(value.parts)
+    if kind is _Reduced:
+        return _rebuild_object(value.constructor, *map(_thaw, value.parts))
     if kind is not _Nested:
         return value
-    if value.kind in (list, set, tuple, frozenset):
-        return value.kind(map(_thaw, value.parts))
     if value.kind is dict:
         return {_thaw(key): _thaw(part) for key, part in value.parts}
-    return _rebuild_object(value.kind, *map(_thaw, value.parts))
+    return value.kind(map(_thaw, value.parts))
 
 
 def _rebuild_object(

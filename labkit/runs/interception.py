@@ -16,7 +16,6 @@ Rules draw no random numbers, so they do not change the delays of other messages
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from labkit.nodes.events import Row
@@ -24,23 +23,18 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import Action, NetworkChange
 from labkit.nodes.node import Effect
 from labkit.nodes.trace import DATA, ID, NODE, PEER
+from labkit.runs import interception_rules
+from labkit.runs.crash_triggers import AfterSend, BetweenSaves, CrashTrigger, first_crash_point
+from labkit.runs.interception_rules import COPY, CRASH, DROP, HOLD, WATCH, Delivery
+from labkit.runs.interception_rules import Rule as Rule
 from labkit.runs.runtime import Member, Runtime
 
-Predicate = Callable[[NodeId, NodeId, Any], object]
+Predicate = interception_rules.Predicate
 """A function that takes (source, destination, message) and returns true to select the message."""
 
 StepObserver = Callable[[NodeId, list[Effect]], object]
 """A function that takes a node and the effects of its handler, before they are applied."""
 
-Delivery = tuple[NodeId, NodeId, int]
-"""One arrival of a message: its source, its destination, and its sequence number on that link."""
-
-# What a rule does with a message that it selects.
-DROP = "drop"
-HOLD = "hold"  # deliver it only on release
-COPY = "copy"  # deliver it on time, and again on release
-CRASH = "crash"  # crash its sender
-WATCH = "watch"  # only record it
 
 INTERCEPTION = "interception"
 """The key in ``Simulation.faults`` for the number of messages dropped, held or copied by rules."""
@@ -53,60 +47,13 @@ class RuleDecision(NamedTuple):
     reason: str = ""
 
 
-@dataclass(eq=False)
-class Rule:
-    """A fault that affects every message selected by a predicate, until ``lift`` is called.
-
-    ``messages`` lists the (source, destination, message) triples selected so far, oldest first. A message is
-    added when it is due to arrive, not when it is sent, and stays in the list after ``lift`` and ``release``.
-    A rule that crashes a node adds the message as it is sent. Its ``node`` is the id of the crashed node, or
-    None before the crash.
-    """
-
-    _run: Interception = field(repr=False)
-    _action: str  # DROP, HOLD, COPY, CRASH or WATCH
-    _selects: Predicate = field(repr=False)
-    what: str = ""  # the rule's description in reports
-    messages: list[tuple[NodeId, NodeId, Any]] = field(default_factory=list, repr=False)
-    node: NodeId | None = None
-    _held: list[Delivery] = field(default_factory=list, repr=False)
-    _saves: int = field(default=0, repr=False)  # if not 0, crash after this many saves, not after a send
-
-    def lift(self) -> None:
-        """Stop selecting messages. Messages that are already held remain so until ``release`` is called."""
-        self._run._remove(self)
-
-    def release(self) -> None:
-        """Lift the rule, and deliver the held messages now. Cut links and other rules still apply to them."""
-        self.lift()
-        held = self._held
-        self._held = []
-        for source, destination, sequence in held:
-            self._run._redeliver(source, destination, sequence)
-
-    def _record(self, delivery: Delivery, message: Any) -> None:
-        """List a selected message, and keep it for ``release`` unless the rule drops it."""
-        source, destination, _ = delivery
-        self.messages.append((source, destination, message))
-        if self._action != DROP:
-            self._held.append(delivery)
-
-    def _crashes_before_save(self, node: NodeId, earlier_saves: int) -> bool:
-        """Whether this crash rule applies to a save that follows `earlier_saves` in the same handler."""
-        if not self._saves or self._saves != earlier_saves:
-            return False
-        return bool(self._selects(node, node, None))  # this predicate tests only the source
-
-    def _crashes_after_send(self, node: NodeId, destination: NodeId, message: Any) -> bool:
-        return not self._saves and bool(self._selects(node, destination, message))
-
-
 class Interception(Runtime):
     """The base class of ``Simulation`` that applies rules to messages."""
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
         self._rules: list[Rule] = []  # the active rules that inject faults, oldest first
+        self._crash_triggers: dict[Rule, CrashTrigger] = {}  # for the CRASH rules among them
         self._watchers: list[Rule] = []  # the active WATCH rules
         self._observer: StepObserver | None = None
         self._is_intercepting = False  # until this is set, ``Simulation`` skips ``_intercept`` for speed
@@ -148,12 +95,7 @@ class Interception(Runtime):
         The rest of that handler's effects, such as a later save, are lost. The rule applies only once.
         """
         ids = self.system.node_ids if id is None else (self._members[id].id,)
-        self._inspects_effects = True
-
-        def triggers_crash(source: NodeId, destination: NodeId, message: Any) -> object:
-            return source in ids and selects(source, destination, message)
-
-        return self._add(Rule(self, CRASH, triggers_crash))
+        return self._add_crash_rule(AfterSend(ids, selects))
 
     def crash_between_saves(self, id: NodeId | None, saves: int = 1) -> Rule:
         """Crash node `id`, or any server if `id` is None, between two writes to stable storage.
@@ -166,8 +108,7 @@ class Interception(Runtime):
                 f"saves is {saves}; pass 1 or more, or use crash_within to crash before any save"
             )
         ids = self.system.node_ids if id is None else (self._members[id].id,)
-        self._inspects_effects = True
-        return self._add(Rule(self, CRASH, lambda source, *_: source in ids, _saves=saves))
+        return self._add_crash_rule(BetweenSaves(ids, saves))
 
     def observe_steps(self, observer: StepObserver | None) -> None:
         """Call `observer` after each handler, until this is called with None. It may add a crash rule."""
@@ -176,20 +117,29 @@ class Interception(Runtime):
             self._inspects_effects = True
 
     def _add(self, rule: Rule) -> Rule:
+        """Install a drop, hold or copy rule."""
         self._rules.append(rule)
-        if rule._action != CRASH:
-            self._is_intercepting = True
-            self._announce(NetworkChange(rule.what, "copy" if rule._action == COPY else "other"))
+        self._is_intercepting = True
+        self._announce(NetworkChange(rule.what, "copy" if rule._action == COPY else "other"))
+        return rule
+
+    def _add_crash_rule(self, trigger: CrashTrigger) -> Rule:
+        rule = Rule(self, CRASH, _selects=lambda *_: False)  # it ignores arriving messages
+        self._rules.append(rule)
+        self._crash_triggers[rule] = trigger
+        self._inspects_effects = True
         return rule
 
     def _remove(self, rule: Rule) -> None:
         if rule in self._watchers:
             self._watchers.remove(rule)
+        elif rule in self._crash_triggers:
+            self._rules.remove(rule)
+            del self._crash_triggers[rule]
         elif rule in self._rules:
             self._rules.remove(rule)
-            if rule._action != CRASH:
-                change: Action = "end copy" if rule._action == COPY else "lift"
-                self._announce(NetworkChange(f"no longer {rule.what}", change, rule=rule.what))
+            change: Action = "end copy" if rule._action == COPY else "lift"
+            self._announce(NetworkChange(f"no longer {rule.what}", change, rule=rule.what))
 
     # -- arriving messages ----------------------------------------------------------------------
 
@@ -266,10 +216,16 @@ class Interception(Runtime):
 
     def _apply_crash_rules(self, member: Member, effects: list[Effect]) -> int | None:
         """Return the number of effects after which a rule crashes the node, or None if no rule applies."""
-        rules = [rule for rule in self._rules if rule._action == CRASH]
-        if not rules:
+        if not self._crash_triggers:
             return None
-        return _trigger_crash_rule(rules, member.id, effects)
+        point = first_crash_point(self._crash_triggers, member.id, effects)
+        if point is None:
+            return None
+        point.rule.node = member.id
+        if point.sent:
+            point.rule.messages.append(point.sent)
+        point.rule.lift()
+        return point.effect_count
 
     # -- implemented by ``Simulation`` ----------------------------------------------------------
 
@@ -279,27 +235,3 @@ class Interception(Runtime):
     def _announce(self, text: str) -> None:
         """Record a change in network conditions in the trace."""
         raise NotImplementedError
-
-
-def _trigger_crash_rule(rules: list[Rule], node: NodeId, effects: list[Effect]) -> int | None:
-    """Use up the first rule that one of `effects` triggers. Return the number of effects before the crash."""
-    # Prints are not counted, so that adding a debug print does not move the crash.
-    without_prints = (effect for effect in effects if effect[0] != "print")
-    saves = 0
-    for index, effect in enumerate(without_prints):
-        if effect[0] == "save":
-            for rule in rules:
-                if rule._crashes_before_save(node, saves):
-                    rule.node = node
-                    rule.lift()
-                    return index
-            saves += 1
-        elif effect[0] == "send":
-            _, destination, message = effect
-            for rule in rules:
-                if rule._crashes_after_send(node, destination, message):
-                    rule.node = node
-                    rule.messages.append((node, destination, message))
-                    rule.lift()
-                    return index + 1
-    return None

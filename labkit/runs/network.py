@@ -8,8 +8,7 @@
 
 A ``Link`` holds the settings for one source and destination, and a ``Channel`` holds their changing state.
 Each channel has its own random number generator, seeded by the channel's name, so an extra message on one
-never affects another. Draws use only integer arithmetic on ``getrandbits``, so they are the same in every
-Python version.
+never affects another.
 
 Every fault is counted, so that a check can tell whether its faults actually occurred. Bandwidth is not
 modelled: a large message is as fast as a small one.
@@ -17,131 +16,18 @@ modelled: a large message is as fast as a small one.
 
 from __future__ import annotations
 
-import random
 from collections import Counter
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, fields, replace
-from enum import Enum
-from functools import lru_cache
+from collections.abc import Callable, Iterable
+from dataclasses import replace
 from itertools import permutations, product
-from typing import Any, TypeVar
+from typing import Any
 
-from labkit.nodes.message import NodeId, is_message
-
-T = TypeVar("T")
-
-DRAW_BITS = 53
-DRAW_RANGE = 1 << DRAW_BITS
-"""A *draw* is a random integer below this. ``draw * n >> DRAW_BITS`` scales it to an integer below n."""
-
-
-@dataclass(frozen=True, slots=True)
-class Link:
-    """One direction of a network link. Delays are in milliseconds, probabilities between 0 and 1.
-
-    Each message gets its own random delay in the range ``delay_ms``, so messages can be reordered. ``loss``
-    and ``duplication`` drop and duplicate messages, and ``corruption`` changes one field. A fraction ``tail``
-    of the messages is delayed by up to ``tail_ms`` instead. Set ``tail_ms`` higher than your timeouts: many
-    bugs only appear when a message arrives after its sender has timed out.
-    """
-
-    delay_ms: tuple[float, float] = (1, 10)
-    loss: float = 0
-    duplication: float = 0
-    tail: float = 0
-    tail_ms: float = 400
-    corruption: float = 0
-
-    def __post_init__(self) -> None:
-        least, most = self.delay_ms
-        if not 0 <= least <= most:
-            raise ValueError(f"delay_ms is {self.delay_ms}; pass (min, max) in ms, with 0 <= min <= max")
-        for name in ("loss", "duplication", "tail", "corruption"):
-            if not 0 <= getattr(self, name) <= 1:
-                raise ValueError(f"{name} is {getattr(self, name)}; a probability must be between 0 and 1")
-
-
-class Stream:
-    """A pseudorandom number generator (one random *stream*), determined only by a seed and a name."""
-
-    __slots__ = ("bits",)
-
-    def __init__(self, seed: object, name: str) -> None:
-        self.bits = random.Random(f"{seed}/{name}").getrandbits
-
-    def below(self, limit: int) -> int:
-        """Return a random integer from 0 to `limit` - 1."""
-        return self.bits(DRAW_BITS) * limit >> DRAW_BITS
-
-    def between(self, least: int, most: int) -> int:
-        """Return a random integer from `least` to `most`, inclusive."""
-        return least + (self.bits(DRAW_BITS) * (most - least + 1) >> DRAW_BITS)
-
-    def chance(self, probability: float) -> bool:
-        """Return True with the given probability. A probability of 0 does not consume a random number."""
-        return probability > 0 and self.bits(DRAW_BITS) < int(probability * DRAW_RANGE)
-
-    def choice(self, options: Sequence[T]) -> T:
-        """Return a random element of `options`."""
-        return options[self.bits(DRAW_BITS) * len(options) >> DRAW_BITS]
-
-    def some(self, options: Sequence[T]) -> list[T]:
-        """Return a random non-empty subset of `options`, in random order."""
-        remaining = list(options)
-        size = self.between(1, len(remaining))
-        return [remaining.pop(self.below(len(remaining))) for _ in range(size)]
-
-
-class Channel:
-    """The state of one directed link: its settings as integers, its random stream, and whether it is cut.
-
-    Fault rates are stored as thresholds: a fault occurs if a draw is below its threshold. A threshold
-    of 0 skips the draw.
-    """
-
-    __slots__ = (
-        "bits", "corruption", "count", "duplication", "is_cut", "is_fifo", "is_plain", "last_us", "least_us",
-        "link", "loss", "most_us", "span_us", "stream", "tail", "tail_us",
-    )  # fmt: skip
-
-    def __init__(self, stream: Stream, link: Link, is_cut: bool, is_fifo: bool = False) -> None:
-        self.stream = stream
-        self.bits = stream.bits
-        self.is_cut = is_cut
-        self.is_fifo = is_fifo
-        self.link: Link | None = None
-        self.configure(link)
-
-        # ``Simulation`` updates these as it schedules deliveries.
-        self.count = 0  # the number of deliveries scheduled, which is the latest sequence number
-        self.last_us = 0  # the arrival time of the last message sent
-
-    def configure(self, link: Link) -> None:
-        """Apply the settings of `link` to future messages."""
-        if link is self.link:
-            return
-        self.link = link
-
-        duplication = 0 if self.is_fifo else link.duplication
-        rates = (link.loss, duplication, link.corruption, link.tail)
-        delays_us, thresholds = _in_integers(*link.delay_ms, link.tail_ms, *rates)
-        self.least_us, self.most_us, self.tail_us = delays_us
-        self.span_us = self.most_us - self.least_us + 1  # the number of possible delays
-        self.loss, self.duplication, self.corruption, self.tail = thresholds
-        self.is_plain = not self.is_fifo and not any(rates)  # the link does nothing but delay messages
-
-
-@lru_cache(maxsize=256)
-def _in_integers(least_ms: float, most_ms: float, tail_ms: float, *rates: float) -> tuple[list[int], ...]:
-    """Return the three delays in microseconds, and the rates as thresholds for a draw.
-
-    The result is cached because most channels have the same settings.
-    """
-    least_us = int(least_ms * 1000)
-    most_us = int(most_ms * 1000)
-    tail_us = max(most_us, int(tail_ms * 1000))
-    thresholds = [int(rate * DRAW_RANGE) for rate in rates]
-    return [least_us, most_us, tail_us], thresholds
+from labkit.nodes.message import NodeId
+from labkit.runs.corruption import corrupted as corrupted
+from labkit.runs.link import Channel
+from labkit.runs.link import Link as Link
+from labkit.runs.random_stream import DRAW_BITS
+from labkit.runs.random_stream import Stream as Stream
 
 
 class Network:
@@ -250,20 +136,20 @@ class Network:
         if channel.is_cut:
             self.faults["cut"] += 1
             return []
-        if channel.loss and channel.bits(DRAW_BITS) < channel.loss:
+        if channel.loss_threshold and channel.bits(DRAW_BITS) < channel.loss_threshold:
             self.faults["loss"] += 1
             return []
-        if channel.duplication and channel.bits(DRAW_BITS) < channel.duplication:
+        if channel.duplication_threshold and channel.bits(DRAW_BITS) < channel.duplication_threshold:
             self.faults["duplication"] += 1
             return [self._arrival(channel, message), self._arrival(channel, message)]
         return [self._arrival(channel, message)]
 
     def _arrival(self, channel: Channel, message: Any) -> tuple[int, Any]:
         bits = channel.bits
-        if channel.corruption and bits(DRAW_BITS) < channel.corruption:
+        if channel.corruption_threshold and bits(DRAW_BITS) < channel.corruption_threshold:
             self.faults["corruption"] += 1
             message = corrupted(message, channel.stream)
-        if channel.tail and bits(DRAW_BITS) < channel.tail:
+        if channel.tail_threshold and bits(DRAW_BITS) < channel.tail_threshold:
             self.faults["late"] += 1
             return channel.stream.between(channel.most_us, channel.tail_us), message
         delay_us = channel.least_us + (bits(DRAW_BITS) * channel.span_us >> DRAW_BITS)
@@ -289,50 +175,3 @@ class Network:
         if channel := self.channels.get(ends):
             channel.configure(self._current_link(ends))
             channel.is_cut = ends in self.cut_links
-
-
-def corrupted(value: Any, stream: Stream, names: Sequence[NodeId] = ()) -> Any:
-    """Return a value of the same type as `value`, with one part changed if possible.
-
-    A node id that is listed in `names` is replaced by another id from `names`.
-    """
-    if is_message(value):
-        return _corrupted_message(value, stream, names)
-    if type(value) is tuple and value:
-        items = list(value)
-        index = stream.below(len(items))
-        items[index] = corrupted(items[index], stream, names)
-        return tuple(items)
-    if type(value) is str:
-        other_names = [name for name in names if name != value]
-        if value in names and other_names:
-            return stream.choice(other_names)
-        return value + "?"
-    return _corrupted_scalar(value, stream)
-
-
-def _corrupted_scalar(value: Any, stream: Stream) -> Any:
-    """Return a nearby value, or a random member of an enum. Values of other types stay unchanged."""
-    kind = type(value)
-    if kind is bool:
-        return not value
-    if kind is int:
-        if value == 0:
-            return 1
-        return max(0, value + stream.choice((-1, 1)))
-    if kind is float:
-        return value + 1
-    if kind is bytes:
-        return bytes([value[0] ^ 1, *value[1:]]) if value else b"?"
-    if isinstance(value, Enum):
-        return stream.choice(list(type(value)))
-    return value
-
-
-def _corrupted_message(message: Any, stream: Stream, names: Sequence[NodeId]) -> Any:
-    """Corrupt one random field that is neither None nor an empty tuple."""
-    options = [field.name for field in fields(message) if getattr(message, field.name) not in (None, ())]
-    if not options:
-        return message
-    name = stream.choice(options)
-    return replace(message, **{name: corrupted(getattr(message, name), stream, names)})

@@ -70,8 +70,8 @@ def _nondeterminism_violation(step: ScheduleStep, first: StepResult, second: Ste
 def _differences(first: StepResult, second: StepResult) -> list[str]:
     """Describe the attributes and the effects in which two results differ."""
     differences = []
-    first_state = dict(first.key.attributes)
-    second_state = dict(second.key.attributes)
+    first_state = dict(first.state.attributes)
+    second_state = dict(second.state.attributes)
     for name in first_state | second_state:
         if first_state.get(name) != second_state.get(name):
             differences.append(f"{name} {first_state.get(name)!r} / {second_state.get(name)!r}")

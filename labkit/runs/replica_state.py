@@ -1,54 +1,53 @@
-"""Compare the servers' state at the end of a failed run, for its report.
+"""Compare the servers' state at the end of a failed run, for its report. The result is a table like this:
 
-A *judge* is a check on a finished run. It may carry a *view*, which builds tables for its lab's protocol.
+Replicas at the end of the run
+        n1       n2       n3
+term    3        3        2
+role    leader   leader   follower
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
-from typing import Any
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
 
 from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
-from labkit.nodes.system import System
 from labkit.runs.explorer import Judge
+from labkit.runs.judge_view import protocol_tables as protocol_tables
 from labkit.runs.runtime import Runtime
 from labkit.state.conflicts import Moment, evidence_for
 from labkit.state.declaration import Snapshot
-from labkit.state.replicas import ProtocolView, Replica, comparison
-from labkit.state.tables import Comparison, Table
+from labkit.state.replicas import Replica, comparison
+from labkit.state.tables import Comparison
 
 
-@dataclass(frozen=True)
-class JudgeWithView:
-    """A judge that also provides its lab's tables, which reports and the debugger show first."""
+class FailingStep(NamedTuple):
+    """The last step of a run, which caused its failure, and its node's state before it."""
 
-    judge: Judge
-    view: ProtocolView
-
-    def __call__(self, run: Runtime) -> Violation | None:
-        return self.judge(run)
+    step: ScheduleStep
+    state_before: Snapshot
 
 
 def final_comparison(
     run: Runtime,
     judge: Judge | None,
     violation: Violation | None,
-    final: Mapping[NodeId, Snapshot],
-    moments: Iterable[Moment],
-    last: tuple[ScheduleStep, Snapshot] | None,
+    final_states: Mapping[NodeId, Snapshot],
+    state_history: Iterable[Moment],
+    failing_step: FailingStep | None,
 ) -> Comparison | None:
-    """Compare the servers' `final` states and their storage. `moments` holds the state after each step.
+    """Compare the servers' final states and storage, with the changes that `failing_step` made.
 
-    If the last step caused the failure, `last` is that step and its node's state before it.
+    `state_history` has the state after each step, and shows where the values in `violation` came from.
+    `judge` may provide the lab's own tables, which come first.
     """
     title = "Replicas at the end of the run"
     before: dict[NodeId, Snapshot] = {}
     last_node = ""
-    if last:
-        step, state_before = last
+    if failing_step:
+        step, state_before = failing_step
         last_node = step.node
         before[last_node] = state_before
         step_text = step.text(is_timed=run.now_us is not None)
@@ -57,21 +56,16 @@ def final_comparison(
     replicas = {}
     for node in run.system.node_ids:
         status = "up" if run.is_up(node) else "down"
-        replicas[node] = Replica.of(final.get(node, Snapshot()), run.storage(node), status, before.get(node))
+        replicas[node] = Replica.of(
+            final_states.get(node, Snapshot()), run.storage(node), status, before.get(node)
+        )
 
     description = violation.what if violation else ""
-    marks = violation.marks if violation else ()
+    conflicting_values = violation.marks if violation else ()
     return comparison(
         title,
         replicas,
         about=f"{description} {last_node}",  # the tables prefer the nodes and keys that this mentions
         own=lambda: protocol_tables(judge, run.system, run.trace.rows, description),
-        evidence=evidence_for(marks, moments),
+        evidence=evidence_for(conflicting_values, state_history),
     )
-
-
-def protocol_tables(
-    judge: Judge | None, system: System, rows: Iterable[tuple[Any, ...]], what: str
-) -> Sequence[Table]:
-    """Return the lab's own tables after these rows of a trace, for the failure described by `what`."""
-    return judge.view(system, list(rows), what) if isinstance(judge, JudgeWithView) else []

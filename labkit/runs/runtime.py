@@ -30,85 +30,18 @@ from labkit.nodes.loading_guard import refuse_while_loading
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import Ends as Ends
 from labkit.nodes.node import Effect, Node
-from labkit.nodes.node_state import display_of
 from labkit.nodes.program import LocalProgram, Program
-from labkit.nodes.system import Call, Members, System
-from labkit.nodes.trace import KIND, KINDS, NODE, Event, Trace, event_of
-from labkit.runs.disk import Damage, Disk
+from labkit.nodes.system import Members, System
+from labkit.nodes.trace import KIND, NODE, Trace, event_of
+from labkit.runs.crashes import before_crash as before_crash
+from labkit.runs.crashes import count_effects as count_effects
+from labkit.runs.crashes import is_disconnected
+from labkit.runs.derived_facts import Derive as Derive
+from labkit.runs.derived_facts import by_kind
+from labkit.runs.disk import Damage
+from labkit.runs.leader_tracker import LeaderTracker
+from labkit.runs.member import Member as Member
 from labkit.runs.network import Stream
-
-MILLION = 1_000_000
-"""Clock drift is measured in parts per million (ppm)."""
-
-Derive = Callable[[Event], Iterable[tuple[Any, Any]]]
-"""A function that derives facts from an event (such as a send), so that checks need not trust ``Node.facts``.
-
-It must be pure, because the model checker reuses its results. If it has a ``kinds`` attribute, a runtime
-calls it only for events of those kinds.
-"""
-
-
-def by_kind(derive: Iterable[Derive]) -> dict[str, list[Derive]]:
-    """Map each kind of event to the ``Derive`` functions that must be called for it."""
-    groups: dict[str, list[Derive]] = {}
-    for function in derive:
-        for kind in getattr(function, "kinds", KINDS):
-            groups.setdefault(kind, []).append(function)
-    return groups
-
-
-def is_disconnected(ends: Ends, crashed: NodeId, *, is_within_handler: bool) -> bool:
-    """Return whether the messages on the FIFO link `ends` are lost in a crash of the node `crashed`.
-
-    Outgoing messages survive a crash inside a handler. If they were lost, no test could catch a node that
-    sends a reply before it saves the corresponding state.
-    """
-    source, destination = ends
-    return destination == crashed or (source == crashed and not is_within_handler)
-
-
-class Member:
-    """The runtime's state for one *member* of a system: a node or a client."""
-
-    __slots__ = (
-        "backlog", "busy", "calls", "crash_after", "disk", "drift_ppm", "handle", "id", "incarnation",
-        "is_on_time", "observation", "paused", "queued_timers", "skew_us", "timer_bits", "timer_serial",
-        "timers", "up", "waiting",
-    )  # fmt: skip
-
-    def __init__(self, id: NodeId, handle: Handle, calls: tuple[Call, ...]) -> None:
-        self.id = id
-        self.handle = handle  # it calls the node's handlers, possibly in another process
-        self.disk = Disk()
-        self.observation: dict[str, Any] | None = None  # its observable state, cached until its next step
-
-        # Crashes and pauses
-        self.incarnation = 0  # the number of times that it has started
-        self.up = False
-        self.crash_after: int | None = None  # it crashes after this many effects of its next handler
-        self.paused = False
-        self.backlog: list[tuple[Any, ...]] = []  # the events that came due while it was paused
-
-        self.timers: dict[Any, Any] = {}  # the pending timers by name; each runtime chooses the values
-
-        # How ``Simulation`` schedules the timers
-        self.queued_timers: dict[Any, tuple[int, int]] = {}  # the deadline of each timer's entry in its heap
-        self.timer_bits: Callable[[int], int]  # random bits for timer delays
-        self.timer_serial = 0  # the number of times that it has set a timer
-
-        # The local clock
-        self.skew_us = 0
-        self.drift_ppm = 0
-        self.is_on_time = True  # it has neither skew nor drift
-
-        # A client's workload
-        self.calls = calls
-        self.waiting = 0  # the index in ``calls`` of the next operation
-        self.busy = False  # an operation is in flight
-
-    def clock_us(self, now_us: int) -> int:
-        """Convert virtual time to this node's local time, with its skew and drift."""
-        return now_us + self.skew_us + now_us * self.drift_ppm // MILLION
 
 
 class Runtime:
@@ -152,7 +85,7 @@ class Runtime:
         self._events_max = events_max
         self._derive_by_kind = by_kind(self._derive)
         self._sent = 0  # the number of messages sent, which is also the id of the latest one
-        self._leading: dict[NodeId, bool] | None = None  # None until ``track_leaders`` is called
+        self._leaders: LeaderTracker | None = None  # None until ``track_leaders`` is called
 
         self._members: dict[NodeId, Member] = Members()
         node_ids = system.node_ids
@@ -202,16 +135,9 @@ class Runtime:
 
     def track_leaders(self) -> None:
         """From now on, record in ``trace.leadership`` when a node declares that it leads, for diagrams."""
-        self._leading = {}
+        self._leaders = LeaderTracker(self.trace)
         for member in self._members.values():
-            self._note_leader(member, max(0, len(self._rows) - 1), self._leading)
-
-    def _note_leader(self, member: Member, row: int, leading: dict[NodeId, bool]) -> None:
-        """Record at trace index `row` that a member began or ceased to lead, and update `leading`."""
-        leads = member.up and display_of(getattr(member.handle, "node", None)).leads
-        if leads != leading.get(member.id, False):
-            leading[member.id] = leads
-            self.trace.leadership.append((row, member.id, leads))
+            self._leaders.update(member, max(0, len(self._rows) - 1))
 
     def close(self) -> None:
         """Release the nodes. This is required if they run in other processes."""
@@ -288,8 +214,8 @@ class Runtime:
 
         if crash_after is not None:
             self._crash(member, within=count_effects(effects))
-        if self._leading is not None:
-            self._note_leader(member, first_row, self._leading)
+        if self._leaders is not None:
+            self._leaders.update(member, first_row)
         if self._derive and self.violation is None:
             self._derive_facts(first_row)
         if self.events >= self._events_max:
@@ -317,24 +243,19 @@ class Runtime:
         elif effect[0] == "fail" or effect[0] == "info":
             outcome, operation_id = effect
             self._respond(member, outcome, operation_id)
-        else:
-            self._apply_rare_effect(member, effect)
-
-    def _apply_rare_effect(self, member: Member, effect: Effect) -> None:
-        if effect[0] == "fault":  # a Byzantine node has tampered with a message
+        elif effect[0] == "fault":  # a Byzantine node has tampered with a message
             _, fault_kind = effect
             self.faults[fault_kind] += 1
-            return
-
-        self._rows.append(row_of(effect, member.id, self.now_us))
-        if effect[0] == "sync":
-            member.disk.sync()
-        elif effect[0] == "error":  # the handler raised an exception
-            _, description = effect
-            self._report_violation(RAISED, description)
-        elif effect[0] == "unwritten":  # it reached an exercise that the learner has not written yet
-            _, description = effect
-            self._report_violation(UNWRITTEN, description)
+        else:
+            self._rows.append(row_of(effect, member.id, self.now_us))
+            if effect[0] == "sync":
+                member.disk.sync()
+            elif effect[0] == "error":  # the handler raised an exception
+                _, description = effect
+                self._report_violation(RAISED, description)
+            elif effect[0] == "unwritten":  # it reached an exercise that the learner has not written yet
+                _, description = effect
+                self._report_violation(UNWRITTEN, description)
 
     def _respond(self, member: Member, kind: Kind, operation_id: int, result: Any = None) -> None:
         """End a client's operation as "ok", "fail" or "info" (outcome unknown), and schedule its next."""
@@ -368,10 +289,10 @@ class Runtime:
             self.faults["crash within a handler"] += 1
             self._log("crash", member.id, "within", id=within)
         self.fault_details[len(self._rows) - 1] = damage
-        if self._leading is not None:
-            self._note_leader(member, len(self._rows) - 1, self._leading)
+        if self._leaders is not None:
+            self._leaders.update(member, len(self._rows) - 1)
 
-        self._disconnect(member.id, is_within_handler=within is not None)
+        self._disconnect(member.id, keeps_outgoing=within is not None)
         self._damage_disk(member, damage)
 
     def _damage_disk(self, member: Member, damage: Damage) -> None:
@@ -384,12 +305,10 @@ class Runtime:
             self.faults[f"disk {damage}"] += 1
             self._log("note", member.id, loss)
 
-    def _disconnect(self, member_id: NodeId, *, is_within_handler: bool) -> None:
+    def _disconnect(self, member_id: NodeId, *, keeps_outgoing: bool) -> None:
         """Break a member's FIFO links, which loses their messages. Other links are not affected."""
         if self.system.fifo:
-            self._lose_messages(
-                lambda ends: is_disconnected(ends, member_id, is_within_handler=is_within_handler)
-            )
+            self._lose_messages(lambda ends: is_disconnected(ends, member_id, keeps_outgoing=keeps_outgoing))
 
     def _derive_facts(self, first_row: int) -> None:
         functions = self._derive_by_kind
@@ -425,14 +344,3 @@ class Runtime:
     ) -> None:
         """Append an event to the trace. ``nodes.trace`` lists what the fields mean for each kind."""
         self._rows.append((self.now_us, kind, node, peer, data, id))
-
-
-def count_effects(effects: list[Effect]) -> int:
-    """Count the effects after which a node can crash, which are all except prints."""
-    return sum(effect[0] != "print" for effect in effects)
-
-
-def before_crash(effects: list[Effect], count: int) -> list[Effect]:
-    """Return the first `count` effects. Prints do not count, so a debug print does not move the crash."""
-    indexes = [index for index, effect in enumerate(effects) if effect[0] != "print"]
-    return effects[: indexes[count]] if count < len(indexes) else effects

@@ -27,10 +27,10 @@ from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId
-from labkit.runs.breadth_first import FifoSearch as FifoSearch
 from labkit.runs.breadth_first import Search as Search
 from labkit.runs.breadth_first import StatePredicate
 from labkit.runs.explorer import Experiment
+from labkit.runs.fifo import FifoSearch as FifoSearch
 from labkit.runs.fifo import FifoSpace
 from labkit.runs.states import Global, Local, Space, Within
 
@@ -106,9 +106,7 @@ def _search_from(space: Space, start: Global, bounds: Bounds, path: tuple[Schedu
     """Prepare a search from the global state `start`, to which the steps in `path` have led."""
     if not isinstance(space, FifoSpace):
         return Search(space, start, path)
-    fifo_search = FifoSearch(space, start, path)
-    fifo_search.queue_max = bounds.queue_max
-    return fifo_search
+    return FifoSearch(space, start, path, queue_max=bounds.queue_max)
 
 
 @without_collection()
@@ -205,7 +203,7 @@ def _schedule_to_dead_state(
         checked.add(local_states)
         # `emitted` is a bit set. Clear its messages and remaining restarts, and keep only the nodes' earlier
         # claims (*facts*), against which invariants are checked.
-        facts_only = emitted & space.bits.facts
+        facts_only = emitted & space.bits.fact_mask
         onward = _search_from(space, (local_states, facts_only), bounds)
         reaches_goal = onward.run(bounds.states_max, goal, only)
         if not reaches_goal:

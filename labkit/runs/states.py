@@ -1,14 +1,14 @@
 """The graph that the model checker explores. ``breadth_first`` asks a ``Space`` which steps are possible.
 
-Each *member* of the system (a node or a client) has its own graph. A ``Local`` is one state of that member,
-and an ``Edge`` is one handler call, for example::
+A global state has a local state for each *member* (node or client), and a bit set called ``emitted``. That
+holds every message sent so far, every *fact* (claim) stated so far, and the remaining restarts:
 
-    follower that has not voted  --(requires RequestVote, emits Vote)-->  follower that voted for n1
+    bit 0: one restart remains    bit 1: RequestVote from n1 to n2    bit 2: the fact "n2 voted for n1"
 
-A global state is one ``Local`` per member, plus the set ``emitted`` of all messages sent so far. An edge is
-*enabled* if its message is in that set. The set also holds the remaining restarts, and the *facts* that nodes
-have stated, such as "the leader of term 3 is n1"; contradicting facts violate an invariant. All these sets
-are ints, with one bit for each element (see ``bit_table``).
+    ((candidate, follower), 0b011)  --n2 receives RequestVote-->  ((candidate, voter), 0b111)
+
+This step is an ``Edge`` of n2 that requires 0b010 and emits 0b100. The message stays in the set, so it can
+arrive again. Two facts that contradict each other violate an invariant.
 
 An edge depends only on the member's state and the event, so it is computed once, on demand, and shared by
 hundreds of global states. Half a million states take only about a thousand handler calls.
@@ -16,8 +16,7 @@ hundreds of global states. Half a million states take only about a thousand hand
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from labkit.nodes import stops
@@ -28,66 +27,25 @@ from labkit.nodes.message_class import ignores_fields
 from labkit.nodes.node import Effect
 from labkit.nodes.program import LocalProgram, Unwritten
 from labkit.runs.actor import Actor, ActorState
-from labkit.runs.bit_table import RESTART_BIT, BitTable
+from labkit.runs.bit_table import RESTART_BIT, BitSet, BitTable
 from labkit.runs.explorer import Experiment
 from labkit.runs.frozen import NotComparable
+from labkit.runs.member_graph import Edge as Edge
+from labkit.runs.member_graph import EdgesAndLoops, SentMessages
+from labkit.runs.member_graph import Local as Local
 from labkit.runs.repeatability import REPEATABLE as REPEATABLE
 from labkit.runs.repeatability import RepeatabilityCheck
-from labkit.runs.runtime import Ends
+from labkit.runs.step_encoder import StepEncoder
 
 NO_MESSAGE = 0
 """The empty bit set, for a step that receives no message."""
 
-SentMessages = Sequence[tuple[Ends, Any]]
-"""A ((source, destination), message) pair for each send of a step, in order."""
 
 Within = Callable[[NodeId, Mapping[str, Any]], bool]
 """A state constraint on (id, observable state), used to bound terms, ballots or log lengths."""
 
 
-@dataclass(eq=False, slots=True)
-class Edge:
-    """A transition of one member from one local state to another."""
-
-    required: int
-    """The bits that enable it: that of the message it receives, and RESTART_BIT if it uses a restart."""
-    after: Local
-    """The member's new local state."""
-    emitted: int
-    """The bits of the messages that it sends and the facts that it states."""
-    facts: int
-    """The bits of the facts alone."""
-    restarts_used: int
-    """The number of restarts that it uses up: 0 or 1."""
-    step: ScheduleStep
-    """The event that calls the handler."""
-    effect_count: int
-    """The number of the handler's *effects*: its sends, saves, timer changes and so on."""
-    queued: SentMessages
-    """The messages that it appends to FIFO links. Only ``FifoSpace`` has any."""
-    violation: Violation | None = None
-    """Set if the handler raised an exception or was nondeterministic."""
-
-
-class Local:
-    """One local state of one member. Its transitions are computed lazily."""
-
-    __slots__ = ("edges", "is_in_bounds", "key", "loops", "options", "relevant", "tried", "view")
-
-    def __init__(self, key: ActorState, view: Mapping[str, Any], is_in_bounds: bool) -> None:
-        self.key = key  # the snapshot from which the member can be restored
-        self.view = view  # its observable state
-        self.is_in_bounds = is_in_bounds  # whether it satisfies the state constraint
-
-        self.tried = 0  # the bit set of the messages that were tried in this state
-        self.relevant = 0  # the subset of those that had an effect
-        self.loops: list[Edge] = []  # the self-loops, which only send messages or state facts
-        self.edges: list[Edge] = []  # all other transitions
-        self.options: dict[int, tuple[list[Edge], list[Edge]]] = {}
-        """The enabled (edges, loops) for each subset of ``relevant``. Many global states share a subset."""
-
-
-Global = tuple[tuple[Local, ...], int]
+Global = tuple[tuple[Local, ...], BitSet]
 """The local states, and a bit set of all sent messages, all stated facts and the remaining restarts."""
 
 
@@ -116,8 +74,9 @@ class Space:
         self._locals: dict[tuple[int, ActorState], Local] = {}  # by index in ``members`` and snapshot
         self._repeatability = RepeatabilityCheck()
 
-        self.bits = BitTable([member.id for member in self.members], restarts, experiment.derive)
-        self.restarts = self.bits.restarts  # the mask of the bits that count the remaining restarts
+        self.bits = BitTable([member.id for member in self.members], restarts)
+        self._encoder = StepEncoder(self.bits, experiment.derive)
+        self.restarts = self.bits.restart_mask  # the mask of the bits that count the remaining restarts
 
         # The search reports the first of these counts, and limits the second.
         self.handlers = 0  # the number of handler calls
@@ -135,7 +94,7 @@ class Space:
             if edge.violation:
                 return state, edge.violation
         _, emitted = state
-        return state, self.bits.contradiction(emitted & self.bits.facts, emitted)
+        return state, self.bits.contradiction(emitted & self.bits.fact_mask, emitted)
 
     def _state_after(self, boots: list[Edge]) -> Global:
         emitted = self.restarts
@@ -143,38 +102,32 @@ class Space:
             emitted |= edge.emitted
         return tuple(edge.after for edge in boots), emitted
 
-    def options(self, member_index: int, local: Local, emitted: int) -> tuple[list[Edge], list[Edge]]:
+    def options(self, member_index: int, local: Local, emitted: BitSet) -> EdgesAndLoops:
         """Return the (edges, self-loops) of a member's state `local` that `emitted` enables.
 
         This runs the handlers for the events that are new to `local`, and caches their edges there.
         """
-        inputs = emitted & self.bits.inputs[member_index]
+        inputs = emitted & self.bits.input_masks[member_index]
         has_untried_inputs = (inputs | local.tried) != local.tried
-        if has_untried_inputs or not local.options:
+        if has_untried_inputs or not local.is_expanded:
             self._try_inputs(member_index, local, inputs & ~local.tried)
 
         inputs &= local.relevant
-        enabled = local.options.get(inputs)
-        if enabled is None:
-            enabled = _enabled(local, inputs)
-            local.options[inputs] = enabled
-        return enabled
+        return local.enabled_by_inputs.get(inputs) or local.find_enabled(inputs)
 
     def close(self) -> None:
         """Delete all transitions, to break reference cycles and free the states immediately."""
         for local in self._locals.values():
-            local.edges.clear()
-            local.loops.clear()
-            local.options.clear()
+            local.clear()
 
-    def _try_inputs(self, member_index: int, local: Local, untried: int) -> None:
+    def _try_inputs(self, member_index: int, local: Local, untried: BitSet) -> None:
         """Compute the transitions of `local` for `untried`, the messages not yet tried in this state."""
-        is_first_visit = not local.options
-        if is_first_visit:
-            _store(local, self._spontaneous_edges(member_index, local))
+        if not local.is_expanded:
+            local.add(self._spontaneous_edges(member_index, local))
+            local.is_expanded = True
         local.tried |= untried
         for message_bit, delivery in self.bits.deliveries(untried):
-            _store(local, self._edges_for(member_index, local, delivery, message_bit))
+            local.add(self._edges_for(member_index, local, delivery, message_bit))
 
     # -- one local state ------------------------------------------------------------------------
 
@@ -194,7 +147,7 @@ class Space:
         return edges
 
     def _edges_for(
-        self, member_index: int, local: Local, step: ScheduleStep, message_bit: int = NO_MESSAGE
+        self, member_index: int, local: Local, step: ScheduleStep, message_bit: BitSet = NO_MESSAGE
     ) -> list[Edge]:
         """Compute the edge for `step`, and one for each possible crash between two of its effects."""
         completed = self._compute_edge(member_index, local, step, message_bit)
@@ -218,72 +171,46 @@ class Space:
         member_index: int,
         before: Local | None,
         step: ScheduleStep,
-        message_bit: int = NO_MESSAGE,
+        message_bit: BitSet = NO_MESSAGE,
         restarts_used: int = 0,
     ) -> Edge:
         """Run the handler for `step` in the state `before`, which is None for the first boot."""
         member = self.members[member_index]
-        key_before = before.key if before else None
-        result = member.run(key_before, step)
+        snapshot_before = before.key if before else None
+        result = member.run(snapshot_before, step)
         effect_count = len(result.effects)
         self.handlers += 1
         self.work += 1 + effect_count
 
         violation = _exception_violation(result.effects[-1]) if result.effects else None
         if violation is None:
-            violation = self._repeatability.sample(member, key_before, step, result)
+            violation = self._repeatability.sample(member, snapshot_before, step, result)
 
         emitted, queued = self._emit(member.id, step, result.effects)
-        facts = emitted & self.bits.facts
-        after = before if before and result.key == key_before else self._intern(member_index, result.key)
+        facts = emitted & self.bits.fact_mask
+        if before and result.state == snapshot_before:
+            after = before
+        else:
+            after = self._intern(member_index, result.state)
         required = (message_bit | RESTART_BIT) if restarts_used else message_bit
         return Edge(required, after, emitted, facts, restarts_used, step, effect_count, queued, violation)
 
-    def _emit(self, member_id: NodeId, step: ScheduleStep, effects: list[Effect]) -> tuple[int, SentMessages]:
+    def _emit(
+        self, member_id: NodeId, step: ScheduleStep, effects: list[Effect]
+    ) -> tuple[BitSet, SentMessages]:
         """Return a step's ``Edge.emitted`` and ``Edge.queued``. ``FifoSpace`` overrides this."""
-        return self.bits.add_step(member_id, step, effects), ()
+        return self._encoder.encode(member_id, step, effects), ()
 
     def _intern(self, member_index: int, key: ActorState) -> Local:
-        """Return the unique ``Local`` for `key`, which must be the member's current state."""
+        """Return the unique ``Local`` for `key`, the state in which the member's last step has left it."""
         local = self._locals.get((member_index, key))
         if local is None:
             member = self.members[member_index]
-            view = member.handle.observe()
+            view = member.handle.observe()  # the node of that step still exists
             is_in_bounds = self._within is None or bool(self._within(member.id, view))
             local = Local(key, view, is_in_bounds)
             self._locals[member_index, key] = local
         return local
-
-
-def _store(local: Local, edges: list[Edge]) -> None:
-    """Add each edge to ``local.edges`` or ``local.loops``. Discard it if it has no effect."""
-    for edge in edges:
-        # The search takes self-loops at once, so one that uses up a restart must be an ordinary edge.
-        if edge.after is not local or edge.violation or (edge.restarts_used and edge.emitted):
-            local.edges.append(edge)
-        elif edge.emitted:
-            local.loops.append(edge)
-        else:
-            continue
-        local.relevant |= edge.required
-
-
-def _enabled(local: Local, inputs: int) -> tuple[list[Edge], list[Edge]]:
-    """Return the (edges, self-loops) of `local` that the messages in the bit set `inputs` enable.
-
-    A self-loop is omitted if all of its messages and facts are already produced by earlier self-loops.
-    """
-    missing = local.relevant ^ inputs  # the difference, since `inputs` is a subset
-    loops = []
-    emitted = 0
-    for edge in local.loops:
-        if edge.required & missing:
-            continue
-        emits_more = (edge.emitted | emitted) != emitted
-        if emits_more:
-            loops.append(edge)
-            emitted |= edge.emitted
-    return [edge for edge in local.edges if not edge.required & missing], loops
 
 
 def _exception_violation(last_effect: Effect) -> Violation | None:

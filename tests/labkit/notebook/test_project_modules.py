@@ -18,7 +18,7 @@ from labkit.notebook.checking.check import check, replay
 from labkit.notebook.course.folder import RECORD
 from labkit.notebook.program.exercise import current_bundle, recorder
 from labkit.notebook.program.imports import MODULES_MAX, PROGRAM_BYTES_MAX
-from labkit.runs.actor import _may_use_random
+from labkit.runs.random_usage import may_use_random
 from tests.testkit.mirror import FILE, REFERENCE, copy_project, line_of
 from tests.testkit.mirror_modules import ACCOUNTS, MODULES, NODES, PROGRAM, STYLES, with_addition
 
@@ -233,7 +233,7 @@ def test_the_model_checker_sees_random_choices_in_a_module(lab, choice, is_rando
         "import dice\nfrom labkit import Node\nclass Server(Node):\n    def on_start(self): dice.roll(self)"
     )
     save(lab, {FILE: main, "dice.py": f"def roll(node): return {choice}"})
-    assert _may_use_random(load_project().Server) == is_random
+    assert may_use_random(load_project().Server) == is_random
 
 
 def test_a_module_outside_the_folder_is_refused(lab, tmp_path, monkeypatch):

@@ -147,8 +147,7 @@ def test_the_search_reaches_exactly_the_states_that_schedules_reach():
             restarts = [] if has_restarted else [ScheduleStep("start", "n1"), ScheduleStep("start", "n2")]
             schedules += [[*schedule, step] for step in (*world.steps(), *restarts)]
     space = FifoSpace(experiment, restarts=1)
-    everything = FifoSearch(space, space.start()[0])
-    everything.queue_max = 8
+    everything = FifoSearch(space, space.start()[0], queue_max=8)
     everything.run(100_000)
     searched = {tuple(frozenset(one.view.items()) for one in state[0][:2]) for state in everything.states}
     assert len(reached) > 50

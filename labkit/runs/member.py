@@ -1,0 +1,58 @@
+"""``Member``: the machine that a simulated node or client runs on, with its disk, timers and clock."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from labkit.nodes.handle import Handle
+from labkit.nodes.message import NodeId
+from labkit.nodes.system import Call
+from labkit.runs.disk import Disk
+
+MILLION = 1_000_000
+"""Clock drift is measured in parts per million (ppm)."""
+
+
+class Member:
+    """The runtime's state for one *member* of a system: a node or a client."""
+
+    __slots__ = (
+        "backlog", "busy", "calls", "crash_after", "disk", "drift_ppm", "handle", "id", "incarnation",
+        "is_on_time", "observation", "paused", "queued_timers", "skew_us", "timer_bits", "timer_serial",
+        "timers", "up", "waiting",
+    )  # fmt: skip
+
+    def __init__(self, id: NodeId, handle: Handle, calls: tuple[Call, ...]) -> None:
+        self.id = id
+        self.handle = handle  # it calls the node's handlers, possibly in another process
+        self.disk = Disk()
+        self.observation: dict[str, Any] | None = None  # its observable state, cached until its next step
+
+        # Crashes and pauses
+        self.incarnation = 0  # the number of times that it has started
+        self.up = False
+        self.crash_after: int | None = None  # it crashes after this many effects of its next handler
+        self.paused = False
+        self.backlog: list[tuple[Any, ...]] = []  # the events that came due while it was paused
+
+        self.timers: dict[Any, Any] = {}  # the pending timers by name; each runtime chooses the values
+
+        # How ``Simulation`` schedules the timers
+        self.queued_timers: dict[Any, tuple[int, int]] = {}  # the deadline of each timer's entry in its heap
+        self.timer_bits: Callable[[int], int]  # random bits for timer delays
+        self.timer_serial = 0  # the number of times that it has set a timer
+
+        # The local clock
+        self.skew_us = 0
+        self.drift_ppm = 0
+        self.is_on_time = True  # it has neither skew nor drift
+
+        # A client's workload
+        self.calls = calls
+        self.waiting = 0  # the index in ``calls`` of the next operation
+        self.busy = False  # an operation is in flight
+
+    def clock_us(self, now_us: int) -> int:
+        """Convert virtual time to this node's local time, with its skew and drift."""
+        return now_us + self.skew_us + now_us * self.drift_ppm // MILLION
